@@ -185,7 +185,7 @@ let package = Package(
             "Frontend",
             [
                 "RastFrontend", "RastSimulation", "RastService", "RastAPI", "RastAccess", "RastHTTP",
-                "RastWire", "RastKeyValue", "RastReplica", "RaftCore", "TestSupport",
+                "RastWire", "RastKeyValue", "RastReplica", "RastSnapshot", "RaftCore", "TestSupport",
             ],
             exclude: ["malformed.requests"]),
         tests("API", ["RastAPI", "RastHTTP", "RastJSON", "RastKeyValue", "TestSupport"]),

@@ -612,7 +612,7 @@ paths:
       tags: [node]
       operationId: livez
       summary: Check that the process responds
-      description: Does not depend on the quorum, on peers, or on the disk.
+      description: Does not depend on the quorum, on peers, or on the disk. It takes the parameters of `/readyz`.
       responses: &alive
         '200':
           description: The process responds.
@@ -639,8 +639,10 @@ paths:
       summary: Check that this node can serve requests
       description: >-
         The node is ready if it has had recent contact with a leader, has applied all but at most 1,000 committed
-        entries, and is not stopping.
+        entries, and is not stopping. `/readyz/NAME` runs one of etcd's checks: `linearizable_read`,
+        `serializable_read` or `data_corruption`. Probes ignore unknown parameters.
       parameters:
+        - { name: exclude, in: query, description: A check to leave out. It may be repeated., schema: { type: string } }
         - name: verbose
           in: query
           description: Adds one line per check.
@@ -1450,7 +1452,10 @@ paths:
       security: []
       tags: [etcd]
       operationId: etcdHealth
-      summary: The result of /readyz in etcd's form
+      summary: The result of /readyz and the alarms, in etcd's form
+      parameters:
+        - { name: serializable, in: query, description: 'With `true`, only alarms count.', schema: { type: string } }
+        - { name: exclude, in: query, description: 'An alarm to ignore: `NOSPACE` or `CORRUPT`.', schema: { type: string } }
       responses:
         '200':
           description: The node is ready. Otherwise the status is `503`.

@@ -54,7 +54,10 @@ extension FuzzTarget {
         case .compact(let revision): Command.appendCompact(before: revision, at: .zero, to: &command)
         case .grant(let id, let ttl): Command.appendGrant(id, ttlMilliseconds: ttl, at: .zero, to: &command)
         case .revoke(let id): Command.appendRevoke(id, at: .zero, to: &command)
-        case .enqueue, .keepAlive, .timeToLive, .observe, .authenticate, .nodeStatus, .leases, .hash:
+        case .maintenance(.hashOfKeys(let past)):
+            return (try? header.hashOfKeys(in: store, at: past)).map { [$0] } ?? []
+        case .enqueue, .keepAlive, .timeToLive, .observe, .authenticate, .nodeStatus, .leases, .hash,
+            .maintenance:
             return []
         }
         let reply = store.apply(command.span, index: store.appliedIndex + 1)

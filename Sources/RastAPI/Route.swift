@@ -138,7 +138,7 @@ extension Route {
         if path.equals("/health") { return .health }
         if path.equals("/token") { return .token }
         if path.equals("/openapi.yaml") { return .openapi }
-        return nil
+        return Probe.route(ofCheckAt: path)
     }
 
     private static func peer(_ call: Span<UInt8>) -> Route? {

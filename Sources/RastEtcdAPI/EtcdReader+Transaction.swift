@@ -47,10 +47,13 @@ extension EtcdReader {
             if reader.isField(2, "request_put", "requestPut", in: body) {
                 step = try reader.put(body).step
             } else if reader.isField(1, "request_range", "requestRange", in: body) {
-                step = try reader.range(body).step
+                let range = try reader.range(body)
+                if !range.isSerializable { reader.needsLinearizableRead = true }
+                step = range.step
             } else if reader.isField(3, "request_delete_range", "requestDeleteRange", in: body) {
                 step = try reader.deleteRange(body)
             } else if reader.isField(4, "request_txn", "requestTxn", in: body) {
+                reader.needsLinearizableRead = true
                 step = .nested(try reader.transaction(body, depth: depth + 1))
             } else {
                 return false

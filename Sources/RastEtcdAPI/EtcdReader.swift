@@ -14,6 +14,8 @@ struct EtcdReader {
     private var contentBytes = 0
     /// The operations and comparisons so far, of all nested transactions.
     var operationCount = 0
+    /// Whether a transaction has had a nested one, or a range that is not serializable.
+    var needsLinearizableRead = false
     let limits: EtcdLimits
 
     init(_ coding: EtcdCoding, _ limits: EtcdLimits) {
@@ -27,7 +29,7 @@ struct EtcdReader {
     mutating func nextMessage(_ body: Span<UInt8>) throws(EtcdError) -> Bool {
         guard coding == .protobuf else { return try json.nextMessage(body) }
         guard position < body.count else { return false }
-        guard body[position] == 0 else { throw .unsupported("send messages without compression") }
+        guard body[position] == 0 else { throw .unsupported("compress messages with gzip, or not at all") }
         guard let range = ProtobufField.message(at: position, in: body) else {
             throw invalid("the message is shorter than its prefix says")
         }

@@ -14,8 +14,7 @@ extension EtcdRequest {
             case .keepAlive(let leases): leases.count
             case .watch(let commands): commands.count
             case .get, .put, .compact, .grant, .revoke, .timeToLive, .enqueue, .observe, .authenticate,
-                .nodeStatus,
-                .leases, .hash:
+                .nodeStatus, .leases, .hash, .maintenance:
                 1
             }
         return (coding == .json ? bodyBytes / 4 * 3 : bodyBytes) + items * Self.itemBytes
@@ -26,7 +25,7 @@ extension EtcdRequest {
         switch self {
         case .watch, .enqueue, .observe: true
         case .get, .query, .put, .write, .compact, .grant, .revoke, .keepAlive, .timeToLive, .authenticate,
-            .nodeStatus, .leases, .hash:
+            .nodeStatus, .leases, .hash, .maintenance:
             false
         }
     }

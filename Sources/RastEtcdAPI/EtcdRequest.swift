@@ -23,6 +23,7 @@ public enum EtcdRequest: Sendable {
     /// The call says which part of the node's state is reported.
     case nodeStatus
     case leases, hash
+    case maintenance(EtcdMaintenance)
 
     /// Parses a complete body.
     public init(
@@ -41,7 +42,7 @@ public enum EtcdRequest: Sendable {
     public var isForLeader: Bool {
         switch self {
         case .put, .write, .compact, .grant, .revoke, .keepAlive, .timeToLive, .enqueue: true
-        case .get, .query, .watch, .observe, .authenticate, .nodeStatus, .leases, .hash: false
+        case .get, .query, .watch, .observe, .authenticate, .nodeStatus, .leases, .hash, .maintenance: false
         }
     }
 
@@ -54,7 +55,9 @@ public enum EtcdRequest: Sendable {
         case .put(_, _, let lifetime): lifetime.leases.first
         case .write(let transaction): transaction.attachedLeases.first
         case .enqueue(let candidate): candidate.lease == 0 ? nil : candidate.lease
-        case .get, .query, .compact, .watch, .observe, .authenticate, .nodeStatus, .leases, .hash: nil
+        case .get, .query, .compact, .watch, .observe, .authenticate, .nodeStatus, .leases, .hash,
+            .maintenance:
+            nil
         }
     }
 
@@ -69,6 +72,7 @@ public enum EtcdRequest: Sendable {
         case .enqueue(let candidate): [.prefix(candidate.prefix, .readAndWrite)]
         case .observe(let prefix): [.prefix(prefix, .read)]
         case .watch(let commands): commands.compactMap(\.permission)
+        case .maintenance(let task): task.permissions
         case .authenticate, .nodeStatus: []
         }
     }
@@ -84,7 +88,9 @@ extension EtcdReader {
             return .query(Transaction(then: [range.step]), isSerializable: range.isSerializable)
         case .transaction:
             let transaction = try transaction(body)
-            return transaction.isReadOnly ? .query(transaction, isSerializable: false) : .write(transaction)
+            guard transaction.isReadOnly else { return .write(transaction) }
+            let hasRanges = !transaction.then.isEmpty || !transaction.otherwise.isEmpty
+            return .query(transaction, isSerializable: hasRanges && !needsLinearizableRead)
         case .put: return try put(body).request
         case .deleteRange: return .write(Transaction(then: [try deleteRange(body)]))
         case .compaction: return try compaction(body)
@@ -96,12 +102,10 @@ extension EtcdReader {
         case .members, .status, .leases, .hash:
             try message(body) { _ in false }
             return call == .leases ? .leases : call == .hash ? .hash : .nodeStatus
-        case .alarm: return try alarm(body)
+        case .alarm, .snapshot, .defragment, .transfer, .hashOfKeys:
+            return .maintenance(try maintenance(call, body))
         case .authenticate: return try credentials(body)
         case .lock, .unlock, .campaign, .proclaim, .leader, .observe, .resign: return try election(call, body)
-        case .snapshot: throw .unsupported("use GET /backup, or `rast backup`")
-        case .defragment: throw .unsupported("no file needs it; POST /cluster/snapshot shortens the log")
-        case .transfer: throw .unsupported("use POST /cluster/leader, or `rast transfer-leader`")
         case .memberChange: throw .unsupported("use /cluster/members, or `rast members`")
         case .users:
             throw .unsupported("use /cluster/tokens, or `rast token`")
@@ -172,20 +176,6 @@ extension EtcdReader {
             return true
         }
         return .compact(before: Revision(clamping: revision))
-    }
-
-    private mutating func alarm(_ body: Span<UInt8>) throws(EtcdError) -> EtcdRequest {
-        try message(body) { reader throws(EtcdError) in
-            if reader.isField(3, "alarm", in: body) {
-                _ = try reader.choice([("NONE", 0), ("NOSPACE", 1), ("CORRUPT", 2)], body)
-            }
-            guard reader.isField(1, "action", in: body) else { return false }
-            guard try reader.choice([("GET", true), ("ACTIVATE", false), ("DEACTIVATE", true)], body) else {
-                throw .unsupported("alarms begin and end with their causes; see GET /status")
-            }
-            return true
-        }
-        return .nodeStatus
     }
 
     private mutating func credentials(_ body: Span<UInt8>) throws(EtcdError) -> EtcdRequest {

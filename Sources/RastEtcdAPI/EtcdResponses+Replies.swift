@@ -116,6 +116,7 @@ extension EtcdError {
     static let leaseNotFound = EtcdError(.notFound, "etcdserver: requested lease not found")
     static let tooManyOperations = EtcdError(
         .invalidArgument, "etcdserver: too many operations in txn request")
+    public static let badTransferee = EtcdError(.failedPrecondition, "etcdserver: bad leader transferee")
     public static let noAuthentication = EtcdError(
         .failedPrecondition, "etcdserver: authentication is not enabled")
     public static let wrongPassword = EtcdError(

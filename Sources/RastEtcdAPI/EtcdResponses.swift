@@ -130,6 +130,7 @@ public struct EtcdResponses: Equatable, Sendable {
     public func status(_ status: Status, version: String) -> [UInt8] {
         // An empty database of etcd has a size too, and clients expect the fields.
         let bytes = max(status.memoryBytes ?? 0, 1)
+        let alarms = status.alarms.map { "memberID:\($0.member) alarm:\($0.alarm.rawValue) " }
         return message {
             $0.field(2, "version", text: version)
             $0.field(3, "dbSize", bytes)
@@ -137,7 +138,7 @@ public struct EtcdResponses: Equatable, Sendable {
             $0.field(5, "raftIndex", status.commitIndex)
             $0.field(6, "raftTerm", status.term)
             $0.field(7, "raftAppliedIndex", status.appliedIndex)
-            $0.array("errors", status.leader == nil ? ["etcdserver: no leader"] : []) {
+            $0.array("errors", (status.leader == nil ? ["etcdserver: no leader"] : []) + alarms) {
                 $0.field(8, nil, text: $1)
             }
             $0.field(9, "dbSizeInUse", bytes)
@@ -145,20 +146,55 @@ public struct EtcdResponses: Equatable, Sendable {
         }
     }
 
-    /// The alarms of this node. etcd sends them without a header.
+    /// The alarms of all members. etcd sends them without a header.
     public func alarms(_ status: Status) -> [UInt8] {
-        var alarms: [(name: String, number: UInt64)] = []
-        if status.isStoreFull == true || status.condition == .diskFull { alarms.append(("NOSPACE", 1)) }
-        if status.condition == .divergedState || status.condition == .corrupted {
-            alarms.append(("CORRUPT", 2))
-        }
-        return EtcdWriter.message(coding) {
-            $0.array("alarms", alarms) { list, alarm in
+        EtcdWriter.message(coding) {
+            $0.array("alarms", status.alarms) { list, row in
                 list.object(2, nil) {
-                    $0.field(1, "memberID", member)
-                    $0.field(2, "alarm", choice: alarm)
+                    $0.field(1, "memberID", row.member)
+                    $0.field(2, "alarm", choice: (row.alarm.rawValue, row.alarm == .noSpace ? 1 : 2))
                 }
             }
         }
+    }
+
+    /// The response of a call that has no result.
+    public var done: [UInt8] { message { _ in } }
+
+    /// The hash of the keys at a revision, or at the store's own. It takes O(n).
+    public func hashOfKeys(in store: Store, at past: Revision?) throws(EtcdError) -> [UInt8] {
+        var state = store
+        do throws(OperationFailure) {
+            if let past { state = try store.rewound(to: past, in: .all) }
+        } catch {
+            throw EtcdError(Reply.failed(error, at: nil))
+        }
+        return message {
+            $0.field(2, "hash", short: UInt32(truncatingIfNeeded: state.hashOfKeys()))
+            $0.field(
+                3, "compact_revision", signed: store.history.lastCompaction.map { Int64($0.rawValue) } ?? -1)
+            $0.field(4, "hash_revision", state.revision.rawValue)
+        }
+    }
+
+    /// The messages of a snapshot's stream for these bytes, which at least `remaining` further ones follow.
+    public func snapshot(_ bytes: [UInt8], remaining: Int) -> [UInt8] {
+        // Clients of gRPC limit the size of a message.
+        let blobBytesMax = 64 << 10
+        var messages: [UInt8] = []
+        for start in stride(from: 0, to: bytes.count, by: blobBytesMax) {
+            let end = min(start + blobBytesMax, bytes.count)
+            messages += line {
+                $0.field(2, "remaining_bytes", UInt64(bytes.count - end + remaining))
+                $0.field(3, "blob", bytes.span.extracting(start..<end))
+            }
+        }
+        return messages
+    }
+}
+
+extension Status {
+    fileprivate var alarms: [(member: UInt64, alarm: Alarm)] {
+        members.flatMap { member in member.alarms.map { (member.id, $0) } }
     }
 }

@@ -94,8 +94,8 @@ struct JSONMessageScanner {
 
     /// A signed integer of 64 bits, as a number or as a string.
     func integer(_ body: Span<UInt8>) throws(EtcdError) -> Int64 {
+        if case .number(let range) = value, let number = signedInteger(range, in: body) { return number }
         var digits = 0..<0
-        if case .number(let range) = value { digits = range }
         if case .string(let text) = value { digits = text.range }
         let isNegative = !digits.isEmpty && body[digits.lowerBound] == UInt8(ascii: "-")
         if isNegative { digits.removeFirst() }

@@ -3,6 +3,7 @@ public import RastAPI
 public import RastAccess
 public import RastIO
 public import RastService
+public import RastSnapshot
 
 /// The byte stream of one connection. It is closed when the last reference ends.
 public protocol Transport: AnyObject {
@@ -62,6 +63,7 @@ public protocol FrontendHost {
     func etcdMembers(_ members: [Status.Member]) -> [Status.Member]
 
     func sha256(_ bytes: [UInt8]) -> [UInt8]
+    func beginSHA256() -> any StreamDigest
     /// Bytes that nobody can predict.
     func randomBytes(_ count: Int) -> [UInt8]
     /// Begins the session of a peer's connection; nil if none of the secrets has made the challenge.

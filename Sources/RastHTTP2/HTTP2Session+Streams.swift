@@ -78,6 +78,8 @@ extension HTTP2Session {
     func send(_ failure: GRPCFailure, on id: Int32, hasHead: Bool) {
         var fields = [("grpc-status", Array("\(failure.code)".utf8)), ("grpc-message", failure.message)]
         if !hasHead { fields.insert(("content-type", Array("application/grpc".utf8)), at: 0) }
+        // Status 12 also refuses a compression, and must then name the accepted ones.
+        if failure.code == 12 { fields.append(("grpc-accept-encoding", Array("identity,gzip".utf8))) }
         if let cause = failure.cause { fields.append(("rast-error", Array(cause.utf8))) }
         let bytes = written.list(fields)
         sendWritten(status: hasHead ? nil : 200, in: bytes.span, on: id, isLast: true)

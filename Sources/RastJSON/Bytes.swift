@@ -115,6 +115,22 @@ public func unsignedInteger(_ range: Range<Int>, in bytes: Span<UInt8>) -> UInt6
 public func integer(
     _ range: Range<Int>, in bytes: Span<UInt8>, timesTenTo power: Int = 0, cutsFraction: Bool = false
 ) -> UInt64? {
+    let value = magnitude(
+        range, in: bytes, timesTenTo: power, cutsFraction: cutsFraction, atMost: maxSafeInteger)
+    return value == 0 || bytes[range.lowerBound] != UInt8(ascii: "-") ? value : nil
+}
+
+/// The value of a number token, in any notation, if it is a signed integer of 64 bits.
+public func signedInteger(_ range: Range<Int>, in bytes: Span<UInt8>) -> Int64? {
+    let isNegative = !range.isEmpty && bytes[range.lowerBound] == UInt8(ascii: "-")
+    let most = (isNegative ? Int64.min : .max).magnitude
+    return magnitude(range, in: bytes, timesTenTo: 0, cutsFraction: false, atMost: most)
+        .map { Int64(bitPattern: isNegative ? 0 &- $0 : $0) }
+}
+
+private func magnitude(
+    _ range: Range<Int>, in bytes: Span<UInt8>, timesTenTo power: Int, cutsFraction: Bool, atMost most: UInt64
+) -> UInt64? {
     // The value is significand × 10^places. The significand has no trailing zeros.
     var significand: UInt64 = 0
     var places = power
@@ -132,7 +148,8 @@ public func integer(
         if isFraction { places -= 1 }
         zeros += 1
         guard digit > 0 else { continue }
-        guard let shifted = times(significand, tenTo: zeros), shifted <= maxSafeInteger - UInt64(digit) else {
+        guard let shifted = times(significand, tenTo: zeros, atMost: most), shifted <= most - UInt64(digit)
+        else {
             if cutsFraction { continue }
             return nil
         }
@@ -140,10 +157,9 @@ public func integer(
         zeros = 0
     }
     if significand == 0 { return 0 }
-    guard bytes[range.lowerBound] != UInt8(ascii: "-") else { return nil }
     places += zeros
     if offset < range.upperBound { places += exponent(bytes.extracting(offset + 1..<range.upperBound)) }
-    if places >= 0 { return times(significand, tenTo: places) }
+    if places >= 0 { return times(significand, tenTo: places, atMost: most) }
     guard cutsFraction else { return nil }
     while places < 0, significand > 0 {
         significand /= 10
@@ -152,10 +168,10 @@ public func integer(
     return significand
 }
 
-private func times(_ number: UInt64, tenTo power: Int) -> UInt64? {
+private func times(_ number: UInt64, tenTo power: Int, atMost most: UInt64) -> UInt64? {
     var (product, left) = (number, power)
     while left > 0, product > 0 {
-        guard product <= maxSafeInteger / 10 else { return nil }
+        guard product <= most / 10 else { return nil }
         product *= 10
         left -= 1
     }

@@ -11,7 +11,7 @@ public enum ClusterIdentity: Hashable, Sendable {
     /// These peers hold data of other clusters, and this node's cluster has no majority of the named nodes.
     /// At most one cluster can have one, so at most one accepts writes.
     case conflicting([NodeID])
-    /// This node is empty or the only voter, and it may belong to another cluster.
+    /// This node is empty, the only voter, or without a leader, and it may belong to another cluster.
     case claimed
 
     public var isInConflict: Bool { if case .conflicting = self { true } else { self == .claimed } }
@@ -47,7 +47,7 @@ struct NodeIdentity: Sendable {
     /// senders do not know.
     private var requests: [Hello] = []
     /// Silent peers are waited for until then.
-    private var checkEnds: Instant?
+    private(set) var checkEnds: Instant?
     /// Until then, a node asks the URLs of `--join` even if it has a leader.
     private(set) var probesUntil = Instant(nanoseconds: .max)
 
@@ -88,6 +88,7 @@ struct NodeIdentity: Sendable {
         guard let own = replica.bootstrap.cluster else {
             return replica.bootstrap.hasLostData ? nil : caller.map { ($0, true) }
         }
+        if let successor = replica.successorCluster { return (successor, true) }
         let named = replica.contacts.probes.filter { $0.id != .caller && $0.report?.cluster != nil }
         if let id = named.first?.report?.cluster,
             !(named + replica.contacts.all.filter { replica.settings.joinURLs.contains($0.peerURL ?? "") })
@@ -99,8 +100,7 @@ struct NodeIdentity: Sendable {
         }
         guard let caller, caller.hasLeader || caller.expectsNode else { return nil }
         // A restored cluster replaces one that has lost its quorum.
-        let isRestored = replica.raft.log.lastIndex >= .restoredMin
-        return (caller, replica.isAlone && (caller.hasLeader || !isRestored))
+        return (caller, replica.isAlone && (caller.hasLeader || !replica.isRestored))
     }
 
     /// The reason why this node accepts no writes beside the named peers.
@@ -188,6 +188,25 @@ extension Replica {
     /// Whether this node knows no other voter.
     var isAlone: Bool { latestMembership.voters == [settings.node] }
 
+    var isRestored: Bool { raft.log.lastIndex >= .restoredMin }
+
+    /// Whether this node may still stay out of its cluster: it has other voters, and has known no leader.
+    private var mayYield: Bool { lastLeader == nil && !isAlone }
+
+    /// A cluster in `--join` that was restored after this node's last entry, and so replaces its cluster.
+    ///
+    /// This node then neither campaigns nor votes. But it follows a leader: that cluster is still alive.
+    var successorCluster: OtherCluster? {
+        guard mayYield else { return nil }
+        for probe in contacts.probes where probe.id != .caller {
+            guard let id = probe.report?.cluster, id != bootstrap.cluster,
+                probe.report?.restoredLogEnd ?? .zero > raft.log.lastIndex
+            else { continue }
+            return OtherCluster(id: id, url: probe.peerURL)
+        }
+        return nil
+    }
+
     /// No configuration is committed without a sole voter. If a peer has a later one, this disk is older.
     fileprivate var predatesGrowth: Bool {
         guard raft.membership.voters == [settings.node], !bootstrap.hasLostData else { return false }
@@ -200,7 +219,11 @@ extension Replica {
     mutating func updateIdentity() {
         identity.forgetCaller(at: now, in: bootstrap.cluster)
         identity.enter(identity.verdict(on: self), &effects)
-        let start = raft.membership.voters == [settings.node] ? identity.listensUntil : now
+        var start = raft.membership.voters == [settings.node] ? identity.listensUntil : now
+        if mayYield, contacts.probes.contains(where: { $0.report == nil }) {
+            start = identity.checkEnds ?? start
+        }
+        if successorCluster != nil { start = Instant(nanoseconds: .max) }
         raft.campaignsFrom = isRunning && !predatesGrowth ? start : Instant(nanoseconds: .max)
     }
 }

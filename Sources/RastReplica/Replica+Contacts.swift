@@ -157,6 +157,12 @@ extension Replica {
             response.protection = protection.announced
         }
         if isSameCluster, min(format, request.reads) >= .folderVersions { response.past = ownPastReport }
+        if isSameCluster, min(format, request.reads) >= .alarmReports {
+            response.alarms = alarms(of: settings.node)
+        }
+        if !isSameCluster, request.cluster != nil, request.reads >= .alarmReports, isRestored {
+            response.restoredLogEnd = raft.log.lastIndex
+        }
         effects.append(.answer(exchange, response.encoded))
 
         // The sender may have joined while this node was down.

@@ -77,6 +77,9 @@ extension Replica {
         if raft.votingStatus == .retired, isFromLeader, route != .heartbeat {
             return .notReady("this node's log is corrupted: restart the node")
         }
+        if route == .vote || route == .preVote, successorCluster != nil {
+            return .notReady("this node's --join names a restored cluster")
+        }
         return envelope.misdirection(in: cluster, settings, raft.membership).map { .wrongCluster($0) }
     }
 

@@ -1,11 +1,22 @@
 // Explains a node's own problems with its cluster, each with the step that helps (rules 35, 37).
-internal import RaftCore
-internal import RastWire
+public import RaftCore
+public import RastWire
 
 extension Replica {
     /// The texts are constant while a problem lasts, so that each is logged once.
     public var problems: [MemberWarning] {
         [otherClusterProblem, admissionProblem, refusedNodeProblem, progressProblem].compactMap { $0 }
+    }
+
+    /// The alarms of this node, or those that a peer has reported within the last second or so.
+    public func alarms(of member: NodeID) -> MemberAlarms {
+        guard member == settings.node else {
+            return survey.isAnswering(member) ? contacts[member]?.report?.alarms ?? [] : []
+        }
+        var alarms: MemberAlarms = isStoreFull ? .storeFull : []
+        if raft.diskSpace != .plenty { alarms.insert(.diskFull) }
+        if raft.votingStatus == .corrupted || stateIntegrity != .trusted { alarms.insert(.corrupted) }
+        return alarms
     }
 
     private var otherClusterProblem: MemberWarning? {

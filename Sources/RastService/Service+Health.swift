@@ -69,8 +69,8 @@ extension Service {
     var readinessChecks: [Readiness.Check] {
         let (view, obstacle) = (replica.view, replica.obstacle)
         var checks: [Readiness.Check] = []
-        func add(_ name: String, isOK: Bool, _ detail: String) {
-            checks.append(Readiness.Check(name, isOK: isOK, detail: detail))
+        func add(_ name: String, isOK: Bool, _ detail: String, alarm: Alarm? = nil) {
+            checks.append(Readiness.Check(name, isOK: isOK, detail: detail, alarm: alarm))
         }
         func problem(_ codes: String...) -> String? {
             replica.problems.first { codes.contains($0.code) }?.text
@@ -87,9 +87,11 @@ extension Service {
         let condition = NodeCondition(view)
         if condition != .healthy {
             let cause = condition == .lostData ? problem("not_admitted") : problem(condition.rawValue)
-            add(condition.checkName, isOK: condition == .diskFull, cause ?? condition.detail)
+            add(
+                condition.checkName, isOK: condition == .diskFull, cause ?? condition.detail,
+                alarm: condition.alarm)
         } else if view.role == .leader, view.lacksDiskSpace {
-            add("disks", isOK: true, "those of a majority are full: writes get 507")
+            add("disks", isOK: true, "those of a majority are full: writes get 507", alarm: .noSpace)
         }
         if case .checking(let nodes) = view.clusterIdentity {
             let names = nodes.map(\.description).joined(separator: ", ")
@@ -98,7 +100,9 @@ extension Service {
         if state.requiresTokens, state.tokens == nil, replica.protection.report.fileHash.isEmpty {
             add("tokens", isOK: false, Refusal.noTokensHere.detail)
         }
-        if replica.isStoreFull { add("store", isOK: true, "it is full: writes that add to it get 507") }
+        if replica.isStoreFull || view.leader.map(replica.alarms)?.contains(.storeFull) == true {
+            add("store", isOK: true, "it is full: writes that add to it get 507", alarm: .noSpace)
+        }
         return checks
     }
 }
@@ -125,6 +129,14 @@ extension NodeCondition {
             self = .otherCluster
         } else {
             self = view.diskSpace == .plenty ? .healthy : .diskFull
+        }
+    }
+
+    fileprivate var alarm: Alarm? {
+        switch self {
+        case .diskFull: .noSpace
+        case .corrupted, .divergedState: .corrupt
+        case .healthy, .diskFailed, .lostData, .outdatedDisk, .otherCluster: nil
         }
     }
 

@@ -86,6 +86,9 @@ extension Service {
         row.format = (row.isSelf ? FormatVersion.newest : replica.contacts[member.id]?.reads)?.rawValue
         row.isHealthy = member.isHealthy
         row.isFull = member.isFull
+        let alarms = replica.alarms(of: member.id)
+        if !alarms.isDisjoint(with: [.storeFull, .diskFull]) { row.alarms.append(.noSpace) }
+        if alarms.contains(.corrupted) { row.alarms.append(.corrupt) }
         row.matchIndex = member.match?.rawValue
         row.lag = member.match.map { view.lastIndex > $0 ? view.lastIndex - $0 : 0 }
         if member.isHealthy != nil, !row.isSelf {

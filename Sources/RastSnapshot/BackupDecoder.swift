@@ -10,9 +10,15 @@ public struct BackupDecoder: ~Copyable {
     private var inflater = Inflater()
     private var decoder: SnapshotDecoder
     private var firstBytes: [UInt8] = []
+    private var trailer: BackupTrailer
+    /// The bytes after the last gzip member.
+    private var rest: [UInt8] = []
 
-    /// - Parameter keepsRecords: whether to build the store. Otherwise the decoder only verifies the backup.
-    public init(keepsRecords: Bool = true) {
+    /// - Parameters:
+    ///   - keepsRecords: whether to build the store. Otherwise the decoder only verifies the backup.
+    ///   - digest: verifies the hash in a ``BackupTrailer``. The content has checksums of its own.
+    public init(keepsRecords: Bool = true, digest: (any StreamDigest)? = nil) {
+        trailer = BackupTrailer(digest)
         decoder = SnapshotDecoder(keepsRecords: keepsRecords, hasBlocks: false)
     }
 
@@ -26,20 +32,28 @@ public struct BackupDecoder: ~Copyable {
     public var count: Int { decoder.count }
 
     /// The number of bytes read from the file so far.
-    public var bytes: UInt64 { inflater.offset }
+    public var bytes: UInt64 { inflater.offset + UInt64(rest.count) }
 
     /// Decodes the next chunk of the file.
     public mutating func feed(_ bytes: Span<UInt8>) throws(BackupError) {
         firstBytes.append(bytes: bytes.extracting(first: BackupLabel.bytesMax - firstBytes.count))
+        let count = rest.isEmpty ? try inflate(bytes) : 0
+        trailer.follow(bytes.extracting(first: count))
+        guard rest.count + bytes.count - count <= trailer.count else { throw error(.trailer) }
+        rest.append(bytes: bytes.extracting(droppingFirst: count))
+    }
+
+    /// Returns the number of bytes that belong to gzip members.
+    private mutating func inflate(_ bytes: Span<UInt8>) throws(BackupError) -> Int {
         var offset = 0
         while true {
             let count: Int
             do throws(InflateError) {
                 count = try inflater.next(bytes, from: &offset)
             } catch {
-                throw self.error(.compression)
+                throw self.error(isEtcdSnapshot ? .etcdSnapshot : .compression)
             }
-            guard count > 0 else { return }
+            guard count > 0 else { return offset }
             do throws(SnapshotError) {
                 try feedDecoder(count)
             } catch {
@@ -47,6 +61,9 @@ public struct BackupDecoder: ~Copyable {
             }
         }
     }
+
+    /// The first page of a bbolt database has this magic number after its header.
+    private var isEtcdSnapshot: Bool { firstBytes.dropFirst(16).starts(with: [0xED, 0xDA, 0x0C, 0xED]) }
 
     private func error(_ problem: BackupProblem) -> BackupError {
         BackupError(offset: inflater.offset, member: inflater.member, line: line, problem: problem)
@@ -63,6 +80,10 @@ public struct BackupDecoder: ~Copyable {
     public consuming func finish() throws(BackupError) -> SnapshotDecoder.Decoded {
         let end = error(.end)
         guard inflater.isBetweenMembers, end.offset > 0 else { throw end }
+        if !rest.isEmpty {
+            guard rest.count == trailer.count else { throw end }
+            guard rest.starts(with: trailer.bytes()) else { throw error(.trailer) }
+        }
         do throws(SnapshotError) {
             return try decoder.finish()
         } catch {
@@ -86,6 +107,10 @@ public struct BackupError: Error, Hashable, Sendable, CustomStringConvertible {
         switch problem {
         case .compression where offset < 20 && member == 0: "not gzip, from its first bytes on"
         case .compression: "corrupted between byte \(member) and byte \(offset), at or after line \(line)"
+        case .trailer: "corrupted after byte \(offset), in the padding or the SHA-256 of etcd's API"
+        case .etcdSnapshot:
+            "a snapshot of etcd. Restore it with etcd's tools, start etcd, and copy its keys with "
+                + "`rast import --from-etcd URL`"
         case .end: "cut off after byte \(offset), in line \(line)"
         case .content(let error):
             "invalid at line \(line) of the inflated text, byte \(error.offset): \(error.problem.message) "
@@ -98,6 +123,10 @@ public struct BackupError: Error, Hashable, Sendable, CustomStringConvertible {
 public enum BackupProblem: Hashable, Sendable {
     /// The file is not gzip, or a checksum does not match.
     case compression
+    /// The bytes after the last gzip member are no valid ``BackupTrailer``.
+    case trailer
+    /// The file is a database of etcd.
+    case etcdSnapshot
     /// The file ends too early.
     case end
     /// The inflated text is invalid.

@@ -1,5 +1,6 @@
 // Compresses and inflates gzip files with zlib, in bounded chunks (RFC 1952).
 internal import CRastZlib
+internal import RastJSON
 
 /// Compresses chunks, either as separate gzip members or as parts of one member.
 ///
@@ -84,6 +85,18 @@ extension Deflater {
 /// A window of 2^15 bytes (15), in gzip format (+ 16).
 private let gzipWindowBits: Int32 = 15 + 16
 
+/// Inflates a complete gzip file; nil if it is invalid. Stops as soon as the result exceeds `bytesMax`.
+public func gunzip(_ bytes: Span<UInt8>, bytesMax: Int) -> [UInt8]? {
+    var inflater = Inflater(outputBytes: 16 << 10)
+    var (result, position) = ([UInt8](), 0)
+    while result.count <= bytesMax {
+        guard let count = try? inflater.next(bytes, from: &position) else { return nil }
+        guard count > 0 else { return inflater.isBetweenMembers && position == bytes.count ? result : nil }
+        inflater.withOutput(count) { result.append(bytes: $0) }
+    }
+    return result
+}
+
 /// The input is not gzip, or is corrupted.
 struct InflateError: Error {}
 
@@ -92,7 +105,7 @@ struct InflateError: Error {}
 /// `@unchecked Sendable` is safe for the same reason as in ``Deflater``.
 @safe struct Inflater: ~Copyable, @unchecked Sendable {
     private let stream: UnsafeMutablePointer<z_stream>
-    private var out = [UInt8](repeating: 0, count: 256 << 10)
+    private var out: [UInt8]
     /// The number of input bytes read so far.
     private(set) var offset: UInt64 = 0
     /// The offset of the current member.
@@ -102,7 +115,8 @@ struct InflateError: Error {}
     /// The last output filled the buffer, so zlib may have more output without new input.
     private var mayHaveMore = false
 
-    init() {
+    init(outputBytes: Int = 256 << 10) {
+        out = [UInt8](repeating: 0, count: outputBytes)
         unsafe stream = .allocate(capacity: 1)
         unsafe stream.initialize(to: z_stream())
         let code = unsafe inflateInit2_(
@@ -116,12 +130,14 @@ struct InflateError: Error {}
         unsafe stream.deallocate()
     }
 
-    /// Inflates the input from `position` on, and moves `position`. Stops after about 256 KiB of output.
+    /// Inflates the input from `position` on, and moves `position`. Stops when the output buffer is full.
     ///
-    /// - Returns: the length of the output, which ``withOutput(_:_:)`` provides; 0 if more input is needed.
+    /// - Returns: the length of the output, which ``withOutput(_:_:)`` provides; 0 if more input is needed,
+    ///   or if a zero follows a member.
     mutating func next(_ bytes: Span<UInt8>, from position: inout Int) throws(InflateError) -> Int {
         while position < bytes.count || mayHaveMore {
             if isBetweenMembers {
+                if offset > 0, bytes[position] == 0 { return 0 }
                 unsafe inflateReset(stream)
                 member = offset
                 isBetweenMembers = false

@@ -5,13 +5,9 @@ internal import CRastOpenSSL
 public enum Crypto {
     /// The SHA-256 hash, 32 bytes.
     public static func sha256(_ bytes: UnsafeRawBufferPointer) -> [UInt8] {
-        [UInt8](unsafeUninitializedCapacity: Int(SHA256_DIGEST_LENGTH)) { digest, count in
-            var state = SHA256_CTX()
-            SHA256_Init(&state)
-            SHA256_Update(&state, bytes.baseAddress, bytes.count)
-            SHA256_Final(digest.baseAddress, &state)
-            count = Int(SHA256_DIGEST_LENGTH)
-        }
+        var state = SHA256State()
+        state.update(bytes)
+        return state.finish()
     }
 
     /// The SHA-256 hash, 32 bytes.
@@ -34,6 +30,24 @@ public enum Crypto {
     /// Compares in a time that depends only on the lengths.
     public static func isEqual(_ first: [UInt8], _ second: [UInt8]) -> Bool {
         first.withUnsafeBytes { first in second.withUnsafeBytes { isEqual(first, $0) } }
+    }
+}
+
+/// SHA-256 of one message that arrives in parts.
+public struct SHA256State {
+    private var state = SHA256_CTX()
+
+    public init() { SHA256_Init(&state) }
+
+    public mutating func update(_ bytes: UnsafeRawBufferPointer) {
+        SHA256_Update(&state, bytes.baseAddress, bytes.count)
+    }
+
+    /// The hash, 32 bytes.
+    public mutating func finish() -> [UInt8] {
+        var digest = [UInt8](repeating: 0, count: Int(SHA256_DIGEST_LENGTH))
+        SHA256_Final(&digest, &state)
+        return digest
     }
 }
 

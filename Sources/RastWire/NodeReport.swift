@@ -16,6 +16,17 @@ public struct PastReport: Hashable, Sendable {
     }
 }
 
+/// The problems of a member that all others list.
+public struct MemberAlarms: OptionSet, Hashable, Sendable {
+    public let rawValue: UInt64
+    public init(rawValue: UInt64) { self.rawValue = rawValue }
+
+    public static let storeFull = MemberAlarms(rawValue: 1)
+    public static let diskFull = MemberAlarms(rawValue: 2)
+    /// Its files are corrupted, or its state has diverged.
+    public static let corrupted = MemberAlarms(rawValue: 4)
+}
+
 /// Request and response of `/raft/announce`. Its form is the same in all formats, because it negotiates them.
 /// ```
 /// {"node":1,"boot":3,"cluster":"32 hex","reads":2,"allows":2,"url":"…","peerUrl":"…","configuration":17}
@@ -37,6 +48,10 @@ public struct NodeReport: Hashable, Sendable {
     public var protection: ProtectionReport?
     /// In a response, once format 5 is active.
     public var past: PastReport?
+    /// In a response, once format 5 is active.
+    public var alarms: MemberAlarms = []
+    /// The end of a restored cluster's log, in a response to a node of another cluster that reads format 5.
+    public var restoredLogEnd: LogIndex?
 
     public init(
         node: NodeID, incarnation: Incarnation, cluster: ClusterID?, reads: FormatVersion,
@@ -76,6 +91,12 @@ public struct NodeReport: Hashable, Sendable {
                 diskBytes: Int(try reader.number(",", in: bytes)))
             try reader.expect("]", in: bytes)
         }
+        if reader.accept(",\"alarms\":", in: bytes) {
+            alarms = MemberAlarms(rawValue: try reader.number(from: 1, in: bytes))
+        }
+        if reader.accept(",\"restored\":", in: bytes) {
+            restoredLogEnd = LogIndex(try reader.number(from: 1, in: bytes))
+        }
         if reader.accept(",\"members\":", in: bytes) { members = try reader.membership(in: bytes) }
         try reader.endMessage(in: bytes)
     }
@@ -99,6 +120,8 @@ public struct NodeReport: Hashable, Sendable {
             out += ",\"past\":[\(past.versionBytes),\(past.historyEvents),\(past.historyBytes),".utf8
             out += "\(past.diskBytes)]".utf8
         }
+        if !alarms.isEmpty { out.append(",\"alarms\":", alarms.rawValue) }
+        if let restoredLogEnd { out.append(",\"restored\":", restoredLogEnd.rawValue) }
         if let members {
             out.append(literal: ",\"members\":")
             MembershipCommand.append(members, to: &out)
@@ -106,4 +129,9 @@ public struct NodeReport: Hashable, Sendable {
         out.append(literal: "}\n")
         return out
     }
+}
+
+extension FormatVersion {
+    /// Reports have ``NodeReport/alarms`` and ``NodeReport/restoredLogEnd``.
+    package static var alarmReports: Self { Self(5) }
 }

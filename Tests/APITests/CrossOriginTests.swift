@@ -19,8 +19,8 @@ private func added(_ line: String, _ fields: String) throws -> [String] {
 
 private func lines(_ fields: CommonFields) -> [String] {
     var (plain, out): ([UInt8], [UInt8]) = ([], [])
-    ResponseWriter(commonFields, ResponseOptions()).appendLive(to: &plain)
-    ResponseWriter(fields, ResponseOptions()).appendLive(to: &out)
+    ResponseWriter(commonFields, ResponseOptions()).append(Readiness([]), isVerbose: false, to: &plain)
+    ResponseWriter(fields, ResponseOptions()).append(Readiness([]), isVerbose: false, to: &out)
     let usual = Set(String(decoding: plain, as: UTF8.self).components(separatedBy: "\r\n"))
     return String(decoding: out, as: UTF8.self).components(separatedBy: "\r\n").filter { !usual.contains($0) }
 }

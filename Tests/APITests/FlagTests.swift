@@ -8,7 +8,7 @@ struct FlagTests {
     /// A request with the flag, and whether it is set.
     private func isSet(_ line: String) throws -> Bool? {
         let request = try ParsedRequest(line).request
-        if case .ready(let isVerbose) = request.action { return isVerbose }
+        if request.action == .ready { return request.probe.isVerbose }
         if line.contains("redirect") { return request.mayRedirect }
         if line.contains("initial") { return request.watch?.start == .currentKeys }
         return nil

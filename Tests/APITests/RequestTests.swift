@@ -71,9 +71,7 @@ func built() throws {
     #expect(try ParsedRequest("DELETE /kv/a").request.action == .delete)
     #expect(try ParsedRequest("GET /livez").request.action == .live)
     #expect(try ParsedRequest("GET /healthz").request.action == .live)
-    #expect(try ParsedRequest("GET /readyz").request.action == .ready(isVerbose: false))
-    #expect(try ParsedRequest("GET /readyz?verbose").request.action == .ready(isVerbose: true))
-    #expect(try ParsedRequest("GET /readyz?verbose=false").request.action == .ready(isVerbose: false))
+    #expect(try ParsedRequest("GET /readyz").request.action == .ready)
     #expect(try ParsedRequest("GET /status").request.action == .status)
     #expect(try ParsedRequest("OPTIONS *").request.action == .options(.server))
     for call in [PeerCall.hello, .append, .vote, .preVote, .heartbeat, .timeoutNow, .readIndex] {
@@ -142,7 +140,7 @@ func longestKey() throws {
         ("GET /kv/a?timeout=1s&%74imeout=2s", .unknownParameter),
         ("GET /kv/a?=1", .unknownParameter), ("PUT /kv/a?format=json", .unknownParameter),
         ("DELETE /kv/a?ttl=1s", .unknownParameter), ("GET /kv/a?ttl=1s", .unknownParameter),
-        ("GET /status?x=1", .unknownParameter), ("GET /livez?verbose", .unknownParameter),
+        ("GET /status?x=1", .unknownParameter), ("GET /status?verbose", .unknownParameter),
         ("GET /kv/a?timeout", .badRequest), ("GET /kv/a?timeout=", .badRequest),
         ("GET /kv/a?timeout=0", .badRequest),
         ("GET /kv/a?timeout=61s", .badRequest), ("GET /kv/a?timeout=1x", .badRequest),

@@ -10,7 +10,7 @@ func everyAnswer() throws {
     let parsed = try ParsedRequest("GET /kv/a")
     let some = record()
     let answers: [(ResponseWriter, inout [UInt8]) throws -> Void] = [
-        { $0.appendLive(to: &$1) },
+        { $0.append(Readiness([]), isVerbose: false, to: &$1) },
         { $0.append(Readiness([.init("leader", isOK: true)]), isVerbose: true, to: &$1) },
         { $0.append(Readiness([.init("leader", isOK: false)]), isVerbose: true, to: &$1) },
         { $0.append(Status(node: .init(id: 1, url: "u"), version: "0", role: "leader"), to: &$1) },
@@ -296,7 +296,7 @@ func messageErrors(flaw: Flaw, status: Int, code: ErrorCode) throws {
 
 @Test("probes report ok, one line per check, or the failed checks")
 func probes() throws {
-    let live = try response { $0.appendLive(to: &$1) }
+    let live = try response { $0.append(Readiness([]), isVerbose: false, to: &$1) }
     #expect(live.status == 200)
     #expect(live.content == Array("ok\n".utf8))
     #expect(live["Content-Type"] == "text/plain; charset=utf-8")

@@ -159,8 +159,30 @@ import Testing
         (.keepAlive, String(repeating: "{}", count: 1_001), "3 before"),
         (.unlock, "{}", "2 etcdserver: key is not provided"), (.leader, "{}", "2 election: no leader"),
         (.proclaim, #"{"leader":{"key":<a>,"rev":3}}"#, "2 election: not leader"),
-        (.snapshot, "{}", "12 rast does not support this request: use GET /backup"),
+        (.users, "{}", "12 rast does not support this request: use /cluster/tokens"),
+        (.transfer, "{}", "9 etcdserver: bad leader transferee"), (.range, #"{"limit":1.5}"#, "3 before"),
     ]
+
+    @Test("a transaction is serializable only if it has ranges, and all of them are")
+    func serializable() throws {
+        let local = #"{"request_range":{"key":<a>,"serializable":true}}"#
+        for (text, expected) in [
+            (#"{"success":[\#(local)],"failure":[\#(local)]}"#, true), (#"{"compare":[{"key":<a>}]}"#, false),
+            (#"{"success":[\#(local)],"failure":[{"request_range":{"key":<a>}}]}"#, false),
+            (#"{"success":[{"request_txn":{"success":[\#(local)]}}]}"#, false),
+        ] {
+            guard case .query(_, expected) = try EtcdStore.request(.transaction, text) else {
+                Issue.record("\(text)")
+                continue
+            }
+        }
+    }
+
+    @Test("an integer may have a fraction of zeros, or an exponent")
+    mutating func notations() {
+        let plain = etcd.ask(.range, #"{"key":<a>,"range_end":<z>,"limit":1}"#)
+        #expect(etcd.ask(.range, #"{"key":<a>,"range_end":<z>,"limit":0.10e1}"#) == plain)
+    }
 
     @Test("bad requests get etcd's code and text, and change nothing")
     mutating func errors() {

@@ -15,7 +15,9 @@ extension Failures {
                 if answer.status == 503, words.count > 1 {
                     progress.append(Int(words[1].prefix { $0.isNumber }) ?? -1)
                     // A request may fail once at the moment when the server takes over the port.
-                    let lives = (0..<3).contains { _ in cluster.get(1, "/livez")?.status == 200 }
+                    let lives = ["/livez", "/health?serializable=true"].allSatisfy { path in
+                        (0..<3).contains { _ in cluster.get(1, path)?.status == 200 }
+                    }
                     if !lives { progress.append(-1) }
                 }
                 return answer.status == 200

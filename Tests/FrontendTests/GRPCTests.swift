@@ -28,6 +28,14 @@ struct GRPCTests {
         }
     }
 
+    @Test("the version has three plain numbers, from 3.0.0 on")
+    func versions() {
+        #expect(EtcdVersion("3.6.12")?.description == "3.6.12")
+        for text in ["", "3.5", "3.5.1.2", "v3.5.1", "3.05.1", "3.5.+1", "3..5.1", "3.5.1-rc", "2.3.8"] {
+            #expect(EtcdVersion(text) == nil, "\(text)")
+        }
+    }
+
     @Test("a failed call has its status and its text, and leaves the connection usable")
     func errors() throws {
         let future = http.call("KV/Range", .range("a", revision: 99))
@@ -35,7 +43,7 @@ struct GRPCTests {
         #expect(future["grpc-message"] == "etcdserver: mvcc: required revision is a future revision")
         #expect(http.call("KV/RangeStream", .empty).grpcStatus == 12)
         #expect(http.call("/kv/a", .empty).grpcStatus == 12)
-        #expect(http.call("Maintenance/Snapshot", .empty)["grpc-message"]?.contains("rast backup") == true)
+        #expect(http.call("Cluster/MemberAdd", .empty)["grpc-message"]?.contains("rast members") == true)
         #expect(http.call("KV/Put", .put(.number(5))).grpcStatus == 3)
         for (bytes, status) in [
             ([1, 0, 0, 0, 0], 12), ([0, 0, 0, 0, 2, 8], 3), ([0, 0, 0, 0, 1, 8], 3), ([], 3),

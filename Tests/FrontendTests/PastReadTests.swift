@@ -57,7 +57,7 @@ extension LocalNode {
     func previous() throws {
         let node = try LocalNode.leader()
         let large = String(repeating: "x", count: 70_000)
-        let steps = #"{"add":{"key":"n","by":-10}},{"count":{"prefix":"n"}}"#
+        let steps = #"{"add":{"key":"n","by":-10.0}},{"count":{"prefix":"n"}}"#
         try expect(
             [
                 ("PUT /kv/a?previous \(large)", 201, #""version":1,"previous":null}"#),

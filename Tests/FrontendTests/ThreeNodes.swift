@@ -8,7 +8,7 @@ import RastWire
 
 /// Delivers the messages of consensus, but no forwarded requests.
 final class ThreeNodes {
-    private let nodes: [LocalNode]
+    let nodes: [LocalNode]
     private var unanswered: [(sender: LocalNode, request: PeerRequest)] = []
     /// The messages from and to this node wait.
     var delayed: LocalNode?
@@ -18,8 +18,12 @@ final class ThreeNodes {
     var follower: LocalNode? { nodes.first { !$0.service.state.isLeader } }
 
     /// Waits until the newest format is active.
-    init() throws {
-        nodes = try (1...3).map { try LocalNode(FrontendSettings(node: NodeID($0)), of: 3) }
+    init(storeBytesMax: Int = .max) throws {
+        nodes = try (1...3).map {
+            var settings = FrontendSettings(node: NodeID($0))
+            settings.storeBytesMax = storeBytesMax
+            return try LocalNode(settings, of: 3)
+        }
         for _ in 0..<200 where nodes.contains(where: { $0.service.state.format != .newest }) {
             run(milliseconds: 100)
         }

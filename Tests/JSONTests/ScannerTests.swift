@@ -180,6 +180,19 @@ func integerSpellings(text: String, value: UInt64?) throws {
     #expect(integer(0..<withExponent.count, in: withExponent.span) == value)
 }
 
+@Test("a signed integer has 64 bits, in any notation")
+func signedIntegers() {
+    let cases: [(String, Int64?)] = [
+        ("1.0", 1), ("-25e-1", nil), ("-2.5E1", -25), ("-0.0", 0), ("9223372036854775807.0", .max),
+        ("9223372036854775808", nil), ("-9.223372036854775808e18", .min), ("-9223372036854775809", nil),
+        ("1e19", nil),
+    ]
+    for (text, value) in cases {
+        let bytes = Array(text.utf8)
+        #expect(signedInteger(0..<bytes.count, in: bytes.span) == value, "\(text)")
+    }
+}
+
 @Test("thousandths are exact or cut off, also for numbers of a million digits")
 func scaledIntegers() {
     func thousandths(_ text: String, isCut: Bool = false) -> UInt64? {

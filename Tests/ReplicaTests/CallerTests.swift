@@ -115,6 +115,27 @@ struct CallerTests {
         #expect(member.replica.isReady)
     }
 
+    @Test(
+        "one of several voters stays out of elections if its --join is restored, but follows a leader",
+        arguments: [false, true])
+    func joinsRestored(isRestored: Bool) throws {
+        var member = Member(1, of: [1, 2, 3]) { $0.joinURLs = ["http://9"] }
+        member.advance(100)
+        var answer = report(from: "http://9")
+        (answer.cluster, answer.restoredLogEnd) = (Self.other, isRestored ? LogIndex(2_000_000_000) : nil)
+        let (probe, response) = (try #require(member.replica.contacts.probes.first), answer.encoded)
+        member.replica.receivedResponse(from: probe.id, route: .announce, body: response.span)
+        member.advance(3_000)
+        #expect(member.takeEffects().peerRequests(to: 2, .preVote).isEmpty == isRestored)
+        #expect((member.replica.obstacle == .otherCluster) == isRestored)
+        member.request(
+            by: 2, term: 5, .vote(last: EntryID(term: Term(4), index: LogIndex(9)), isTransfer: false))
+        #expect(member.takeEffects().storesVote == !isRestored)
+        member.request(by: 3, term: 6, .heartbeat(commit: .zero, round: 1))
+        member.advance(300)
+        #expect(member.replica.localReadObstacle == nil)
+    }
+
     @Test("a node with --join whose log is empty does not campaign")
     func emptiedLog() {
         var member = Member(3, of: [3]) { $0.isJoining = true }

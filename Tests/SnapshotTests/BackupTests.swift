@@ -222,10 +222,53 @@ struct BackupTests {
         #expect(backupRefusal(Array(file[second...])) != nil)
         #expect(backupRefusal(file + file) != nil)
         #expect(backupRefusal(file + [0x00])?.problem == .end)
-        #expect(backupRefusal(file + [0x00, 0x00])?.problem == .compression)
+        #expect(backupRefusal(file + [0x01, 0x00])?.problem == .compression)
         #expect(
             backupRefusal(Array("{\"snapshot\":".utf8))?.description == "not gzip, from its first bytes on")
         #expect(backupRefusal([]) != nil)
+    }
+
+    @Test("the trailer for etcdctl may follow, and is verified up to its last byte")
+    func trailer() throws {
+        final class Sum: StreamDigest {
+            var sum: UInt8 = 0
+            func update(_ bytes: Span<UInt8>) { for at in bytes.indices { sum = sum &* 31 &+ bytes[at] } }
+            func finish() -> [UInt8] { Array(repeating: sum, count: 32) }
+        }
+        func problem(_ file: [UInt8], chunkBytes: Int = 7) -> BackupProblem? {
+            var decoder = BackupDecoder(digest: Sum())
+            do throws(BackupError) {
+                for at in stride(from: 0, to: file.count, by: chunkBytes) {
+                    try decoder.feed(file.span.extracting(at..<min(at + chunkBytes, file.count)))
+                }
+                _ = try decoder.finish()
+                return nil
+            } catch {
+                return error.problem
+            }
+        }
+        let plain = backup(sampleStore(3))
+        var trailer = BackupTrailer(Sum())
+        trailer.follow(plain.span)
+        let file = plain + trailer.bytes()
+        #expect(file.count % 512 == 32)
+        for size in [1, 7, plain.count, file.count] { #expect(problem(file, chunkBytes: size) == nil) }
+        #expect(try restored(file).store.count == 3)
+        #expect(problem(file.dropLast()) == .end)
+        #expect(problem(file + [0]) == .trailer)
+        for at in [file.count - 33, file.count - 1] {
+            var changed = file
+            changed[at] ^= 1
+            #expect(problem(changed) == .trailer)
+        }
+    }
+
+    @Test("the refusal of etcd's snapshot names the import")
+    func etcdSnapshot() {
+        let page: [UInt8] = [
+            0, 0, 0, 0, 0, 0, 0, 0, 4, 0, 0, 0, 0, 0, 0, 0, 0xED, 0xDA, 0x0C, 0xED, 2, 0, 0, 0,
+        ]
+        #expect(backupRefusal(page)?.description.contains("rast import --from-etcd") == true)
     }
 
     @Test("a lease with too many keys is refused, also if the backup is only verified")

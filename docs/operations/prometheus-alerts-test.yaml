@@ -134,6 +134,19 @@ tests:
           - {labels: '{alertname="RastCertificateExpires", instance="a"}', value: 1}
           - {labels: '{alertname="RastCertificateExpires", instance="b"}', value: 1}
 
+  - name: tokens that expire in 6 days, in 8 days, and never
+    interval: 15s
+    input_series:
+      - {series: 'up{job="rast", instance="z"}', values: "1x200"}
+      - {series: 'rast_token_expiry_timestamp_seconds{job="rast", instance="a"}', values: "518400x8"}
+      - {series: 'rast_token_expiry_timestamp_seconds{job="later", instance="b"}', values: "691200x8"}
+      - {series: 'rast_token_expiry_timestamp_seconds{job="never", instance="c"}', values: "0x8"}
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples:
+          - {labels: '{alertname="RastTokenExpires", job="rast"}', value: 1}
+
   - name: members differ in their protection and tokens files, and one file is not valid
     interval: 15s
     input_series:

@@ -153,6 +153,14 @@ groups:
           summary: "A certificate or CA of {{ $labels.instance }} of {{ $labels.job }} ends within 7 days, or has ended"
           action: "Find it with `rast cert list`, and renew it: see docs/operations/security.md."
 
+      # All nodes have the cluster's tokens, so it fires once for each cluster.
+      - alert: RastTokenExpires
+        expr: min by (job) (rast_token_expiry_timestamp_seconds > 0) - time() < 7 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "A token of {{ $labels.job }} expires within 7 days"
+          action: "Find it with `rast token list`, and replace it: see docs/operations/security.md."
+
       # Only the node that sent a backup knows of it, until it restarts: 0 means none. A new cluster has 26 hours too.
       - alert: RastNoRecentBackup
         expr: >

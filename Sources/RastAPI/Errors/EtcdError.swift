@@ -95,9 +95,13 @@ extension ResponseWriter {
     }
 
     /// The response to `/health`.
-    public func appendEtcdHealth(_ isHealthy: Bool, to out: inout [UInt8]) {
-        beginEtcd(isHealthy ? 200 : 503, to: &out)
-        end(Array("{\"health\":\"\(isHealthy)\"}".utf8).span, to: &out)
+    public func appendEtcdHealth(problem: String?, to out: inout [UInt8]) {
+        beginEtcd(problem == nil ? 200 : 503, to: &out)
+        let body = JSONWriter.object {
+            $0.field("health", problem == nil ? "true" : "false")
+            $0.field("reason", problem)
+        }
+        end(body.span, to: &out)
     }
 
     /// `cause` is rast's own code. It tells a write that was not applied from one with an unknown outcome.

@@ -87,6 +87,8 @@ public struct Metrics: Sendable {
     public var connectionBytes: UInt64 = 0
     /// The end of the first certificate of this node, in seconds since 1970.
     public var certificateExpiry: UInt64 = 0
+    /// The next end of a valid token, in seconds since 1970.
+    public var tokenExpiry: UInt64 = 0
     public var access = AccessStatus()
     /// The codes of the warnings about members.
     public var warnings: [String] = []
@@ -203,6 +205,9 @@ public struct Metrics: Sendable {
         text.gauge(
             "rast_certificate_expiry_timestamp_seconds",
             "Time at which a certificate of this node expires; 0 without one.", certificateExpiry)
+        text.gauge(
+            "rast_token_expiry_timestamp_seconds",
+            "Time at which the next valid token expires; 0 if none does.", tokenExpiry)
         text.gauge("rast_http_connections", "Number of open connections.", connections)
         text.gauge(
             "rast_http_connection_bytes", "Memory of bodies, responses, watches and old values.",

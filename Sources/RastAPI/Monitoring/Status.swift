@@ -19,6 +19,12 @@ public enum NodeCondition: String, Sendable, CaseIterable {
     case diskFailed = "disk_failed"
 }
 
+/// A problem of a member, by its name in etcd's API.
+public enum Alarm: String, Sendable {
+    case noSpace = "NOSPACE"
+    case corrupt = "CORRUPT"
+}
+
 /// The content of `GET /status`. Values that are nil are omitted.
 public struct Status: Sendable, Equatable {
     /// A node's id, and its URL for clients.
@@ -52,6 +58,8 @@ public struct Status: Sendable, Equatable {
         public var hasStarted = true
         /// The newest format that it reads.
         public var format: UInt64?
+        /// Only etcd's API shows them.
+        public var alarms: [Alarm] = []
 
         public init(id: UInt64, url: String, peerURL: String, isVoter: Bool = true, isSelf: Bool = false) {
             self.id = id
@@ -121,7 +129,10 @@ public struct Readiness: Sendable, Equatable {
         public var isOK: Bool
         /// Why the check fails. If it passes, this is a warning, and usually empty.
         public var detail: String
-        public init(_ name: String, isOK: Bool, detail: String = "") {
+        /// The alarm for which `/health` fails, even if the check passes.
+        public var alarm: Alarm?
+        public init(_ name: String, isOK: Bool, detail: String = "", alarm: Alarm? = nil) {
+            self.alarm = alarm
             self.name = name
             self.isOK = isOK
             self.detail = detail

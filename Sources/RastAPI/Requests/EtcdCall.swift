@@ -7,8 +7,9 @@ public enum EtcdCall: UInt8, CaseIterable, Sendable {
     case keepAlive, grant, revoke, timeToLive, leases
     case watch, members, status, alarm, hash, authenticate
     case lock, unlock, campaign, proclaim, leader, observe, resign
-    /// These are refused with the name of rast's own way. The last two stand for all paths below them.
-    case snapshot, defragment, transfer, memberChange, users
+    case snapshot, defragment, transfer, hashOfKeys
+    /// These are refused with the name of rast's own way. They stand for all paths below them.
+    case memberChange, users
 
     /// The path after the prefix with the version.
     public var path: StaticString {
@@ -39,6 +40,7 @@ public enum EtcdCall: UInt8, CaseIterable, Sendable {
         case .snapshot: "maintenance/snapshot"
         case .defragment: "maintenance/defragment"
         case .transfer: "maintenance/transfer-leadership"
+        case .hashOfKeys: "maintenance/hashkv"
         case .memberChange: "cluster/member/"
         case .users: "auth/"
         }
@@ -73,6 +75,7 @@ public enum EtcdCall: UInt8, CaseIterable, Sendable {
         case .snapshot: "/etcdserverpb.Maintenance/Snapshot"
         case .defragment: "/etcdserverpb.Maintenance/Defragment"
         case .transfer: "/etcdserverpb.Maintenance/MoveLeader"
+        case .hashOfKeys: "/etcdserverpb.Maintenance/HashKV"
         case .memberChange: "/etcdserverpb.Cluster/Member"
         case .users: "/etcdserverpb.Auth/"
         }

@@ -50,7 +50,7 @@ extension Request {
         switch details {
         case .key(let options): options.isHistory
         case .listing(let listing): listing.parameters.isHistory
-        case .nothing, .member, .watch, .wait: false
+        case .nothing, .member, .probe, .watch, .wait: false
         }
     }
 
@@ -60,7 +60,7 @@ extension Request {
         switch details {
         case .key(let options): options.hasPrevious || options.amount != nil
         case .listing(let listing): listing.parameters.hasPrevious
-        case .nothing, .member, .watch, .wait: false
+        case .nothing, .member, .probe, .watch, .wait: false
         }
     }
 

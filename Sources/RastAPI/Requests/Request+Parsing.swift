@@ -122,7 +122,9 @@ extension Request {
             // Every node serves watches itself.
             mayRedirect = false
             bodyBytesMax = min(bodyBytesMax, Request.objectBytesMax)
-        case .etcd: return readEtcd(head, in: bytes, limits: limits)
+        case .etcd:
+            if route == .health { details = .probe(try Probe(head, in: bytes)) }
+            return readEtcd(head, in: bytes, limits: limits)
         case .snapshot: bodyBytesMax = 0
         case .metrics, .openapi, .dashboard: coding = ContentCoding(acceptedBy: head, in: bytes)
         case .live, .ready, .status, .token, .options: break
@@ -135,6 +137,8 @@ extension Request {
     private mutating func readDetails(_ head: borrowing RequestHead, in bytes: Span<UInt8>) throws(Refusal) {
         if action == .list || action == .deleteRange || action == .leases {
             try readListing(head, in: bytes)
+        } else if action == .live || action == .ready {
+            details = .probe(try Probe(head, in: bytes))
         } else if action == .watch {
             try readWatch(head, in: bytes)
         } else if head.query != nil {

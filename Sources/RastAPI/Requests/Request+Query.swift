@@ -5,7 +5,7 @@ internal import RastKeyValue
 
 /// The query parameters of all routes.
 private enum QueryParameter: UInt8, CaseIterable {
-    case timeout, redirect, format, consistency, verbose
+    case timeout, redirect, format, consistency
     case ttl, lease, wait, after, minRevision, maxStaleness, force
     case prefix, start, end, limit, keys, delimiter, reverse, cursor, all
     case key, since, initial
@@ -17,7 +17,6 @@ private enum QueryParameter: UInt8, CaseIterable {
         case .redirect: "redirect"
         case .format: "format"
         case .consistency: "consistency"
-        case .verbose: "verbose"
         case .ttl: "ttl"
         case .lease: "lease"
         case .wait: "wait"
@@ -58,7 +57,6 @@ private enum QueryParameter: UInt8, CaseIterable {
         case .wait, .after, .at: action == .read || action == .list
         case .history: [.read, .list, .delete, .deleteRange].contains(action)
         case .ttl, .lease, .add: action == .put
-        case .verbose: if case .ready = action { true } else { false }
         case .prefix where action == .watch: true
         case .key, .since, .initial: action == .watch
         case .prefix, .start, .end: action == .list || action == .deleteRange
@@ -72,7 +70,7 @@ private enum QueryParameter: UInt8, CaseIterable {
     /// Whether it is a property of the request itself. Its value is then read without a copy.
     var isRequestProperty: Bool {
         switch self {
-        case .timeout, .redirect, .format, .consistency, .verbose, .ttl, .lease, .minRevision, .maxStaleness,
+        case .timeout, .redirect, .format, .consistency, .ttl, .lease, .minRevision, .maxStaleness,
             .force:
             true
         case .wait, .after, .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .cursor, .all, .key,
@@ -128,7 +126,7 @@ extension Request {
                     throw Refusal.badRequest("after is a revision, a number up to 9007199254740991.")
                 }
                 after = Revision(revision)
-            case .timeout, .redirect, .format, .consistency, .verbose, .ttl, .lease, .minRevision,
+            case .timeout, .redirect, .format, .consistency, .ttl, .lease, .minRevision,
                 .maxStaleness, .force:
                 try read(name, value.span)
             }
@@ -218,8 +216,6 @@ extension Request {
                 throw Refusal.badRequest("max-staleness is a time up to 24h, as in max-staleness=500ms.")
             }
             stalenessBits = UInt32(time)
-        case .verbose:
-            self = replacing(.ready(isVerbose: try flag(value, of: name)))
         case .minRevision:
             guard let revision = unsignedInteger(0..<value.count, in: value) else {
                 throw Refusal.badRequest("min-revision is a revision, a number up to 9007199254740991.")
@@ -294,7 +290,7 @@ extension Request {
                 throw Refusal.badRequest("delimiter is text of at least one character, such as /.")
             }
             list.delimiter = value
-        case .timeout, .redirect, .format, .consistency, .verbose, .ttl, .lease, .wait, .after, .minRevision,
+        case .timeout, .redirect, .format, .consistency, .ttl, .lease, .wait, .after, .minRevision,
             .maxStaleness, .force,
             .cursor:
             break
@@ -306,18 +302,16 @@ extension Request {
         self.leaseOrTTL = leaseOrTTL
     }
 
-    /// The value of a flag as clients write it. An empty one means `true`: some libraries write `keys=` for a
-    /// name without a value.
     private func flag(_ value: Span<UInt8>, of name: QueryParameter) throws(Refusal) -> Bool {
-        if value.isEmpty { return true }
-        if let isOn = Notation.isOn(value) { return isOn }
-        throw Refusal.badRequest("\(name.text) is true, yes, on or 1, or else false, no, off or 0.")
+        try Self.flag(value, named: name.text)
     }
 
-    private func replacing(_ action: RequestAction) -> Request {
-        var request = Request(action, route)
-        request.bodyBytesMax = bodyBytesMax
-        return request
+    /// The value of a flag as clients write it. An empty one means `true`: some libraries write `keys=` for a
+    /// name without a value.
+    static func flag(_ value: Span<UInt8>, named name: StaticString) throws(Refusal) -> Bool {
+        if value.isEmpty { return true }
+        if let isOn = Notation.isOn(value) { return isOn }
+        throw Refusal.badRequest("\(name) is true, yes, on or 1, or else false, no, off or 0.")
     }
 }
 

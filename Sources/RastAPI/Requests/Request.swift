@@ -90,11 +90,13 @@ public struct Request: Sendable {
         case wait(WaitRequest)
         case key(KeyOptions)
         indirect case member(UInt64)
+        indirect case probe(Probe)
     }
 
     /// The parameters of a list or a range delete.
     public var listing: ListRequest? { if case .listing(let listing) = details { listing } else { nil } }
     public var keyOptions: KeyOptions? { if case .key(let options) = details { options } else { nil } }
+    public var probe: Probe { if case .probe(let probe) = details { probe } else { Probe() } }
     /// The parameters of a watch.
     public var watch: WatchRequest? { if case .watch(let watch) = details { watch } else { nil } }
     /// The parameters of a read that waits for a change.
@@ -102,7 +104,7 @@ public struct Request: Sendable {
         switch details {
         case .wait(let wait): wait
         case .listing(let listing): listing.wait
-        case .nothing, .watch, .key, .member: nil
+        case .nothing, .watch, .key, .member, .probe: nil
         }
     }
     /// Whether the response is a JSON object (`format=json`).

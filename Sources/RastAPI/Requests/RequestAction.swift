@@ -27,7 +27,7 @@ public enum RequestAction: Sendable, Equatable {
     case keepAlive
     /// `/livez` and `/healthz`.
     case live
-    case ready(isVerbose: Bool)
+    case ready
     case status, metrics, openapi, dashboard
     /// `/token`: the name and the rights of the caller's token.
     case token
@@ -59,7 +59,7 @@ extension RequestAction {
             case .key:
                 method == .put || method == .post ? .put : method == .delete ? .delete : .read
             case .livez, .healthz: .live
-            case .readyz: .ready(isVerbose: false)
+            case .readyz: .ready
             case .peer(let call): .peer(call)
             case .list: method == .delete ? .deleteRange : .list
             case .transaction: .transaction

@@ -36,7 +36,7 @@ extension TransactionReader {
                 try checkWritten(key ?? [])
             case 1:
                 guard case .number(let digits) = try next(body),
-                    let number = counterValue(body.extracting(digits))
+                    let number = signedInteger(digits, in: body)
                 else { throw bad("an integer of 64 bits was expected") }
                 amount = number
             default:

@@ -80,11 +80,6 @@ public struct ResponseWriter: Sendable {
 }
 
 extension ResponseWriter {
-    /// `200`: the process is running.
-    public func appendLive(to out: inout [UInt8]) {
-        append(Self.plainText, Array("ok\n".utf8), to: &out)
-    }
-
     /// `204` with the methods of the route. etcd's routes answer `200`, as etcd does.
     public func appendOptions(_ route: Route, to out: inout [UInt8]) {
         if route.isEtcd {

@@ -153,6 +153,13 @@ struct AccessControl {
                 == true
     }
 
+    /// The earliest end among the tokens that are still valid.
+    var nextExpiry: Timestamp? {
+        let fromFile = credentials.tokens?.valid.filter { clusterTokens?.token(withHash: $0.hash) == nil }
+        return ((clusterTokens?.valid ?? []) + (fromFile ?? [])).filter { !isExpired($0) }
+            .compactMap(\.expires).min()
+    }
+
     // Peers -----------------------------------------------------------------------------------------------
 
     /// The proof of a message is checked with its body, and the host of a certificate by the service.

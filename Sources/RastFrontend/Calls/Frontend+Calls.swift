@@ -119,7 +119,8 @@ extension Frontend {
             deliver(toAPI: result, id)
         // The change has taken effect, whatever has happened to its token since.
         case .memberChange: deliver(toAPI: result, id)
-        case .members where calls[id].request.action == .transfer: deliver(toAPI: result, id)
+        case .members where calls[id].request.action == .transfer || calls[id].request.etcdCall == .transfer:
+            deliver(toAPI: result, id)
         default: if calls.keepsAccess(id) { deliver(toAPI: result, id) }
         }
     }

@@ -168,16 +168,21 @@ extension Frontend {
         calls[id].message.awaitsContinue = false
         // The messages of a duplex call pile up only while their client does not read the responses.
         let bytesMax = calls[id].request.bodyBytesMax
-        guard stream.body.count + data.count <= (calls[id].isDuplex ? 4 * bytesMax : bytesMax) else {
-            return refuseBody(id, calls[id].isDuplex ? .bodyMemoryFull : .tooLarge(bytesMax: bytesMax))
-        }
+        let bodyBytesMax = calls[id].isDuplex ? 4 * bytesMax : bytesMax
         if stream.body.isEmpty { stream.pendingSince = now }
         stream.body.append(capacity: data.count) { $0.write(bytes: data) }
-        guard holdsInput(of: stream, id), calls[id].isDuplex else { return }
-        if stream.body.count > bytesMax, !stream.hasMessages {
-            return refuseBody(id, .tooLarge(bytesMax: bytesMax))
+        do throws(Refusal) {
+            if calls[id].message.isGRPC {
+                try stream.intake.advance(
+                    in: &stream.body, messageBytesMax: bytesMax, bodyBytesMax: bodyBytesMax)
+            }
+        } catch {
+            return refuseBody(id, error)
         }
-        if stream.hasMessages { wake(id) }
+        guard stream.body.count <= bodyBytesMax else {
+            return refuseBody(id, calls[id].isDuplex ? .bodyMemoryFull : .tooLarge(bytesMax: bytesMax))
+        }
+        if holdsInput(of: stream, id), calls[id].isDuplex, stream.hasMessages { wake(id) }
     }
 
     /// A duplex call has messages, or the end of its request.

@@ -23,6 +23,7 @@ final class HTTP2Stream: Transport {
     @safe @exclusivity(unchecked) var head: [UInt8] = []
     /// The part of the body that has arrived, and that the call has not taken.
     @safe @exclusivity(unchecked) var body: [UInt8] = []
+    @safe @exclusivity(unchecked) var intake = GRPCIntake()
     /// When the oldest part of a duplex call's ``body`` arrived, or when the call last took one.
     @safe @exclusivity(unchecked) var pendingSince: UInt64 = 0
     /// Whether the request is complete.
@@ -57,6 +58,7 @@ final class HTTP2Stream: Transport {
     /// Drops the request.
     func clear() {
         head.removeAll(keepingCapacity: head.capacity <= Self.smallBytesMax)
+        intake = GRPCIntake()
         body.removeAll(keepingCapacity: body.capacity <= Self.smallBytesMax)
     }
 
@@ -72,6 +74,7 @@ final class HTTP2Stream: Transport {
     func takeMessages(batchBytes: Int) -> [UInt8]? {
         let count = messageBytes(batchBytes: batchBytes)
         if count == 0 { return nil }
+        intake.removeFirst(count)
         if count == body.count { return exchange(&body, with: []) }
         defer { body.removeFirst(count) }
         return Array(body[..<count])

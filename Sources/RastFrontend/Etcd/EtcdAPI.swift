@@ -29,6 +29,7 @@ enum EtcdAPI {
             case .keepAlive(let leases): start(EtcdKeepAliveCall(leases, in: call.body), call)
             case .enqueue(let candidate): start(EtcdLockCall(procedure, candidate), call)
             case .observe(let prefix): start(EtcdObserveCall(prefix: prefix), call)
+            case .maintenance(let task): start(EtcdMaintenanceCall(task), call)
             default: start(EtcdUnaryCall(procedure, request), call)
             }
         } catch {
@@ -69,10 +70,7 @@ private final class EtcdHealthCheck: CallHandler {
     func checkRights(_ call: borrowing CallContext) {}
 
     func receive(_ result: ServiceResult, _ call: borrowing CallContext) {
-        guard case .readiness(let checks) = result else { return }
-        let isReady = Readiness(checks).isReady && !call.isLeaving
-        guard call.message.isGRPC else { return call.respond { $0.appendEtcdHealth(isReady, to: &$1) } }
-        call.respond(Response(message: EtcdResponses.health(isServing: isReady)))
+        if case .readiness(let checks) = result { call.respondToProbe(checks) }
     }
 }
 

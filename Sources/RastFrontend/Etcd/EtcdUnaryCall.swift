@@ -48,7 +48,8 @@ final class EtcdUnaryCall: CallHandler {
             call.write(.revoke(lease: lease, within: call.caller?.token?.writablePrefixes, nil))
         case .timeToLive(let lease, _): call.ask(.read(.lease(lease), .onLeader))
         case .authenticate(let name, let password): authenticate(name, password, call)
-        case .watch, .keepAlive, .enqueue, .observe: preconditionFailure("these have handlers of their own")
+        case .watch, .keepAlive, .enqueue, .observe, .maintenance:
+            preconditionFailure("these have handlers of their own")
         }
     }
 
@@ -80,11 +81,9 @@ final class EtcdUnaryCall: CallHandler {
         case .status(let status):
             let header = call.header(at: Revision(status.revision))
             let message =
-                switch procedure {
-                case .members: header.members(call.host.etcdMembers(status.members))
-                case .alarm: header.alarms(status)
-                default: header.status(status, version: call.settings.etcdVersion.description)
-                }
+                procedure == .members
+                ? header.members(call.host.etcdMembers(status.members))
+                : header.status(status, version: call.settings.etcdVersion.description)
             call.respond(Response(message: message))
         case .leaderResponse(let response):
             if procedure == .grant {

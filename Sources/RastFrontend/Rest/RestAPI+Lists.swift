@@ -1,4 +1,4 @@
-// Responses from a copy of the store: lists, backups, and reads at a past revision (http-api.md §2, §8).
+// Responses from a copy of the store: lists, and reads at a past revision (http-api.md §2).
 internal import RastAPI
 internal import RastHTTP
 internal import RastKeyValue
@@ -50,7 +50,7 @@ extension RestAPI {
         }
         guard listing.isStream else { return respondPage(listing, store, staleness, call) }
         let isGzip = compresses(listing, store, call.request.coding, now: now)
-        let chunkBytes = reservedBytes(forChunks: CompressedList.chunkBytes, of: store, call)
+        let chunkBytes = call.reservedBytes(forChunks: CompressedList.chunkBytes, of: store)
         let bytes = isGzip ? BackgroundResponse.deflaterBytes + chunkBytes : LineStream.chunkBytes
         if !call.message.isHead, !call.reserve(bytes) {
             return call.refuse(.bodyMemoryFull)
@@ -73,13 +73,6 @@ extension RestAPI {
         call.respond(
             BackgroundResponse(
                 source, .list, bytesHeld: BackgroundResponse.deflaterBytes, chunkBytes: chunkBytes))
-    }
-
-    /// The memory for a chunk that another thread makes. It ends with a whole value, which may be Base64.
-    private static func reservedBytes(
-        forChunks bytes: Int, of store: Store, _ call: borrowing CallContext
-    ) -> Int {
-        call.shares.required(for: bytes + min(call.settings.valueBytesMax, store.bytes) / 3 * 4)
     }
 
     private static func respondPage(
@@ -110,23 +103,5 @@ extension RestAPI {
         var (walk, lines) = (ListWalk(listing), [UInt8]())
         walk.appendLines(from: store, now: now, bytesMax: CompressibleResponse.compressedBytesMin, to: &lines)
         return coding.compresses(bodyBytes: walk.isOver ? lines.count : .max)
-    }
-
-    static func backUp(
-        _ metadata: SnapshotMetadata, _ store: Store, _ staleness: Staleness?,
-        _ call: borrowing CallContext
-    ) {
-        if !call.message.isHead, !call.currentCounts().beginBackup() {
-            return call.refuse(.tooManyBackups)
-        }
-        let hasChunks = call.beginChunks {
-            $0.appendBackupHead(storeRevision: store.revision, staleness: staleness, to: &$1)
-        }
-        guard hasChunks else { return }
-        let now = Timestamp(seconds: Int(call.host.clocks.wallClockMilliseconds / 1_000))
-        let response = BackgroundResponse(
-            BackupSource(metadata, store, at: now), .backup, bytesHeld: BackgroundResponse.deflaterBytes,
-            chunkBytes: reservedBytes(forChunks: BackupSource.chunkBytes, of: store, call))
-        call.respond(response)
     }
 }

@@ -36,7 +36,10 @@ extension RestAPI {
             if call.postpone() { return }
             let isQuery = call.request.action == .transaction
             if isQuery { evaluate(in: store, call) } else { read(from: store, staleness, call) }
-        case .backup(let metadata, let store, let staleness): backUp(metadata, store, staleness, call)
+        case .backup(let metadata, let store, let staleness):
+            call.sendBackup(
+                metadata, store,
+                head: { $0.appendBackupHead(storeRevision: store.revision, staleness: staleness, to: &$1) })
         case .leases(let store, let times):
             // A keepalive cannot be repeated later: it counts from the moment of its request.
             if call.request.action == .keepAlive || !call.postpone() {
@@ -46,13 +49,14 @@ extension RestAPI {
         case .status(var status):
             status.watchers = UInt64(call.currentCounts().watchers)
             call.respond { $0.append(status, to: &$1) }
-        case .readiness(let checks): respondReadiness(checks, call)
+        case .readiness(let checks): call.respondToProbe(checks)
         case .memberChange(let response): call.respond { $0.append(response, to: &$1) }
         case .members(let members): call.respond { $0.append(members: members, to: &$1) }
         case .metrics(var metrics):
             if call.postpone() { return }
             call.currentCounts().addCounts(to: &metrics)
             metrics.certificateExpiry = call.access.credentials.certificateExpiry
+            metrics.tokenExpiry = UInt64(call.access.nextExpiry?.seconds ?? 0)
             var body: [UInt8] = []
             metrics.append(to: &body)
             call.respond(.metrics, body)
@@ -166,15 +170,5 @@ extension RestAPI {
 
     static func respondLeaseNotFound(_ revision: Revision, _ call: borrowing CallContext) {
         call.respond { $0.append(.leaseAbsent, storeRevision: revision, to: &$1) }
-    }
-
-    private static func respondReadiness(_ checks: [Readiness.Check], _ call: borrowing CallContext) {
-        var readiness = Readiness(checks)
-        if call.isLeaving {
-            readiness.checks.append(
-                Readiness.Check("stopping", isOK: false, detail: "this node is shutting down"))
-        }
-        let isVerbose = call.request.action == .ready(isVerbose: true)
-        call.respond { $0.append(readiness, isVerbose: isVerbose, to: &$1) }
     }
 }

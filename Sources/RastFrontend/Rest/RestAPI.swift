@@ -126,7 +126,9 @@ enum RestAPI {
         case .ready: call.ask(.readiness)
         case .status: call.ask(.status)
         case .metrics: call.ask(.metrics)
-        case .live: call.respond { $0.appendLive(to: &$1) }
+        case .live:
+            let probe = call.request.probe
+            call.respond { $0.append(probe.liveness, isVerbose: probe.isVerbose, to: &$1) }
         case .token:
             let token = call.caller?.token
             call.respond { $0.append(token: token, to: &$1) }

@@ -7,6 +7,7 @@ internal import RastAccess
 internal import RastFrontend
 internal import RastNetwork
 internal import RastService
+internal import RastSnapshot
 internal import RastTLS
 
 /// The parts of a node that all its frontends share.
@@ -55,6 +56,7 @@ private struct ThreadHost: FrontendHost {
     func audit(_ line: [UInt8], from sender: String) { auditLog?.append(line, from: sender) }
     func etcdMembers(_ members: [Status.Member]) -> [Status.Member] { etcd.reachable(members) }
     func sha256(_ bytes: [UInt8]) -> [UInt8] { Crypto.sha256(bytes) }
+    func beginSHA256() -> any StreamDigest { SHA256Digest() }
     func randomBytes(_ count: Int) -> [UInt8] { Crypto.randomBytes(count) }
     func wake(frontend number: Int) { resources.bells[number].ring() }
     func pause() { usleep(50) }

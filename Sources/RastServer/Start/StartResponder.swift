@@ -29,7 +29,7 @@ final class StartProgress: Sendable {
 /// A thread that serves the listener until the event loop does, so that no probe takes a long start for a
 /// dead node.
 ///
-/// Each connection gets one response: `/livez` gets 200, and `/readyz` and everything else 503.
+/// Each connection gets one response: a probe of liveness gets 200, and everything else 503.
 final class StartResponder: Sendable {
     private let isOver = Atomic(false)
     /// Has an element once the thread has ended.
@@ -192,13 +192,15 @@ final class StartResponder: Sendable {
             do throws(Refusal) {
                 if !hasTLS, limits.originPolicy?.schemes == .https { throw .tlsRequired }
                 let request = try Request(head, in: bytes, limits: limits, scratch: &scratch)
+                let probe = request.probe
+                let checks = [RastAPI.Readiness.Check("recovery", isOK: false, detail: detail)]
                 switch request.action {
-                case .live: answer.appendLive(to: &out)
+                case .live: answer.append(probe.liveness, isVerbose: probe.isVerbose, to: &out)
                 // A browser asks first, and then gets the error that the page can read.
                 case .options(let route): answer.appendOptions(route, to: &out)
-                case .ready(let isVerbose):
-                    let check = RastAPI.Readiness.Check("recovery", isOK: false, detail: detail)
-                    answer.append(RastAPI.Readiness([check]), isVerbose: isVerbose, to: &out)
+                case .ready: answer.append(probe.readiness(checks), isVerbose: probe.isVerbose, to: &out)
+                case .etcd where request.route == .health:
+                    answer.appendEtcdHealth(problem: probe.healthProblem(checks), to: &out)
                 default: answer.append(.notReady(detail + "; nothing was applied"), to: &out)
                 }
             } catch {

@@ -35,9 +35,10 @@ public final class LocalNode {
         let recovered = try RecoveredNode(start, from: EmptyStorage()) { _ in
             preconditionFailure("an empty disk has no snapshot")
         }
-        let options = Replica.Options(
+        var options = Replica.Options(
             node: settings.node, peers: (1...count).map { NodeID($0) },
             url: Array("http://127.0.0.1:800\(settings.node)".utf8))
+        options.storeBytesMax = settings.storeBytesMax
         let host = MemoryHost()
         var replica = Replica(settings: options, recovered: recovered.origin, seed: settings.node.rawValue)
         if credentials.tokens != nil { replica.protection.report = .init(.tokensFile, fileHash: [0x30]) }

@@ -7,6 +7,7 @@ internal import RastIO
 public import RastKeyValue
 internal import RastReplica
 public import RastService
+public import RastSnapshot
 internal import RastWire
 
 /// The two directions of one connection.
@@ -120,6 +121,8 @@ public final class MemoryHost: FrontendHost, Clocks {
         return (0..<32).map { _ in UInt8(truncatingIfNeeded: random.next()) }
     }
 
+    public func beginSHA256() -> any StreamDigest { CollectingDigest(sha256) }
+
     public func randomBytes(_ count: Int) -> [UInt8] {
         (0..<count).map { _ in UInt8(truncatingIfNeeded: random.next()) }
     }
@@ -146,6 +149,16 @@ public final class MemoryHost: FrontendHost, Clocks {
         credentials.tokens = TokenSet(tokens: tokens)
         return credentials
     }
+}
+
+private final class CollectingDigest: StreamDigest {
+    private var all: [UInt8] = []
+    private let hash: ([UInt8]) -> [UInt8]
+
+    init(_ hash: @escaping ([UInt8]) -> [UInt8]) { self.hash = hash }
+
+    func update(_ bytes: Span<UInt8>) { all += bytes.indices.map { bytes[$0] } }
+    func finish() -> [UInt8] { hash(all) }
 }
 
 struct AnyAddress: AddressRules {

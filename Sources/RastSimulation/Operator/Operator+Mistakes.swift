@@ -280,12 +280,26 @@ extension Operator {
         then { machine.start() }
         // A minority of the old cluster cannot serve, so it stops nothing.
         if runningCount <= 1, machine.flags.peers.isEmpty { expectWrites() } else { wait(2_000...6_000) }
+        if runningCount == 0, machine.flags.peers.isEmpty { joinWithOldData(rest, at: machine) }
         then { [self] in
             for other in rest { other.stop() }
             if runningCount > 1 { checker.expect(restored: cluster.high) }
             grow(from: machine, peers: machine.flags.peers.isEmpty && happens(700_000) ? nil : named)
         }
         heal()
+    }
+
+    /// The old members get `--join` of the restored node, but keep their directories.
+    private func joinWithOldData(_ old: [Machine], at restored: Machine) {
+        for machine in old {
+            wait(0...500)
+            then {
+                machine.flags = NodeFlags(join: [restored.url])
+                machine.start()
+            }
+        }
+        wait(4_000...6_000)
+        expectWrites()
     }
 
     /// Empties all nodes, but starts one of them while an old one still answers.

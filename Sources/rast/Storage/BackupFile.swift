@@ -3,6 +3,7 @@ internal import ArgumentParser
 internal import Glibc
 internal import RastJSON
 internal import RastKeyValue
+internal import RastServer
 internal import RastSnapshot
 internal import RastWire
 
@@ -28,7 +29,7 @@ struct BackupFile {
         let isSized = fstat(raw, &status) == 0 && status.st_mode & S_IFMT == S_IFREG && status.st_size > 0
         var bar = ProgressBar("reading")
         defer { bar.clear() }
-        var decoder = BackupDecoder(keepsRecords: keepsRecords)
+        var decoder = BackupDecoder(keepsRecords: keepsRecords, digest: SHA256Digest())
         var chunk = [UInt8](repeating: 0, count: 1 << 20)
         do throws(BackupError) {
             while true {

@@ -256,6 +256,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case restoredNodeIgnoresOldLeader
     /// A node with data does not ask the URLs in its `--join` (rule 35).
     case joinFlagIgnored
+    /// Old members elect a leader although their `--join` names a restored cluster (rule 35).
+    case oldMembersReviveCluster
     /// A node with `--join` and an empty log is its own only voter (rule 35).
     case joinedNodeElectsItself
     /// A follower limits appends by its own `--max-value-size` (rule 36).

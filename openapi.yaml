@@ -2089,13 +2089,14 @@ components:
         detail: { type: string, description: The same for people. }
     RepeatedTimes:
       type: array
-      description: The periods that a leader's clock went back over. Their times name no state.
+      description: The periods whose times name no state, because a leader's clock went back or 0.3.0 wrote them.
       items:
         type: object
-        required: [from, to]
+        required: [from, to, detail]
         properties:
           from: { $ref: '#/components/schemas/Time' }
           to: { $ref: '#/components/schemas/Time' }
+          detail: { type: string }
     Changes:
       type: object
       required: [changes]
@@ -2541,7 +2542,7 @@ components:
             type: object
             required: [code, message]
             properties:
-              code: { type: string, enum: [even_voters, member_down, member_not_started, learner_behind, member_outdated, format_held_back, removed, member_stuck, writes_stalled, behind, not_admitted, other_cluster, outdated_disk, damaged, wiped, wrong_state, disk_full, disk_failed, store_full, less_protected, tokens_differ, tokens_reload_failed, past_limits_differ, past_shortened, versions_dropped] }
+              code: { type: string, enum: [even_voters, member_down, member_not_started, learner_behind, member_outdated, format_held_back, removed, member_stuck, writes_stalled, behind, not_admitted, other_cluster, outdated_disk, damaged, wiped, wrong_state, disk_full, disk_failed, store_full, less_protected, tokens_differ, tokens_reload_failed, past_limits_differ, past_exceeds_disk, past_shortened, versions_dropped] }
               member: { type: integer, format: int64 }
               message: { type: string }
               command: { type: string, description: The command that helps. }

@@ -42,3 +42,18 @@ public struct KeyRange: Hashable, Sendable {
         return KeyRange(start: start.lexicographicallyPrecedes(next) ? next : start, end: end)
     }
 }
+
+/// The prefix of the innermost folder that has this key; empty outside of folders.
+func folder(of key: some BidirectionalCollection<UInt8>) -> [UInt8] {
+    key.lastIndex(of: UInt8(ascii: "/")).map { Array(key[...$0]) } ?? []
+}
+
+extension KeyRange {
+    /// The prefix of the innermost folder that has the whole range.
+    var enclosingFolder: [UInt8] {
+        guard let end else { return [] }
+        let shared = zip(start, end).prefix { $0 == $1 }.count
+        let wider = folder(of: start.prefix(shared + 1))
+        return KeyRange(prefix: wider).end == end ? wider : folder(of: start.prefix(shared))
+    }
+}

@@ -1,26 +1,26 @@
 // Chooses how much of the past the cluster keeps, and warns when that is less than expected (rule 40).
 internal import RaftCore
-internal import RastKeyValue
+public import RastKeyValue
 internal import RastWire
 
 /// The limits of versions and history that this node proposes as leader.
 public struct PastLimits: Sendable {
-    private(set) var versionBytes: Int
-    private(set) var history: Store.HistoryLimits
+    public private(set) var versionBytes: Int
+    public private(set) var history: Store.HistoryLimits
     /// Warnings that have begun, until the host has logged them.
     public var news: [String] = []
     fileprivate(set) var warnings: [MemberWarning] = []
     var nextReview = Instant(nanoseconds: 0)
     /// See ``PastReport/diskBytes``.
     fileprivate var diskBytes = Self.unlimited
-    /// The space for the past on the disks that writes need. It follows them with hysteresis.
+    /// The space for the past on the disks of a majority. It follows them with hysteresis.
     private var spaceBytes = Self.unlimited
     /// The store's count of displaced versions, and when it last rose.
     fileprivate var displaced: (count: Int, at: Instant?)
 
     fileprivate static let unlimited = 1 << 50
     /// A smaller past frees no space that is worth its loss.
-    private static let spaceBytesMin = 2 << 20
+    fileprivate static let spaceBytesMin = 2 << 20
 
     init(_ settings: Replica.Options, _ store: borrowing Store) {
         (versionBytes, history) = (settings.versionBytesMax, settings.store)
@@ -47,6 +47,8 @@ public struct PastLimits: Sendable {
 extension Replica {
     /// The time for which `/status` warns of displaced versions.
     private static let displacedWarningTime = Interval.milliseconds(600_000)
+    /// A voter that is silent for longer is not restarting, so writes need the disks of the others.
+    private static let absenceTime = Interval.milliseconds(30_000)
 
     /// Reports the space that this node's files may take: their present size, and the free space beyond
     /// `--disk-reserve`.
@@ -68,28 +70,40 @@ extension Replica {
         id == settings.node ? ownPastReport : contacts[id]?.report?.past
     }
 
-    /// The highest number that a majority of the voters allows. `unknown` stands in for a missing report.
-    private func majority(_ number: (PastReport) -> Int, unknown: Int) -> Int {
-        let numbers = raft.membership.voters.map { pastReport(of: $0).map(number) ?? unknown }.sorted(by: >)
-        return numbers.isEmpty ? unknown : numbers[numbers.count / 2]
+    /// The highest budget of versions that a majority of the voters allows. So one member with a small budget
+    /// does not drop the versions of all, by leading for a moment.
+    private var majorityVersionBytes: Int {
+        let unknown = store.versions.summary?.bytesMax ?? settings.versionBytesMax
+        let budgets = raft.membership.voters.map { pastReport(of: $0)?.versionBytes ?? unknown }.sorted(by: >)
+        return min(budgets.isEmpty ? unknown : budgets[budgets.count / 2], Versions.bytesRange.upperBound)
+    }
+
+    /// The space for the past on the disks of a majority. Writes need no other disk: a full leader transfers
+    /// its leadership. So one disk that fills up, perhaps with other files, does not end the undo of all.
+    private var majorityDiskBytes: Int {
+        let voters = raft.membership.voters
+        let present = voters.filter { id in
+            id == settings.node || raft.progress(of: id).map { now - $0.lastHeard < Self.absenceTime } ?? true
+        }
+        let sizes = (present.count > voters.count / 2 ? present : voters)
+            .map { pastReport(of: $0)?.diskBytes ?? PastLimits.unlimited }.sorted(by: >)
+        return sizes.isEmpty ? PastLimits.unlimited : sizes[voters.count / 2]
     }
 
     /// Called once a second, after a measurement of the disk, and when this node becomes the leader.
     mutating func reviewPastLimits() {
         past.nextReview = now + .milliseconds(1_000)
-        // One member with a small budget must not drop the versions of all, by leading for a moment.
-        var versions = settings.versionBytesMax
-        if logFormat >= .folderVersions {
-            let agreed = majority(\.versionBytes, unknown: store.versions.summary?.bytesMax ?? versions)
-            versions = min(agreed, Versions.bytesRange.upperBound)
-        }
-        let space = min(past.diskBytes, majority(\.diskBytes, unknown: PastLimits.unlimited))
+        let versions = logFormat >= .folderVersions ? majorityVersionBytes : settings.versionBytesMax
+        let space = majorityDiskBytes
         past.fit(versions, settings.store, into: space)
         let count = store.versions.displacedCount
         past.displaced = (count, count > past.displaced.count ? now : past.displaced.at)
-        let warnings = [differentLimitsWarning, shortenedWarning(from: versions), displacedWarning]
-            .compactMap(\.self)
-        let begun = warnings.filter { new in !past.warnings.contains { $0.code == new.code } }
+        let warnings =
+            [differentLimitsWarning, shortenedWarning(from: versions, to: space), displacedWarning]
+            .compactMap(\.self) + smallDiskWarnings(beside: space)
+        let begun = warnings.filter { new in
+            !past.warnings.contains { $0.code == new.code && $0.member == new.member }
+        }
         past.news = Array((past.news + begun.map(\.message)).suffix(8))
         past.warnings = warnings
     }
@@ -132,17 +146,34 @@ extension Replica {
     }
 
     /// Only once the lowered limits are about to matter.
-    private func shortenedWarning(from versions: Int) -> MemberWarning? {
+    private func shortenedWarning(from versions: Int, to space: Int) -> MemberWarning? {
         let (events, limits) = (store.history, past.history)
         guard raft.role == .leader,
             past.versionBytes < versions && store.versions.bytes > past.versionBytes / 2
                 || limits != settings.store
                     && (events.count > limits.historyEvents / 2 || events.bytes > limits.historyBytes / 2)
         else { return nil }
+        let small = raft.membership.voters.sorted().filter { pastReport(of: $0)?.diskBytes ?? .max <= space }
         return MemberWarning(
             "past_shortened", nil,
             "The disks are too small for versions and history: they are limited to \(past.versionBytes) and "
-                + "\(limits.memoryBytes) bytes, so that writes continue. Free some space.")
+                + "\(limits.memoryBytes) bytes, so that writes continue. Free some space on "
+                + small.map { "node \($0)" }.joined(separator: ", ") + ".")
+    }
+
+    /// The members whose disks have too little space for the past that the majority keeps.
+    private func smallDiskWarnings(beside space: Int) -> [MemberWarning] {
+        let kept = store.versions.bytes + store.history.memoryBytes
+        return raft.membership.all.sorted().compactMap { id in
+            guard let own = pastReport(of: id)?.diskBytes, own < space / 4 * 3,
+                max(own, PastLimits.spaceBytesMin) < kept
+            else { return nil }
+            // Without numbers, all members have the same text, and `rast status` shows it once.
+            return MemberWarning(
+                "past_exceeds_disk", id,
+                "The disk of node \(id) is too small for versions and history: it may fill up. Free some "
+                    + "space, or lower --versions-bytes and --history-bytes on all members.")
+        }
     }
 
     private var displacedWarning: MemberWarning? {

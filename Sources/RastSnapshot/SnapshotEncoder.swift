@@ -161,11 +161,12 @@ public struct SnapshotEncoder: Sendable {
             }
         }
         var (next, rest) = (count, EncodingPhase.end)
-        store.versions.forEachKey(in: range) { entries, rank in
+        store.versions.forEachList(in: range) { list in
+            let entries = list.entries
             while next < entries.count, !chunk.isFull {
                 chunk.append { SnapshotRow.append("{\"versionOf\":", entries[next], to: &$0) }
                 next += 1
-                if next == entries.count, rank > 0 { chunk.append { $0 += "{\"rank\":\(rank)}\n".utf8 } }
+                if next == entries.count, list.isOlder { chunk.append { $0 += "{\"older\":true}\n".utf8 } }
             }
             if chunk.isFull { rest = .versions(KeyRange(start: entries[0].key), skipping: next) }
             next = 0

@@ -11,10 +11,10 @@ extension SnapshotRow {
     /// {"versionOf":"a","value":"x","revision":7,"createdRevision":5,"version":2,"time":1800000000}
     /// ```
     /// From format 5 on, the first row is `past`. Its times are milliseconds, and the bounds of the repeated
-    /// times follow. The versions of a key may end with its rank:
+    /// times follow. The versions of a key may end with the mark of the older half:
     /// ```
     /// {"gap":"lock/a","value":"lock/z","revision":9,"createdRevision":2,"version":0,"time":1800000000}
-    /// {"rank":1}
+    /// {"older":true}
     /// ```
     static func append(_ summary: Versions.Summary, of versions: Versions, to out: inout [UInt8]) {
         let unit: UInt64 = versions.isPerFolder ? 1 : 1_000
@@ -42,10 +42,8 @@ extension SnapshotRowReader {
             isAdded = try summary(bytes, isPerFolder: false, into: &restoration)
         } else if accept("{\"past\":[", bytes) {
             isAdded = try summary(bytes, isPerFolder: true, into: &restoration)
-        } else if accept("{\"rank\":", bytes) {
-            let rank = try number(bytes)
-            try expect("}\n", bytes)
-            isAdded = restoration.add(rank: rank)
+        } else if accept("{\"older\":true}\n", bytes) {
+            isAdded = restoration.markOlder()
         } else if accept("{\"gap\":", bytes) {
             isAdded = try record(bytes) { restoration.add(gap: $0) }
         } else if accept("{\"versionOf\":", bytes) {

@@ -142,6 +142,13 @@ extension CLI {
             try shell.run("rast import new --prefix app/ --prune --dry-run", 0, warning)
         }
 
+        @Test("the dry run of a revert warns if the values that it replaces may be too large to keep")
+        func noRevertUndo() throws {
+            let shell = try session("--versions-bytes 1000 --history-bytes 1000")
+            try shell.run("rast put other 1; seq 1000 | rast put app/new")
+            try shell.run("rast revert --prefix app/ --to 2 --dry-run", 0, "too large to undo")
+        }
+
         @Test("an undo that could not be tried is not promised")
         func untriedUndo() throws {
             let shell = try session("--tokens tokens")

@@ -45,6 +45,39 @@ struct PastLimitTests {
         #expect(try limits(withCapacity: 64 << 20, at: leader + 1) == standard)
         #expect(((12 << 20)...(16 << 20)).contains(try limits(withCapacity: 64 << 20, at: leader + 2)))
         #expect(try limits(withCapacity: 10 << 30, at: leader + 1) == standard)
-        #expect(try limits(withCapacity: 0, at: leader) == 2 << 20)
+        #expect(((12 << 20)...(16 << 20)).contains(try limits(withCapacity: 0, at: leader)))
+        #expect(try limits(withCapacity: 0, at: leader + 2) == 2 << 20)
+    }
+
+    @Test("a leader's small disk shortens the past only once another voter is gone, and all members name it")
+    func smallDiskOfLeader() throws {
+        var net = network()
+        let leader = try #require(net.leader)
+        net.members[leader].replica.diskCapacity(0)
+        try net.put("a", String(repeating: "x", count: 3 << 20))
+        net.advance(2_500)
+        for member in net.members {
+            #expect(member.replica.store.settings == .standard)
+            #expect(member.replica.warnings.map(\.code) == ["past_exceeds_disk"])
+            #expect(member.replica.past.news.last?.hasPrefix("The disk of node \(leader + 1) is") == true)
+        }
+        net.isDown = [(leader + 1) % 3]
+        net.advance(25_000)
+        #expect(net.members[leader].replica.store.settings == .standard)
+        net.advance(7_000)
+        #expect(net.members[leader].replica.store.settings.memoryBytes <= 2 << 20)
+    }
+
+    @Test("versions and history do not count toward the limit of the store")
+    func fullPast() throws {
+        var net = network { $0.storeBytesMax = 100_000 }
+        let leader = try #require(net.leader)
+        for _ in 0..<12 {
+            try net.put("a", String(repeating: "x", count: 30_000))
+            net.advance(100)
+        }
+        let store = net.members[leader].replica.store
+        #expect(store.versions.bytes > 100_000)
+        #expect(store.record(Array("a".utf8).span)?.version == 12)
     }
 }

@@ -190,9 +190,9 @@ struct TestNetwork {
         members.indices.first { members[$0].replica.raft.role == .leader && !isDown.contains($0) }
     }
 
-    mutating func put(_ key: String) throws {
+    mutating func put(_ key: String, _ value: String? = nil) throws {
         let at = try #require(leader)
-        members[at].put(key, key, ticket: 1)
+        members[at].put(key, value ?? key, ticket: 1)
     }
 
     /// Restarts a member without data, as the given incarnation.

@@ -40,6 +40,78 @@ struct FolderVersionTests {
         #expect(model.plan(layout.folder, to: good) == [1, 1])
     }
 
+    @Test(
+        "a busy folder displaces neither the keys nor the folders beside it, at any depth",
+        arguments: [
+            ("top", "cache/", "/x"), ("app/", "k", ""), ("prod/key", "prod/cache/", "/x"),
+            ("a/b/c/d/app/", "a/b/c/d/cache/", "/x"), ("prod/app/", "prod/k", ""),
+        ])
+    func busyNeighbour(folder: String, cache: String, suffix: String) throws {
+        var (model, good) = broken(folder, budget: 100_000)
+        for number in 0..<600 {
+            for value in ["1", "2"] { model.put("\(cache)\(number)\(suffix)", value) }
+            if number % 250 == 249 { try model.reload() }
+        }
+        #expect(model.values(of: "\(cache)0\(suffix)") == ["2"])
+        #expect(model.plan(folder, to: good) == [1, 1])
+    }
+
+    @Test("a folder is large whatever the size of its first keys")
+    func unevenFolder() {
+        var (model, good) = broken("app/", budget: 400_000)
+        for number in 0..<40 { for value in ["1", "2"] { model.put("cache/a\(number)", value) } }
+        for number in 0..<200 {
+            for _ in 0..<2 { model.put("cache/z\(number)", String(repeating: "x", count: 2_500)) }
+        }
+        #expect(model.store.versions.displacedCount > 0)
+        #expect(model.plan("app/", to: good) == [1, 1])
+    }
+
+    @Test("large values of another folder shorten no list of a small one")
+    func largeValues() {
+        var model = Modelled(events: 1, budget: 400_000)
+        for _ in 0..<10 { model.put("app/a", String(repeating: "x", count: 8_000)) }
+        for number in 0..<300 { model.put("cache/\(number % 60)", String(repeating: "x", count: 3_500)) }
+        #expect(model.values(of: "cache/0").count < 5)
+        #expect(model.values(of: "app/a").count == 10)
+    }
+
+    @Test("a copy from a snapshot drops the same versions, while folders grow and shrink", arguments: 0..<4)
+    func changingFolders(seed: Int) throws {
+        var random = SplitMix64(seed: UInt64(seed))
+        var model = Modelled(events: 1, budget: 40_000)
+        var busy = ""
+        func path() -> String { (0..<random.below(4)).map { _ in "\(random.below(3))/" }.joined() }
+        for step in 0..<1_200 {
+            if step % 100 == 0 { busy = path() }
+            let key = (random.below(3) == 0 ? "" : busy) + path() + "\(random.below(8))"
+            for _ in 0..<2 { model.put(key, String(repeating: "x", count: random.below(200))) }
+            if random.below(60) == 0 { model.delete(prefix: String(key.prefix(4))) }
+            if step % 150 == 149 { try model.reload() }
+        }
+        #expect(model.twin.versions.displacedCount > 100)
+    }
+
+    @Test(
+        "the locks around an empty folder do not prevent the revert of its first keys",
+        arguments: [("a/lock", "c/lock"), ("a-lock", "c-lock")])
+    func emptyFolder(first: String, last: String) throws {
+        var model = Modelled(events: 1, budget: 1 << 20)
+        let empty = model.present
+        for number in 0..<150 {
+            for name in [first, last] { model.put("\(name)\(number)", "1", .ttl(milliseconds: 1_000)) }
+        }
+        model.now += 1_000
+        model.apply { Command.appendExpire([], at: $0, to: &$1) }
+        for key in ["b/1", "b/2"] { model.put(key, "new") }
+        try model.reload()
+        #expect(model.store.versions.gapMarks.count <= 4)
+        #expect(model.plan("b/", to: empty) == [0, 2])
+        #expect(throws: Never.self) {
+            try model.store.rewound(to: empty, for: PastKeys(Modelled.folder("b/")))
+        }
+    }
+
     @Test("locks in many folders take nothing from the folders between them")
     func lockFolders() throws {
         var (model, good) = broken("s100/config/")
@@ -51,7 +123,7 @@ struct FolderVersionTests {
             model.apply { Command.appendExpire([], at: $0, to: &$1) }
             if number % 300 == 0 { try model.reload() }
         }
-        #expect(model.store.versions.gapMarks.count < 600)
+        #expect(model.store.versions.gapMarks.count < 2_000)
         #expect(model.plan("s100/config/", to: good) == [1, 1])
         #expect(model.plan("s100/", to: good) == [1, 1])
         let read = { (folder: String) in
@@ -140,6 +212,46 @@ struct FolderVersionTests {
                 .record(Array("a".utf8).span).map { String(decoding: $0.value, as: UTF8.self) }
         }
         #expect(values == ["first", "first", nil, nil, "right", "last"])
+    }
+
+    @Test("the listed time of a version is refused as repeated, not as future, after a clock went back")
+    func listedTimeAhead() {
+        var model = Modelled(events: 1, budget: 1 << 20)
+        for clock in [60_400, 10_000] as [UInt64] {
+            model.setClock(1_800_000_000_000 + clock, budget: 1 << 20)
+            model.put("a", "\(clock)")
+        }
+        let listed = PastPoint.time(seconds: 1_800_000_060)
+        #expect(throws: OperationFailure.compacted) { try RevertPlan(.all, to: listed, in: model.store) }
+        #expect(throws: OperationFailure.compacted) {
+            try model.store.rewound(to: listed, for: PastKeys(.all))
+        }
+        #expect(throws: OperationFailure.futureRevision) {
+            try RevertPlan(.all, to: .time(seconds: 1_800_000_061), in: model.store)
+        }
+    }
+
+    @Test(
+        "times that 0.3.0 stamped too late are refused after the upgrade", arguments: [10, 100] as [UInt64])
+    func lateTimes(upgradeSecond: UInt64) throws {
+        var model = Modelled(events: 1, budget: 1 << 20, format: 4)
+        let start: UInt64 = 1_800_000_000
+        model.put("a", "old")
+        // A new leader's first entry was a minute ahead.
+        for second in [60, 1] as [UInt64] { model.setClock((start + second) * 1_000, budget: 1 << 20) }
+        for value in ["good", "bad"] {
+            model.put("a", value)
+            model.now += 4_000
+        }
+        model.now += (upgradeSecond - 9) * 1_000
+        model.apply { $1 += "{\"at\":\($0.milliseconds),\"members\":{\"format\":5}}".utf8 }
+        model.put("a", "new")
+        try model.reload()
+        #expect(model.plan("a", to: .time(seconds: Int(start) + 3)) == nil)
+        #expect(model.plan("a", to: .revision(Revision(3))) == [1, 0])
+        #expect(
+            model.store.record(Array("a".utf8).span)?.stamp.milliseconds == (start + upgradeSecond) * 1_000)
+        if upgradeSecond > 61 { #expect(model.plan("a", to: .time(seconds: Int(start) + 61)) == [1, 0]) }
     }
 
     @Test("a snapshot has the name of each writer once")

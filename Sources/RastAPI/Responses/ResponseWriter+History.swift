@@ -127,14 +127,16 @@ extension Refusal {
 
     /// `410` for a revert, with its cause.
     fileprivate init(unknown point: PastPoint, of range: KeyRange, in store: Store) {
-        if case .time(let time) = point, store.versions.isAmbiguous(time, at: store.clusterTime) {
-            self.init(410, .compacted, "A leader's clock went back over that time. Name a revision instead.")
-            return
-        }
         let earliest = store.earliestStates(in: range).revert
+        var text = earliest.detail
+        if case .time(let time) = point, store.versions.isAmbiguous(time, at: store.clusterTime) {
+            text =
+                store.versions.repeatedPeriod(at: time).map(cause(ofRepeated:))
+                ?? "A leader's clock went back over that time: name a revision."
+        }
         self.init(
             410, .compacted,
-            "The state of these keys at that point is not known exactly. \(earliest.detail) The earliest "
+            "The state of these keys at that point is not known exactly. \(text) The earliest "
                 + "state that works is revision \(earliest.moment.revision).")
     }
 
@@ -144,6 +146,16 @@ extension Refusal {
             "A revert changes at most \(Transaction.rangeChangesMax) keys, and this one would change "
                 + "\(count). Revert it in parts. Nothing was changed.")
     }
+}
+
+/// Why the times of a period name no state, for people.
+private func cause(ofRepeated times: Range<UInt64>) -> String {
+    let (from, to) = (
+        Timestamp.text(milliseconds: times.lowerBound), Timestamp.text(milliseconds: times.upperBound)
+    )
+    return times.lowerBound == 0
+        ? "Versions from before the upgrade to format 5 can have wrong times, up to \(to): name a revision."
+        : "A leader's clock went back over the times from \(from) to \(to): name a revision."
 }
 
 extension EarliestState {
@@ -186,7 +198,7 @@ extension [UInt8] {
             let (from, to) = (
                 Timestamp.text(milliseconds: $0.lowerBound), Timestamp.text(milliseconds: $0.upperBound)
             )
-            return "{\"from\":\"\(from)\",\"to\":\"\(to)\"}"
+            return "{\"from\":\"\(from)\",\"to\":\"\(to)\",\"detail\":\"\(cause(ofRepeated: $0))\"}"
         }
         if !repeated.isEmpty { self += ",\"repeatedTimes\":[\(repeated.joined(separator: ","))]".utf8 }
         append(literal: "}\n")

@@ -285,20 +285,18 @@ extension Restoration {
     public mutating func add(gap mark: Record) -> Bool {
         guard store.versions.summary != nil, store.versions.isPerFolder, mark.revision <= store.revision,
             let cause = GapCause(rawValue: mark.createdRevision.rawValue), mark.withKey(Command.isValidKey),
+            mark.version <= 1,
             mark.valueCount == 0
                 || mark.withValue(Command.isValidKey) && !mark.value.lexicographicallyPrecedes(mark.key)
         else { return false }
         return store.versions.gaps[Int(cause.rawValue)].restore(mark)
     }
 
-    /// Sets the rank of the key whose versions were added last.
-    public mutating func add(rank: UInt64) -> Bool {
-        guard store.versions.isPerFolder, let lastVersion, (1...UInt64(Versions.rankMax)).contains(rank)
-        else {
-            return false
-        }
+    /// The versions that were added last have left the newer half of the budget.
+    public mutating func markOlder() -> Bool {
+        guard store.versions.isPerFolder, let lastVersion else { return false }
         if let slot = lastVersion.withKey({ store.versions.slots.record($0) }) {
-            store.versions.setRank(UInt8(rank), of: Int(slot.version))
+            store.versions.makeOlder(Int(slot.version))
         }
         return true
     }

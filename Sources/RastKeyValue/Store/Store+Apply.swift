@@ -90,7 +90,7 @@ extension Store {
             if format >= Command.pastRevisionsFormat, history.previousFloor == nil {
                 history.previousFloor = revision
             }
-            if format >= Versions.perFolderFormat { versions.isPerFolder = true }
+            if format >= Versions.perFolderFormat, !versions.isPerFolder { beginFolderVersions(at: at) }
             advance(to: at)
             return finish(.none, .none)
         case .compact(let first): return compact(before: first, at)

@@ -34,6 +34,15 @@ extension Tree {
         unsafe Bounds.of(range) { _ = unsafe root.visit($0, reversed: reversed, createdBy: revision, body) }
     }
 
+    func all(in range: KeyRange) -> [Record] {
+        var records: [Record] = []
+        forEach(in: range) {
+            records.append($0)
+            return true
+        }
+        return records
+    }
+
     /// The number of records in a range. It reads the nodes of the range, but no record. O(n / 47).
     public func count(in range: KeyRange) -> Int {
         guard let root else { return 0 }

@@ -21,7 +21,18 @@ struct SlotOrder: Sendable {
         }
     }
 
-    var oldest: Int? { newest == 0 ? nil : Int(self[0].newer) - 1 }
+    var oldest: Int? { slot(after: nil) }
+
+    /// The next newer slot; for nil, the oldest one.
+    func slot(after slot: Int?) -> Int? {
+        let position = Int32((slot ?? -1) + 1)
+        return position == newest ? nil : Int(self[position].newer) - 1
+    }
+
+    func slot(before slot: Int) -> Int? {
+        let position = self[Int32(slot + 1)].older
+        return position == 0 ? nil : Int(position) - 1
+    }
 
     var newestFirst: some Sequence<Int> {
         sequence(first: newest) { self[$0].older }.lazy.prefix { $0 != 0 }.map { Int($0) - 1 }

@@ -64,9 +64,6 @@ extension Command {
 }
 
 extension Store {
-    /// Writes keep the time of the last one while a leader's clock is at most this many milliseconds behind.
-    private static let heldMillisecondsMax: UInt64 = 1_000
-
     /// The stamp of the changes of the entry that is being applied.
     @inline(__always)
     func stamp(at now: ClusterTime) -> WriteStamp {
@@ -80,17 +77,10 @@ extension Store {
         let start = WriteMoment(revision, WriteStamp(milliseconds: begin))
         let old = versions.summary
         var floor = WriteStamp(milliseconds: versions.milliseconds(at: clusterTime)).milliseconds
-        if let old, versions.isPerFolder {
-            history.forEach(after: .end(of: Revision(revision.rawValue - 1))) { event in
-                floor = max(event.record.stamp.milliseconds, old.start.stamp.milliseconds)
-                return false
-            }
+        if old != nil, versions.isPerFolder {
+            let last = lastWriteMilliseconds
             advance(to: at)
-            let now = clusterTime.milliseconds + clock.epoch
-            if floor > now + Self.heldMillisecondsMax {
-                versions.repeatTimes(now..<floor)
-                floor = now
-            }
+            floor = versions.timeFloor(after: last, at: clusterTime.milliseconds + clock.epoch)
         }
         versions.summary = Versions.Summary(
             bytesMax: clock.versionBytesMax, epoch: clock.epoch, timeFloor: floor,
@@ -98,10 +88,35 @@ extension Store {
         stateHash.mix(clock.epoch)
         stateHash.mix(UInt64(clock.versionBytesMax))
     }
+
+    /// Applies the rules of format 5 from now on.
+    ///
+    /// After a change of the leader, 0.3.0 could give writes a time that is days too late, without a trace
+    /// of that. So no time up to the last write of format 4 names a state.
+    mutating func beginFolderVersions(at: ClusterTime) {
+        let last = lastWriteMilliseconds
+        versions.isPerFolder = true
+        guard let summary = versions.summary else { return }
+        if revision > summary.start.revision { versions.repeatTimes(from: 0, through: last) }
+        let floor = versions.timeFloor(after: last, at: max(clusterTime, at).milliseconds + summary.epoch)
+        versions.summary?.timeFloor = floor
+    }
+
+    /// The time of the last write, or a later one if its event is gone.
+    private var lastWriteMilliseconds: UInt64 {
+        var last = WriteStamp(milliseconds: versions.milliseconds(at: clusterTime)).milliseconds
+        history.forEach(after: .end(of: Revision(revision.rawValue - 1))) { event in
+            last = max(event.record.stamp.milliseconds, versions.summary?.start.stamp.milliseconds ?? 0)
+            return false
+        }
+        return last
+    }
 }
 
 extension Versions {
     static let repeatedTimesMax = 16
+    /// Writes keep the time of the last one while a leader's clock is at most this many milliseconds behind.
+    private static let heldMillisecondsMax: UInt64 = 1_000
 
     /// The time of a write since 1970; 0 if it is not known.
     @inline(__always)
@@ -117,14 +132,28 @@ extension Versions {
 
     /// Whether a write up to this time may follow one after it, because a leader's clock was wrong.
     public func isAmbiguous(_ milliseconds: Int, at now: ClusterTime) -> Bool {
-        if repeatedTimes.contains(where: { $0.contains(UInt64(milliseconds)) }) { return true }
+        if repeatedPeriod(at: milliseconds) != nil { return true }
         // In format 4, later writes keep the time of a clock that was ahead.
         guard let summary, milliseconds < summary.timeFloor else { return false }
         return (now.milliseconds + summary.epoch) / 1_000 + UInt64(Self.clockToleranceSeconds)
             < summary.timeFloor / 1_000
     }
 
-    fileprivate mutating func repeatTimes(_ times: Range<UInt64>) {
+    /// The one of the ``repeatedTimes`` that has this time.
+    public func repeatedPeriod(at milliseconds: Int) -> Range<UInt64>? {
+        repeatedTimes.first { $0.contains(UInt64(clamping: milliseconds)) }
+    }
+
+    /// The earliest time for further writes, if the last one has the time `last` and the clock shows `now`.
+    fileprivate mutating func timeFloor(after last: UInt64, at now: UInt64) -> UInt64 {
+        guard last > now + Self.heldMillisecondsMax else { return last }
+        repeatTimes(from: now, through: last)
+        return now
+    }
+
+    /// The period includes the whole second of `last`, because a history lists that second.
+    fileprivate mutating func repeatTimes(from first: UInt64, through last: UInt64) {
+        let times = first..<(last / 1_000 + 1) * 1_000
         var all: [Range<UInt64>] = []
         for next in (repeatedTimes + [times]).sorted(by: { $0.lowerBound < $1.lowerBound }) {
             guard let last = all.last, next.lowerBound <= last.upperBound else {

@@ -31,6 +31,7 @@ public struct RevertPlan: Sendable {
         _ range: KeyRange, to point: PastPoint, in store: Store, now: Int = 0
     ) throws(OperationFailure) {
         if case .time(let milliseconds) = point, store.versions.summary != nil,
+            store.versions.repeatedPeriod(at: milliseconds) == nil,
             milliseconds / 1_000 > max(now, Int(store.stamp(at: store.clusterTime).seconds))
                 + Versions.clockToleranceSeconds
         {

@@ -19,12 +19,14 @@ struct VersionGap {
 
 /// The gaps of one cause. A gap begins with one key, and is later merged with its neighbours.
 ///
-/// A merged gap does not grow across a key that has versions or could have some. So it takes nothing from
-/// other folders, unless the gaps exceed their memory.
+/// Neighbours merge only within their folder, and not across a key that has versions or could have some.
+/// Such a gap leaves out the subfolders. So it takes nothing from other folders, unless the gaps exceed their
+/// memory.
 struct VersionGaps: Sendable {
     /// A record for each key since the last merge, with the moment of its gap.
     private var recent = Tree()
-    /// In the order of their first keys. The value is the last key. They may overlap.
+    /// In the order of their first keys. The value is the last key. The version is 1 if the gap covers
+    /// other folders than that of its first key. They may overlap.
     private var merged: [Record] = []
 
     private static let recentCountMin = 256
@@ -35,7 +37,11 @@ struct VersionGaps: Sendable {
         let begun = merged.prefix { mark in
             range.end.map { end in mark.withKey { compareBytes($0, end.span) < 0 } } ?? true
         }
-        let overlapping = begun.filter { $0.withValue { compareBytes($0, range.start.span) >= 0 } }
+        let folder = range.enclosingFolder
+        let overlapping = begun.filter { mark in
+            mark.withValue { compareBytes($0, range.start.span) >= 0 }
+                && (mark.version > 0 || mark.key.starts(with: folder))
+        }
         return (overlapping + recent.all(in: range)).map { VersionGap(keys: $0.gapKeys, last: $0.moment) }
     }
 
@@ -59,39 +65,71 @@ struct VersionGaps: Sendable {
         recent.count > max(Self.recentCountMin, merged.count, keyCount / 64)
     }
 
-    /// Merges neighbours without keys between them for which `hasVersions` is true. Returns its effort.
+    /// Merges the neighbours in a folder, unless `hasVersions` is true for their keys. Returns its effort.
     mutating func merge(_ cause: GapCause, bytesMax: Int, hasVersions: (KeyRange) -> Bool) -> Int {
         let all = marks.map { MergedKeys($0) }.sorted { $0.precedes($1) }
         var runs: [MergedKeys] = []
-        // Whether the last run has no keys with versions.
+        // Whether the last run is known to have no keys with versions.
         var isOpen = false
         for next in all {
-            guard let run = runs.last else {
-                (runs, isOpen) = ([next], !hasVersions(KeyRange(start: next.first, end: next.last + [0])))
-                continue
+            if let run = runs.last {
+                let isWithin = !run.last.lexicographicallyPrecedes(next.last)
+                let isBeside = run.isInOneFolder(with: next)
+                if isWithin, run.spansFolders || isBeside, next.moment.revision <= run.moment.revision {
+                    continue
+                }
+                let untested = KeyRange(
+                    start: isOpen ? run.last + [0] : run.first, end: (isWithin ? run : next).last + [0])
+                let isFree = isBeside && !hasVersions(untested)
+                if isFree || run.first == next.first && run.last == next.last {
+                    runs[runs.count - 1].extend(by: next)
+                    isOpen = isOpen || isFree
+                    continue
+                }
             }
-            let added = KeyRange(start: run.last + [0], end: next.last + [0])
-            let isWithin = !run.last.lexicographicallyPrecedes(next.last)
-            if isWithin && next.moment.revision <= run.moment.revision { continue }
-            if run.first == next.first && run.last == next.last || isOpen && (isWithin || !hasVersions(added))
-            {
-                runs[runs.count - 1].extend(by: next)
-            } else {
-                runs.append(next)
-                isOpen = !hasVersions(KeyRange(start: next.first, end: next.last + [0]))
-            }
+            runs.append(next)
+            isOpen = false
         }
-        while runs.count > 1, runs.reduce(0, { $0 + $1.memoryBytes }) > bytesMax { runs = Self.halved(runs) }
-        merged = runs.map { Record(gap: cause, from: $0.first.span, through: $0.last.span, at: $0.moment) }
+        while runs.count > 1, runs.reduce(0, { $0 + $1.memoryBytes }) > bytesMax {
+            let crowded = Self.crowdedFolder(in: runs)
+            runs.replaceSubrange(crowded.indices, with: Self.halved(Array(crowded), hasVersions))
+        }
+        merged = runs.map {
+            Record(
+                gap: cause, from: $0.first.span, through: $0.last.span, spansFolders: $0.spansFolders,
+                at: $0.moment)
+        }
         recent = Tree()
         return all.count
     }
 
-    /// Merges the neighbours with the longest common prefixes, so that the loss stays in their folder.
-    private static func halved(_ runs: [MergedKeys]) -> [MergedKeys] {
-        let shared = zip(runs, runs.dropFirst()).map { zip($0.first, $1.last).prefix { $0 == $1 }.count }
+    /// Descends into the subfolder with the most gaps, while that has an eighth of all. So the folder that
+    /// exceeds the memory bears the loss.
+    private static func crowdedFolder(in runs: [MergedKeys]) -> ArraySlice<MergedKeys> {
+        var (crowded, prefixCount) = (runs[...], 0)
+        while true {
+            var (most, mostPrefixCount) = (crowded.prefix(0), 0)
+            var rest = crowded
+            while let key = rest.first?.first {
+                let prefix = key.dropFirst(prefixCount).firstIndex(of: UInt8(ascii: "/")).map { key[...$0] }
+                let folder = rest.prefix { run in prefix.map { run.first.starts(with: $0) } ?? false }
+                if folder.count > most.count { (most, mostPrefixCount) = (folder, prefix?.count ?? 0) }
+                rest = rest.dropFirst(max(1, folder.count))
+            }
+            guard most.count >= max(2, runs.count / 8) else { return crowded }
+            (crowded, prefixCount) = (most, mostPrefixCount)
+        }
+    }
+
+    /// Merges half of the neighbours: first those without versions among their keys, and of these first those
+    /// with the longest common prefixes.
+    private static func halved(_ runs: [MergedKeys], _ hasVersions: (KeyRange) -> Bool) -> [MergedKeys] {
+        let scores = zip(runs, runs.dropFirst()).map { one, next in
+            let isFree = !hasVersions(KeyRange(start: one.first, end: next.last + [0]))
+            return zip(one.first, next.last).prefix { $0 == $1 }.count + (isFree ? Command.keyBytesMax : 0)
+        }
         let joints = Set(
-            shared.indices.sorted { (shared[$0], $1) > (shared[$1], $0) }.prefix(runs.count / 2))
+            scores.indices.sorted { (scores[$0], $1) > (scores[$1], $0) }.prefix(runs.count / 2))
         var result = [runs[0]]
         for (index, next) in runs.dropFirst().enumerated() {
             if joints.contains(index) {
@@ -109,9 +147,11 @@ private struct MergedKeys {
     let first: [UInt8]
     var last: [UInt8]
     var moment: WriteMoment
+    var spansFolders: Bool
 
     init(_ mark: Record) {
         (first, last, moment) = (mark.key, mark.valueCount > 0 ? mark.value : mark.key, mark.moment)
+        spansFolders = mark.version > 0
     }
 
     var memoryBytes: Int { MemoryUse.record(first.count + last.count) }
@@ -121,7 +161,14 @@ private struct MergedKeys {
         return order == 0 ? compareBytes(last.span, other.last.span) < 0 : order < 0
     }
 
+    func isInOneFolder(with other: MergedKeys) -> Bool {
+        let ends = (first.lastIndex(of: UInt8(ascii: "/")), other.first.lastIndex(of: UInt8(ascii: "/")))
+        return !spansFolders && !other.spansFolders && ends.0 == ends.1
+            && other.first.starts(with: first.prefix(ends.0 ?? 0))
+    }
+
     mutating func extend(by next: MergedKeys) {
+        spansFolders = !isInOneFolder(with: next)
         if last.lexicographicallyPrecedes(next.last) { last = next.last }
         if next.moment.revision > moment.revision { moment = next.moment }
     }
@@ -129,26 +176,16 @@ private struct MergedKeys {
 
 extension Record {
     fileprivate init(
-        gap cause: GapCause, from first: Span<UInt8>, through last: Span<UInt8>, at moment: WriteMoment
+        gap cause: GapCause, from first: Span<UInt8>, through last: Span<UInt8>, spansFolders: Bool = false,
+        at moment: WriteMoment
     ) {
         self.init(
             key: first, value: last, contentType: Span(), revision: moment.revision,
-            createdRevision: Revision(cause.rawValue), version: 0,
+            createdRevision: Revision(cause.rawValue), version: spansFolders ? 1 : 0,
             stamp: WriteStamp(milliseconds: moment.stamp.milliseconds))
     }
 
     fileprivate var gapKeys: KeyRange { KeyRange(start: key, end: (valueCount > 0 ? value : key) + [0]) }
-}
-
-extension Tree {
-    fileprivate func all(in range: KeyRange) -> [Record] {
-        var records: [Record] = []
-        forEach(in: range) {
-            records.append($0)
-            return true
-        }
-        return records
-    }
 }
 
 extension Versions {

@@ -12,15 +12,15 @@ enum PastState {
 }
 
 /// The replaced records of a key and the marks between them, oldest first. The current record follows them.
-struct VersionList: Sendable {
-    private(set) var entries: [Record] = []
+public struct VersionList: Sendable {
+    public private(set) var entries: [Record] = []
     /// The memory of the entries.
     private(set) var bytes = 0
     /// The revision of the last append: that of the last entry if it ends a value, or else of the current
     /// record.
-    private(set) var lastChange = Revision.empty
-    /// See ``Versions/rank(ofList:_:)``. It is 0 while the list is among the recently changed ones.
-    var rank: UInt8 = 0
+    public private(set) var lastChange = Revision.empty
+    /// Whether it has left the newer half of the budget, so that it may be displaced.
+    public internal(set) var isOlder = false
 
     /// The most versions, besides the mark of lost ones.
     static let countMax = 10
@@ -49,7 +49,7 @@ struct VersionList: Sendable {
     }
 
     /// Its part of ``Versions/bytes``, with the record that finds it.
-    var storedBytes: Int {
+    public var storedBytes: Int {
         bytes + MemoryUse.record(entries.first?.keyCount ?? 0) + MemoryUse.nodeBytesPerRecord
             + MemoryUse.versionListBytes
     }

@@ -1,16 +1,8 @@
 // Chooses the versions that are dropped when they exceed their budget (rule 40).
 
 // The result depends only on the lists, and not on their slots, which differ after a snapshot. So the lists
-// of one revision are ranked together, and those of one rank are dropped together.
+// of one revision become older together, and are dropped together within a folder.
 extension Versions {
-    /// Whether each folder that was looked at is small.
-    typealias FolderSizes = [[UInt8]: Bool]
-
-    /// Deeper folders are not told apart.
-    private static let folderDepthMax = 8
-    /// The size of a folder is estimated from this many lists.
-    private static let sampledLists = 32
-
     private var bytesMax: Int { summary?.bytesMax ?? .max }
     /// Each step frees a little more than necessary, so that few writes need one.
     private var slackBytes: Int { min(bytesMax / 16, 64 << 10) }
@@ -29,8 +21,8 @@ extension Versions {
                 evictNewestIfTooLarge(beside: tree)
                 cutLargeLists()
             }
-            if bytes - rankedBytes > bytesMax / 2 { effort += rankOlderHalf() }
-            if isOver { evictOldest(beside: tree) }
+            if bytes - olderSizes.bytes > bytesMax / 2 { effort += limitNewerLists() }
+            if isOver { effort += evictFromLargestFolders(beside: tree) }
         } else if bytes > bytesMax {
             cutLargeLists()
             evictNewestIfTooLarge(beside: tree)
@@ -55,15 +47,17 @@ extension Versions {
         for slot in newest { evict(slot, beside: tree) }
     }
 
-    /// Leaves half of the budget to the other keys, however large and busy some are. From format 5 on, keys
-    /// in small folders are spared.
+    /// Leaves half of the budget to the other keys, however large and busy some are. From format 5 on, it
+    /// spares the folders whose large lists take at most a quarter.
     private mutating func cutLargeLists() {
         let share = bytesMax / 2
         func bytes(of slots: [Int]) -> Int { slots.reduce(0) { $0 + self[$1].bytes } }
         var cut = Array(large.newestFirst)
-        var sizes = FolderSizes()
         if isPerFolder, bytes(of: cut) > share {
-            cut = cut.filter { rank(ofList: $0, &sizes) == Self.rankMax }
+            let folders = Dictionary(grouping: cut) { folder(of: self[$0].entries[0].key) }.mapValues {
+                bytes(of: $0)
+            }
+            cut = cut.filter { folders[folder(of: self[$0].entries[0].key)] ?? 0 > bytesMax / 4 }
         }
         var limit = share
         while limit > 0, bytes(of: cut) > share {
@@ -75,58 +69,63 @@ extension Versions {
         }
     }
 
-    /// Ranks the lists that were changed longest ago, until the others take half of the budget.
-    private mutating func rankOlderHalf() -> Int {
-        var (sizes, count) = (FolderSizes(), 0)
+    /// Makes the lists that were changed longest ago older, until the others take half of the budget.
+    private mutating func limitNewerLists() -> Int {
+        var count = 0
         var last: Revision?
         while let slot = order.oldest,
-            bytes - rankedBytes > bytesMax / 2 - slackBytes || self[slot].lastChange == last
+            bytes - olderSizes.bytes > bytesMax / 2 - slackBytes || self[slot].lastChange == last
         {
             last = self[slot].lastChange
-            setRank(rank(ofList: slot, &sizes), of: slot)
+            makeOlder(slot)
             count += 1
         }
-        return count / 4 + sizes.count
+        return count / 4
     }
 
-    /// Lists of a higher rank are dropped first, so that a large folder displaces only its own versions.
-    ///
-    /// A folder is small if its versions take at most a quarter of the budget. The rank is the depth of the
-    /// key's outermost small folder, up to 3. So `app/` outlasts the many small folders in a large `cache/`.
-    /// A key outside of folders has the rank 3, and one without a small folder 4.
-    func rank(ofList slot: Int, _ sizes: inout FolderSizes) -> UInt8 {
-        let key = self[slot].entries[0].key
-        var depth = 0
-        for end in key.indices.dropFirst() where key[end] == UInt8(ascii: "/") && depth < Self.folderDepthMax
-        {
-            depth += 1
-            let folder = Array(key[...end])
-            let isSmall = sizes[folder] ?? fitsIntoQuarter(KeyRange(prefix: folder))
-            sizes[folder] = isSmall
-            if isSmall { return min(UInt8(depth), Self.rankMax - 1) }
+    /// Only older lists are dropped, and those of the largest folder first. So a large folder displaces its
+    /// own versions, and the latest changes can be undone in every folder. Returns the effort of the search.
+    private mutating func evictFromLargestFolders(beside tree: Tree) -> Int {
+        var visits = 0
+        while bytes > bytesMax - slackBytes, olderSizes.bytes > 0 {
+            if olderSizes.isDivisionDue { visits += divideLargeFolders() }
+            let group = olderSizes.largestGroup
+            var last: Revision?
+            while let slot = olderOrder.slot(after: olderSizes[cursorOf: group]),
+                self[slot].lastChange == last ?? self[slot].lastChange
+            {
+                if self[slot].entries[0].withKey({ olderSizes.contains($0, in: group) }) {
+                    last = self[slot].lastChange
+                    evict(slot, beside: tree)
+                } else {
+                    olderSizes[cursorOf: group] = slot
+                    visits += 1
+                }
+            }
+            precondition(last != nil, "the largest folder has no older list")
         }
-        return depth == 0 && self[slot].bytes <= bytesMax / 4 ? Self.rankMax - 1 : Self.rankMax
+        return visits / 8
     }
 
-    private func fitsIntoQuarter(_ folder: KeyRange) -> Bool {
-        var (sampled, bytes) = (0, 0)
-        forEachList(in: folder) {
-            (sampled, bytes) = (sampled + 1, bytes + $0.storedBytes)
-            return sampled < Self.sampledLists
+    private mutating func divideLargeFolders() -> Int {
+        // Not a copy: Swift 6.3 optimises that into a move, and the closure then retains freed memory.
+        var sizes = FolderSizes()
+        swap(&sizes, &olderSizes)
+        let visits = sizes.divide { range, visit in
+            forEachList(in: range) {
+                visit($0)
+                return true
+            }
         }
-        let count = sampled < Self.sampledLists ? sampled : slots.count(in: folder)
-        return bytes * count <= bytesMax / 4 * sampled
+        olderSizes = sizes
+        return visits
     }
 
     private mutating func evictOldest(beside tree: Tree) {
-        for rank in (0...ranked.count).reversed() {
-            var last: Revision?
-            while let slot = rank == 0 ? order.oldest : ranked[rank - 1].oldest,
-                bytes > bytesMax - slackBytes || self[slot].lastChange == last
-            {
-                last = self[slot].lastChange
-                evict(slot, beside: tree)
-            }
+        var last: Revision?
+        while let slot = order.oldest, bytes > bytesMax - slackBytes || self[slot].lastChange == last {
+            last = self[slot].lastChange
+            evict(slot, beside: tree)
         }
     }
 

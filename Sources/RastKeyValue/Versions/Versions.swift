@@ -32,7 +32,8 @@ public struct Versions: Sendable {
     /// Whether the rules of format 5 apply: gaps and displacement stay within folders, compactions hide no
     /// states, and writes have their writers and exact times.
     public internal(set) var isPerFolder = false
-    /// The times that a leader's clock went back over, in milliseconds since 1970, in order.
+    /// The times that a leader's clock went back over, in milliseconds since 1970, in order. A period from 0
+    /// on has the times of format 4.
     public internal(set) var repeatedTimes: [Range<UInt64>] = []
     /// The memory in bytes. Records that events have too are counted.
     public private(set) var bytes = 0
@@ -52,17 +53,16 @@ public struct Versions: Sendable {
     private var lists: [[VersionList]] = []
     private var slotCount = 0
     private var freeSlots: [Int] = []
-    /// The slots of the lists without a rank, by their last change.
+    /// The slots of the newer lists, by their last change.
     private(set) var order = SlotOrder()
-    /// The same for each rank from 1 on, and the memory of those lists.
-    private(set) var ranked = [SlotOrder](repeating: SlotOrder(), count: Int(rankMax))
-    private(set) var rankedBytes = 0
+    /// The same for the lists that have left the newer half of the budget, from format 5 on.
+    private(set) var olderOrder = SlotOrder()
+    var olderSizes = FolderSizes()
     /// The slots of the lists above `largeBytes`, which is 1/128 of the budget.
     private(set) var large = SlotOrder()
     private(set) var largeBytes = 0
 
     public static let perFolderFormat: UInt64 = 5
-    static let rankMax: UInt8 = 4
     private static let chunkLists = 256
 
     private(set) subscript(slot: Int) -> VersionList {
@@ -90,13 +90,8 @@ public struct Versions: Sendable {
     }
 
     /// Calls `body` with the lists of a range in byte order, until it returns false.
-    func forEachList<E: Error>(in range: KeyRange, _ body: (VersionList) throws(E) -> Bool) throws(E) {
+    public func forEachList<E: Error>(in range: KeyRange, _ body: (VersionList) throws(E) -> Bool) throws(E) {
         try slots.forEach(in: range) { slot throws(E) in try body(self[Int(slot.version)]) }
-    }
-
-    /// Calls `body` with the entries and the rank of each key in a range, until it returns false.
-    public func forEachKey(in range: KeyRange, _ body: ([Record], _ rank: UInt8) -> Bool) {
-        forEachList(in: range) { body($0.entries, $0.rank) }
     }
 
     /// The prefixes below which expiring keys have lost versions, as the keys of marks.
@@ -148,8 +143,8 @@ extension Versions {
             let known = entry.version == 1 ? nil : slots.record(key)
             return known.map { Int($0.version) } ?? findOrAddList(for: key)
         }
-        let (rank, isListed) = self[slot].standing
-        if rank > 0 { dequeue(slot) } else if isListed { order.remove(slot) }
+        let (isOlder, isListed) = self[slot].standing
+        if isOlder { dequeue(slot) } else if isListed { order.remove(slot) }
         order.append(slot)
         change(slot) { $0.append(entry, at: revision) }
     }
@@ -177,28 +172,34 @@ extension Versions {
         return slot
     }
 
-    /// Takes a list out of its order, and its rank away.
+    /// Takes a list out of its order.
     @inline(never)
     private mutating func dequeue(_ slot: Int) {
-        guard self[slot].rank > 0 else { return order.remove(slot) }
-        ranked[Int(self[slot].rank) - 1].remove(slot)
-        rankedBytes -= self[slot].storedBytes
-        self[slot].rank = 0
+        guard self[slot].isOlder else { return order.remove(slot) }
+        olderSizes.moveCursors(from: slot, to: olderOrder.slot(before: slot))
+        olderOrder.remove(slot)
+        addOlderBytes(-self[slot].storedBytes, of: slot)
+        self[slot].isOlder = false
     }
 
-    /// Makes a list the newest one of a rank from 1 to ``rankMax``.
-    mutating func setRank(_ rank: UInt8, of slot: Int) {
+    /// Makes a list the newest of the older ones.
+    mutating func makeOlder(_ slot: Int) {
         dequeue(slot)
-        ranked[Int(rank) - 1].append(slot)
-        rankedBytes += self[slot].storedBytes
-        self[slot].rank = rank
+        olderOrder.append(slot)
+        addOlderBytes(self[slot].storedBytes, of: slot)
+        self[slot].isOlder = true
+    }
+
+    private mutating func addOlderBytes(_ bytes: Int, of slot: Int) {
+        let name = self[slot].entries[0]
+        name.withKey { olderSizes.add(bytes, of: $0) }
     }
 
     /// Drops the oldest versions of a list while the condition holds. The list keeps its place.
     mutating func shorten(_ slot: Int, while isLong: (VersionList) -> Bool) {
         let before = bytes
         change(slot) { while $0.valueCount > 0, isLong($0) { $0.dropOldest() } }
-        if self[slot].rank > 0 { rankedBytes += bytes - before }
+        if self[slot].isOlder { addOlderBytes(bytes - before, of: slot) }
     }
 
     mutating func removeList(_ slot: Int) {
@@ -210,7 +211,7 @@ extension Versions {
         freeSlots.append(slot)
         guard slots.count == 0 else { return }
         (lists, freeSlots, slotCount, order) = ([], [], 0, SlotOrder())
-        ranked = ranked.map { _ in SlotOrder() }
+        olderOrder = SlotOrder()
     }
 
     /// An import has replaced the key.
@@ -227,7 +228,7 @@ extension Versions {
                 $0.append($1.slot)
             }
         }
-        (order, ranked) = (sorted(order), ranked.map(sorted))
+        (order, olderOrder) = (sorted(order), sorted(olderOrder))
     }
 
     /// After a compaction in format 4, earlier states can be neither read nor restored.
@@ -257,7 +258,7 @@ extension Versions {
             var moved = list.entries.reduce(into: VersionList()) {
                 $0.append($1.relocated, at: list.lastChange)
             }
-            moved.rank = list.rank
+            moved.isOlder = list.isOlder
             return moved
         }
         return true
@@ -266,7 +267,7 @@ extension Versions {
 
 extension VersionList {
     @inline(__always)
-    fileprivate var standing: (rank: UInt8, isListed: Bool) { (rank, bytes > 0) }
+    fileprivate var standing: (isOlder: Bool, isListed: Bool) { (isOlder, bytes > 0) }
 
     /// The list's bytes before and after a change.
     @inline(__always)

@@ -27,7 +27,8 @@ struct VersionModel {
     /// By revision, from format 5 on: the oldest state that the events still had at its end.
     private var eventsAfter: [Revision: Revision] = [:]
     private var lastCompaction: UInt64 = 0
-    private var hadSmallBudget = false
+    /// In the order of ``keys``: the revision at which the budget last took a version.
+    private var displacedAt = [Revision](repeating: .empty, count: keys.count)
     private var purges: [(revision: Revision, prefix: String)] = []
     /// The first contradiction within the committed log.
     private(set) var problem: String?
@@ -46,11 +47,13 @@ struct VersionModel {
             let clock = JSONMembers(command)
             if times.epoch == nil { keptSince = before.revision }
             epoch = clock.number("epoch")
-            if clock.number("keep") != UInt64(Versions.defaultBytesMax) { hadSmallBudget = true }
         }
         if store.versions.isPerFolder, !before.versions.isPerFolder { perFolderSince = before.revision }
         if store.versions.isPerFolder { eventsAfter[store.revision] = store.oldestReadable }
         problem = times.follow(entry, newEpoch: epoch, from: before, to: store) ?? problem
+        if store.versions.displacedCount > before.versions.displacedCount {
+            followDisplacement(from: before, to: store, isImport: Self.isImport(command))
+        }
         guard store.revision > before.revision else {
             if times.epoch != nil, let first = Self.inner(command).number("compact") {
                 followCompaction(before: first, reply, store)
@@ -65,6 +68,28 @@ struct VersionModel {
             let writer = store.versions.isPerFolder ? writer(of: command, in: before) : nil
             changes[index].append((store.revision, record, writer))
             if case .failed = reply { problem = "revert: a refused command makes revision \(store.revision)" }
+        }
+    }
+
+    /// Only its own loss excuses a key, and only if no larger folder had to lose first.
+    private mutating func followDisplacement(from before: Store, to store: Store, isImport: Bool) {
+        // In format 4, one floor stands for all keys.
+        guard before.versions.isPerFolder else {
+            keptSince = max(keptSince, store.revision)
+            return
+        }
+        guard changes.contains(where: { !$0.isEmpty }) else { return }
+        if !isImport { problem = DisplacementCheck(from: before, to: store).problem ?? problem }
+        for (index, key) in Self.keyBytes.enumerated() {
+            let kept = store.versions.entries(of: key)
+            var due = before.versions.entries(of: key)
+            if let old = before.record(key.span), old.revision != store.record(key.span)?.revision {
+                due.append(old)
+            }
+            let isKept = due.allSatisfy { old in
+                kept.contains { $0.revision == old.revision && $0.version == old.version }
+            }
+            if !isKept { displacedAt[index] = store.revision }
         }
     }
 
@@ -125,14 +150,15 @@ struct VersionModel {
         changes(of: key).last { $0.revision <= revision }?.record
     }
 
-    /// No state of the key from this revision on may be missing. Purges of other keys do not count.
+    /// No state of the key from this revision on may be missing. Losses of other keys do not count.
     private func keptSince(of key: String) -> Revision {
-        max(keptSince, purges.last { key.hasPrefix($0.prefix) }?.revision ?? .empty)
+        let displaced = Self.keys.firstIndex(of: key).map { displacedAt[$0] } ?? .empty
+        return max(keptSince, displaced, purges.last { key.hasPrefix($0.prefix) }?.revision ?? .empty)
     }
 
     // Checks -----------------------------------------------------------------------------------------------
 
-    /// Listed versions are true, newest first and not purged. With the default budget, none is missing.
+    /// Listed versions are true, newest first and not purged. None is missing without a reason.
     func check(versions listed: [JSONMembers], of key: String, at revision: Revision) throws(Violation) {
         let all = changes(of: key).filter { $0.revision <= revision }
         let revisions = listed.map { $0.revision() }
@@ -150,7 +176,7 @@ struct VersionModel {
                 throw wrong("but \(version.revision()) was purged at \(purge)")
             }
         }
-        let isComplete = !hadSmallBudget && key != Self.expiringKey
+        let isComplete = key != Self.expiringKey
         for change in all.suffix(Self.versionsMax) where !revisions.contains(change.revision) {
             let isCurrent = change.record != nil && change.revision == all.last?.revision
             if isCurrent || isComplete && change.revision > keptSince(of: key) {
@@ -179,6 +205,9 @@ struct VersionModel {
         guard !times.isAmbiguous(point, latest: start) else {
             throw Violation("past revision: \(prefix) is read at \(point), which a clock has passed twice")
         }
+        guard start <= perFolderSince || !times.precedesWriteOfFormat4(point) else {
+            throw Violation("past revision: \(prefix) is read at \(point), by the times of format 4")
+        }
         let (first, last) = (times.revision(at: point, latest: start), times.revision(at: point))
         for past in first.rawValue...last.rawValue {
             let due = Self.keys(in: prefix).compactMap { record(of: $0, at: Revision(past)) }
@@ -190,8 +219,7 @@ struct VersionModel {
         throw Violation("past revision: \(prefix) at \(point) did not have \(found.map(\.revision))")
     }
 
-    /// With the default budget, the last versions of keys without a TTL must be known. Only the selected keys
-    /// themselves can excuse a refusal.
+    /// The last versions of keys without a TTL must be known. Only the selected keys can excuse a refusal.
     func checkRefusal(
         of prefix: String, at point: PastPoint, start: Revision, isRevert: Bool
     ) throws(Violation) {
@@ -204,7 +232,7 @@ struct VersionModel {
             // A revert needs the past of a key with a TTL only if it has lost its TTL since.
             return isRevert && past >= perFolderSince && later.allSatisfy { $0.record?.hasExpiry != false }
         }
-        guard !hadSmallBudget, Self.keys(in: prefix).allSatisfy(isKept) else { return }
+        guard Self.keys(in: prefix).allSatisfy(isKept) else { return }
         throw Violation("versions: the state of \(prefix) at \(point) is missing")
     }
 
@@ -257,6 +285,17 @@ extension Record {
     fileprivate var hasExpiry: Bool { expiry != KeyExpiry.none }
 }
 
+extension Versions {
+    fileprivate func entries(of key: [UInt8]) -> [Record] {
+        var entries: [Record] = []
+        forEachList(in: KeyRange(key: key)) {
+            entries = $0.entries
+            return false
+        }
+        return entries
+    }
+}
+
 extension Store {
     /// A hash of the kept versions and of all times. It reads all of them only if `isThorough`.
     func versionsHash(isThorough: Bool) -> UInt64 {
@@ -274,8 +313,8 @@ extension Store {
                 mix(hash, record.revision.rawValue), record.stamp.milliseconds ^ record.stamp.writer << 48)
             return true
         }
-        func add(_ entries: [Record], rank: UInt8) -> Bool {
-            hash = mix(hash, UInt64(rank))
+        func add(_ entries: [Record], isOlder: Bool) -> Bool {
+            hash = mix(hash, isOlder ? 1 : 0)
             for entry in entries {
                 hash = mix(mix(hash, entry.createdRevision.rawValue), entry.version)
                 hash = entry.withKey { digest($0, $0.indices, after: hash) }
@@ -286,8 +325,8 @@ extension Store {
         }
         forEach(in: .all, addTime)
         history.forEach(after: .end(of: history.floor)) { addTime($0.record) }
-        versions.forEachKey(in: .all, add)
-        _ = add(versions.vanishedMarks + versions.gapMarks, rank: 0)
+        versions.forEachList(in: .all) { add($0.entries, isOlder: $0.isOlder) }
+        _ = add(versions.vanishedMarks + versions.gapMarks, isOlder: false)
         return hash
     }
 }

@@ -13,8 +13,10 @@ struct WriteTimeModel {
     private var latest: UInt64 = 0
     /// The times that a leader's clock has gone back over.
     private var repeated: [Range<UInt64>] = []
-    /// In format 4, a leader's clock was far behind the times in the log, so all times may be refused.
-    private var wasClockBehind = false
+    /// In format 4, a leader's clock was far behind this time of the log, so earlier ones may be refused.
+    private var aheadOfClock: UInt64 = 0
+    /// The time of the last write of format 4, once format 5 is active. 0.3.0 may have stamped it too late.
+    private var lastOfFormat4: UInt64 = 0
 
     /// A leader writes its clock again when it differs by 50 ms.
     private static let errorMax: UInt64 = 100
@@ -32,8 +34,16 @@ struct WriteTimeModel {
         epoch = newEpoch ?? epoch
         let clock = epoch.map { store.clusterTime.milliseconds + $0 } ?? 0
         let isExact = store.versions.isPerFolder
-        if !isExact, clock + 4_000 < latest { wasClockBehind = true }
-        if isExact, newEpoch != nil, clock + Self.heldMax < latest { repeated.append(clock..<latest) }
+        if !isExact, clock + 4_000 < latest { aheadOfClock = latest }
+        if isExact, !before.versions.isPerFolder, epoch != nil {
+            lastOfFormat4 = times[times.count - 1]
+            if lastOfFormat4 > 0 || clock + Self.heldMax < latest {
+                repeated.append(0..<Self.end(ofSecond: max(latest, clock)))
+            }
+        }
+        if isExact, newEpoch != nil, clock + Self.heldMax < latest {
+            repeated.append(clock..<Self.end(ofSecond: latest))
+        }
         guard store.revision > before.revision else { return nil }
         // An import has no event.
         var written: UInt64?
@@ -56,6 +66,8 @@ struct WriteTimeModel {
         return isDue ? nil : "\(name) has the time \(written) after \(previous), by a clock of \(clock)"
     }
 
+    private static func end(ofSecond time: UInt64) -> UInt64 { (time / 1_000 + 1) * 1_000 }
+
     func seconds(of revision: Revision) -> UInt64 { times[Int(revision.rawValue)] / 1_000 }
 
     /// The revision that a point names, in a store that has reached `latest`.
@@ -70,14 +82,12 @@ struct WriteTimeModel {
     /// Whether a wrong clock is a reason to refuse this point.
     func excusesRefusal(of point: PastPoint) -> Bool {
         guard case .time(let time) = point else { return false }
-        return wasClockBehind || isRepeated(UInt64(time))
+        return time < aheadOfClock || isRepeated(UInt64(time))
     }
 
-    /// Whether a clock has gone back so far that this point, the time of a version, lies in its future.
-    func hasBecomeFuture(_ point: PastPoint) -> Bool {
-        guard case .time(let time) = point else { return false }
-        let second = UInt64(time) / 1_000
-        return repeated.contains { second > $0.lowerBound / 1_000 + 5 && second <= $0.upperBound / 1_000 }
+    /// Whether a write of format 4 follows this point only by its time, which may be too late.
+    func precedesWriteOfFormat4(_ point: PastPoint) -> Bool {
+        if case .time(let time) = point { time < lastOfFormat4 } else { false }
     }
 
     /// Whether a write after this point precedes one before it, so that the point names no state.
@@ -89,7 +99,7 @@ struct WriteTimeModel {
     private func isRepeated(_ time: UInt64) -> Bool {
         // A store joins the oldest ones of more than 16 periods.
         repeated.count > 16
-            ? repeated.contains { $0.lowerBound <= time } && time < latest
+            ? repeated.contains { $0.lowerBound <= time } && time < Self.end(ofSecond: latest)
             : repeated.contains { $0.contains(time) }
     }
 }

@@ -115,7 +115,6 @@ extension Workloads {
             try versions.checkRefusal(of: target, at: past.point, start: start, isRevert: false)
         case (.revert(let past, _), "compacted"):
             try versions.checkRefusal(of: target, at: past.point, start: start, isRevert: true)
-        case (.revert(let past, _), "future_revision") where versions.times.hasBecomeFuture(past.point): break
         case (.revert(let past, let isDryRun), nil):
             let isChange = !isDryRun && (body.number("restored") != 0 || body.number("deleted") != 0)
             try checkOrder(of: body.revision(), seenBy: client, isChange: isChange)

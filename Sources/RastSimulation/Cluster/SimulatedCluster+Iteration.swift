@@ -145,7 +145,8 @@ extension SimulatedCluster {
             process.exchanges.forward(request, for: &process.service)
         case .cancelForwarding(let leader, let ticket):
             process.exchanges.cancelForwarding(of: ticket, to: leader, for: &process.service)
-        case .learnURL, .release, .measureDisk, .removeKeptFiles, .completeMetrics, .log: return
+        case .measureDisk: try checkers.measureDisk(of: node)
+        case .learnURL, .release, .removeKeptFiles, .completeMetrics, .log: return
         }
     }
 

@@ -39,10 +39,20 @@ extension KeySelection {
     func warnOfChange(of count: Int, replacesValues: Bool, with client: inout ClusterClient) {
         if count > Transaction.rangeChangesMax { return Self.warn(.tooLarge(Self.tooManyKeys)) }
         guard replacesValues else { return Self.warn(Self.checkFormat(with: &client)) }
-        // A node can only plan the worst case, in which all these keys lose their values.
         let check = checkUndo(to: nil, with: &client)
-        guard case .tooLarge(let reason) = check else { return Self.warn(check) }
+        if !warnOfSize(check) { Self.warn(check) }
+    }
+
+    /// Says so if a revert of these keys may be too large for a further one to undo it.
+    func warnOfRevert(with client: inout ClusterClient) {
+        _ = warnOfSize(checkUndo(to: nil, with: &client))
+    }
+
+    /// A node can only plan the worst case of a change, in which all these keys lose their values.
+    private func warnOfSize(_ worstCase: UndoCheck) -> Bool {
+        guard case .tooLarge(let reason) = worstCase else { return false }
         printError("that may be too large to undo. If all \(text) changed, \(reason)")
+        return true
     }
 
     private static func warn(_ check: UndoCheck) {

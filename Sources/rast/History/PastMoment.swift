@@ -97,25 +97,20 @@ enum PastMoment {
         let history = (try? client.send(request)).flatMap { JSONValue($0.body) }
         let unknown = "the cluster does not know \(keys.text) at \(text) exactly."
         let hint = "the known changes: \(keys.command("history"))"
-        if isAmong(history?["repeatedTimes"]?.elements ?? []) {
-            return failed(
-                "\(unknown) A leader's clock went back over that time. Name a revision from \(hint)")
-        }
+        let clock = history?["repeatedTimes"]?.elements?.first(where: isWithin)?["detail"]?.bytes
         guard let earliest = history?["earliest"]?[isRevert ? "revert" : "read"],
-            let revision = earliest["revision"]?.number, let detail = earliest["detail"]?.bytes
+            let revision = earliest["revision"]?.number, let detail = clock ?? earliest["detail"]?.bytes
         else { return failed("\(unknown) Try a later state or fewer keys, or see \(hint)") }
-        let time = earliest["time"]?.bytes.map { ", of \(printable($0))" } ?? ""
+        let time = earliest["time"]?.bytes.flatMap { clock == nil ? ", of \(printable($0))" : nil } ?? ""
         return failed(
             "\(unknown) \(printable(detail)) The earliest state that works is "
                 + "revision \(revision)\(time). See \(hint)"
         )
     }
 
-    private func isAmong(_ periods: [JSONValue]) -> Bool {
+    private func isWithin(_ period: JSONValue) -> Bool {
         guard case .time(let text) = self, let time = Timestamp(text) else { return false }
-        return periods.contains { period in
-            let bounds = ["from", "to"].compactMap { period[$0]?.string.flatMap { Timestamp($0) } }
-            return bounds.count == 2 && bounds[0] <= time && time <= bounds[1]
-        }
+        let bounds = ["from", "to"].compactMap { period[$0]?.string.flatMap { Timestamp($0) } }
+        return bounds.count == 2 && bounds[0] <= time && time < bounds[1]
     }
 }

@@ -76,6 +76,7 @@ struct RevertCommand: ParsableCommand {
             let names = Self.names(result["skippedKeys"], of: skipped).joined(separator: ", ")
             printError("left alone because of a lock, TTL or lease: \(names)")
         }
+        if isChange, dryRun, case .prefix = keys { keys.warnOfRevert(with: &client) }
         if isChange && !dryRun { keys.printUndo(of: revision, options, with: &client) }
     }
 

@@ -292,6 +292,18 @@ public enum Mutant: String, CaseIterable, Sendable {
     case gapsSpanFolders
     /// The entry of a file's token lacks its name (rule 40).
     case writerNotNamed
+    /// The oldest versions are displaced, whatever the size of their folder (rule 40).
+    case smallFolderDisplaced
+    /// The times of format 4 name states in format 5 (rule 40).
+    case upgradeTrustsOldTimes
+    /// A listed time is refused as a future one after a clock went back (rule 40).
+    case repeatedTimeInFuture
+    /// The leader's own budget of versions applies to all members (rule 40).
+    case leaderBudgetApplies
+    /// A leader's small disk shortens the past of all members (rule 40).
+    case leaderDiskShortensPast
+    /// Versions and history keep their limits on a majority of small disks (rule 40).
+    case smallDisksIgnored
     /// A revert takes a key whose TTL has ended for one that did not exist (rule 40).
     case endedKeyTakenForAbsent
     /// An import takes the next revision, although its source is further (rule 41).

@@ -13,6 +13,9 @@ public enum StoreMutants {
     nonisolated(unsafe) public static var compactionHidesVersions = false
     nonisolated(unsafe) public static var gapsSpanFolders = false
     nonisolated(unsafe) public static var repeatedTimeAnswered = false
+    nonisolated(unsafe) public static var smallFolderDisplaced = false
+    nonisolated(unsafe) public static var upgradeTrustsOldTimes = false
+    nonisolated(unsafe) public static var repeatedTimeInFuture = false
     nonisolated(unsafe) public static var endedKeyTakenForAbsent = false
     nonisolated(unsafe) public static var importKeepsRevision = false
     nonisolated(unsafe) public static var compactionRefusedBelowHistory = false

@@ -1,0 +1,66 @@
+// Checks that the budget takes versions from the largest folder (rule 40).
+internal import RastKeyValue
+
+/// One entry that has displaced versions. It sums all lists anew, and uses none of the store's sums.
+struct DisplacementCheck {
+    /// By key: no list was larger during the entry.
+    private var bytesMax: [[UInt8]: Int] = [:]
+    /// By key: the older lists that are left.
+    private var keptBytes: [(key: [UInt8], bytes: Int)] = []
+    /// The keys that have lost their lists. The last change is not among them, because it may be too large.
+    private var displaced: [[UInt8]] = []
+
+    init(from before: Store, to store: Store) {
+        var (changed, kept) = (Set<[UInt8]>(), Set<[UInt8]>())
+        var lists: [VersionList] = []
+        before.forEach(in: .all) { record in
+            guard record.withKey({ store.record($0) })?.revision != record.revision else { return true }
+            changed.insert(record.key)
+            // The old value, two marks, and the record that finds the list.
+            bytesMax[record.key] = record.value.count + 4 * record.key.count + 1_024
+            return true
+        }
+        before.versions.forEachList(in: .all) {
+            lists.append($0)
+            bytesMax[$0.entries[0].key, default: 0] += $0.storedBytes
+            return true
+        }
+        store.versions.forEachList(in: .all) {
+            kept.insert($0.entries[0].key)
+            if $0.isOlder { keptBytes.append(($0.entries[0].key, $0.storedBytes)) }
+            return true
+        }
+        let last = lists.map(\.lastChange).max()
+        displaced = lists.filter { $0.lastChange != last }.map { $0.entries[0].key }
+            .filter { !kept.contains($0) && !changed.contains($0) }
+    }
+
+    /// A folder must lose nothing while a large one beside it keeps more older versions.
+    var problem: String? {
+        let smallBytesMax = bytesMax.values.reduce(0, +) / 16
+        for key in displaced {
+            for end in 0..<key.count where end == 0 || key[end - 1] == UInt8(ascii: "/") {
+                let own = Self.subfolder(of: key, in: key[..<end])
+                let ownBytes = bytesMax.filter { Self.subfolder(of: $0.key, in: key[..<end]) == own }.values
+                var others: [ArraySlice<UInt8>: Int] = [:]
+                for (other, bytes) in keptBytes {
+                    if let folder = Self.subfolder(of: other, in: key[..<end]) {
+                        others[folder, default: 0] += bytes
+                    }
+                }
+                guard let most = others.values.max(), most > max(ownBytes.reduce(0, +), smallBytesMax) else {
+                    continue
+                }
+                return "displacement: \(String(decoding: key, as: UTF8.self)) loses its versions, although "
+                    + "a larger folder keeps \(most) bytes of older ones"
+            }
+        }
+        return nil
+    }
+
+    /// The folder itself for a key in no subfolder; nil for a key outside.
+    private static func subfolder(of key: [UInt8], in folder: ArraySlice<UInt8>) -> ArraySlice<UInt8>? {
+        guard key.starts(with: folder) else { return nil }
+        return key[folder.count...].firstIndex(of: UInt8(ascii: "/")).map { key[...$0] } ?? folder
+    }
+}

@@ -2404,6 +2404,7 @@ components:
         count: { $ref: '#/components/schemas/Count', description: The number of entries and prefixes on this page. }
         entries: { type: array, items: { $ref: '#/components/schemas/Entry' } }
         prefixes: { type: array, items: { type: string } }
+        continued: { type: boolean, description: '`true` on each page but the first, which omits it.' }
         next: { type: string, description: The `cursor` of the next page. Omitted on the last page. }
     Place:
       type: object

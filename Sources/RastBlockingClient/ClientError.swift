@@ -114,6 +114,10 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
         switch self {
         case .unreachable(let failures):
             let reasons = failures.map { "\($0.endpoint): \($0.reason)" }.joined(separator: "; ")
+            if failures.contains(where: { $0.cause != .unreachable }) {
+                return "no usable answer (\(reasons)): see the node's log, and check --endpoints or "
+                    + "RAST_ENDPOINTS."
+            }
             return "no node answers (\(reasons.isEmpty ? "no endpoint is given" : reasons)): start one, or "
                 + "name others with --endpoints or RAST_ENDPOINTS."
         case .rejected(let failure): return "\(failure.endpoint): \(sentence(failure.reason))"

@@ -43,6 +43,7 @@ private func page(_ query: String, _ store: Store) throws -> Page {
     #expect(head.head == answer.head)
     let object = try answer.object
     let entries = try #require(object["entries"] as? [[String: Any]])
+    #expect(object["continued"] as? Bool == (query.contains("cursor=") ? true : nil))
     return Page(
         keys: entries.compactMap { $0["key"] as? String },
         prefixes: try #require(object["prefixes"] as? [String]), next: object["next"] as? String,

@@ -25,6 +25,7 @@ def run(visitor: Any, rast: str, folder: pathlib.Path) -> None:
         for name, width, height, scheme in [("wide", 1280, 800, "light"), ("phone", 375, 667, "dark")]:
             page = visitor.visit(1, width, height, scheme, address="#/kv?prefix=shop/")
             expect(page.locator("#cluster-name")).to_have_text("production")
+            expect(page.locator("#cluster-name")).to_have_css("background-color", "rgb(124, 14, 14)")
             check(page.title().startswith("production · "), f"the title is {page.title()}")
             masks(visitor, page, name)
             other_files(visitor, page, name)

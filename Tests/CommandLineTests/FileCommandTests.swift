@@ -204,14 +204,17 @@ extension CLI {
             ]
             try shell.run("rast put a/w 0; rast put a/x 3; rast delete a/y")
             #expect(try shell.run(review, 1) == lines.joined(separator: "\n") + "\n")
+            try shell.run(
+                "\(review) -o json", 1,
+                #"{"key":"a/x","old":{"value":"3","encoding":"utf-8"},"new":{"value":"1","#)
             try shell.run("rast import e --diff", 2, "--dry-run")
         }
 
-        @Test("probable mistakes get a warning, and an export without keys fails")
+        @Test("probable mistakes get a warning")
         func traps() throws {
             try shell.run("echo PORT=1 | rast import - --prefix shop", 0, "\"shopPORT\"", "\"shop/\"")
-            try shell.run("rast export shpo/ --format env", 1, "no key begins")
-            #expect(try shell.run("rast export shpo/ --format env --allow-empty").isEmpty)
+            try shell.run("rast export shpo/ --format env", 0, "no key begins", "--fail-if-empty")
+            try shell.run("rast export shpo/ --format env --fail-if-empty", 1, "no key begins")
             try shell.run("rast put e/LD_SDK_KEY 1; rast export e/ --format env", 1, "--allow LD_SDK_KEY")
             try shell.run("rast put u/db/host 1; rast export u/ --format env", 1, "--upper")
             #expect(try shell.run("rast export u/ --format env --upper") == "DB_HOST='1'\n")

@@ -97,6 +97,18 @@ extension CLI {
                 "rast diff f/ --from 4 --exit-code", 1, "Binary values differ: 2 bytes, then 3 bytes\n",
                 "--- f/gone\trevision 4\n+++ /dev/null\tnow\n@@ -1 +0,0 @@\n-1\n", #"+\x1b[31m"#)
             #expect(!text.utf8.contains(0x1B))
+            let objects = try shell.run(
+                #"""
+                rast put f/raw < <(printf '\377') >/dev/null
+                rast -o json diff f/ --from 6 | jq -c '[.key, .old.value, .new.value, .new.encoding]'
+                """#)
+            #expect(
+                objects == #"""
+                    ["f/gone","1",null,null]
+                    ["f/raw",null,"/w==","base64"]
+                    ["f/red",null,"\u001b[31m","utf-8"]
+
+                    """#)
             #expect(try shell.run("rast diff f/t --from 5 --to 7 --exit-code") == "")
         }
 

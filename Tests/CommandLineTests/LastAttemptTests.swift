@@ -26,7 +26,13 @@ extension CLI {
 
         @Test("a lost lock does not report a denial that a keepalive has overcome")
         func lockRenewed() throws {
-            try lock(keepAlives: [Self.denied, (200, "{}")], reports: "no node answered")
+            try lock(keepAlives: [Self.denied, (200, "{}")], reports: "no node renewed its lease in time.\n")
+        }
+
+        @Test("a lost lock reports the reason of a node without a leader")
+        func lockWithoutLeader() throws {
+            try lock(
+                keepAlives: [(503, #"{"code":"no_leader","detail":"No quorum."}"#)], reports: "No quorum.")
         }
 
         @Test("a timeout close to the deadline does not hide the node's reason")

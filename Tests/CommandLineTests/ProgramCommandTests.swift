@@ -185,6 +185,34 @@ extension CLI {
             }
         }
 
+        @Test("a watch without a command exits with 3 when no member answers any more")
+        func watchWithoutMembers() throws {
+            try withProgramShell { shell, cluster in
+                try shell.run("put e/A 1")
+                try shell.start("sh -c 'rast watch e/ --initial --timeout 2s; echo status $?'", until: "e/A")
+                cluster.kill(1)
+                try shell.run("await grep status output-0; cat output-0", 0, "no node answers", "status 3")
+            }
+        }
+
+        @Test("watch does not run if a prefix loses all its keys, unless they expire or that is allowed")
+        func watchWithoutKeys() throws {
+            try withProgramShell { shell, _ in
+                try shell.run("put e/a 1; put s/a 1 --ttl 1h")
+                for words in ["e/", "e/ --allow-empty", "--key e/a", "s/"] {
+                    try shell.start("rast watch \(words) -- cat", until: "/a")
+                }
+                let runs = try shell.run(
+                    """
+                    rast delete e/a >/dev/null; rast delete s/a >/dev/null
+                    for watch in 1 2 3; do await grep -F '{}' output-$watch; done
+                    await grep 'no key with the prefix is left' output-0
+                    put e/b 2; await grep e/b output-0; grep -F '{' output-0
+                    """)
+                #expect(runs == #"{"e/a":"1"}"# + "\n" + #"{"e/b":"2"}"# + "\n")
+            }
+        }
+
         @Test("exec --restart and watch follow a new leader, and the old command ends first")
         func restart() throws {
             try withProgramShell(nodes: 3) { shell, cluster in

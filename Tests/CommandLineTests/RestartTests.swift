@@ -81,6 +81,18 @@ extension CLI {
             }
         }
 
+        @Test("an instance takes its turn at another member when its only endpoint is gone")
+        func turnAtOtherMember() throws {
+            try withProgramShell(nodes: 3) { shell, cluster in
+                try shell.run("put e/A 1; \(Self.server)")
+                try shell.start(
+                    "rast exec e/ --restart --one-at-a-time --settle 0s --endpoints \(cluster[1].url) "
+                        + "--timeout 2s -- sh server", until: "ready")
+                cluster.kill(1)
+                #expect(try shell.run("put e/A 2; await grep 2 starts; cat starts") == "1\n2\n")
+            }
+        }
+
         @Test("instances restart in turn, and bad values stop only one, even if that one is killed")
         func turns() throws {
             try withProgramShell { shell, _ in

@@ -80,8 +80,12 @@ extension Failures {
                 #expect(log.end == 1 && log.output.contains(#""key":"new20""#))
                 let report = try ProgramRun(TestCluster.program, ["recover", "--data", data])
                 #expect(report.end == 1 && report.output.contains("Behind it: 9 valid entries, 9 keys."))
-                let arguments = ["recover", "--data", data, "--yes", "--keep-after-gaps"]
-                try #require(try ProgramRun(TestCluster.program, arguments).end == 0)
+                let json = try ProgramRun(TestCluster.program, ["recover", "--data", data, "-o", "json"])
+                #expect(json.end == 1 && json.output.contains(#""entriesBehind":9,"keysBehind":9}]}"#))
+                let arguments = ["recover", "--data", data, "--yes", "--keep-after-gaps", "-o", "json"]
+                let result = try ProgramRun(TestCluster.program, arguments)
+                try #require(result.end == 0)
+                #expect(result.output.contains(#""keys":24,"#) && result.output.contains(#""newCluster":""#))
                 #expect(try count(cluster) == 24)
             }
         }

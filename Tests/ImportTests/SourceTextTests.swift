@@ -145,6 +145,8 @@ struct SourceTextTests {
             ("\nB = #fff", "comment"), ("\nB=\"\\'\"", "readers differ"), ("\nB\0=\0", "UTF-8"),
             ("a: 1\na: 2", "twice, first in line 1"), ("a: 1\n---\nb: 2", "second YAML document"),
             ("a:\n\tb: 1", "tabs"), ("a: 1\nb: *c", "no complete anchor"), ("a: &a 1\nb: &a [*a]", "anchor"),
+            ("a:\n\u{A0} b: 1", "no-break"), ("a:\n  b:\u{A0}1", "no-break"),
+            ("a: 'x\u{A0}'\n}", "Line 1 has a no-break"),
             ("a: 1\nb: !vault x", "!vault"), ("a: 1\nb: {{ .x }}", "template"), ("a: 1\n<<: 1", "merge"),
             ("\n- a", "name: value"), ("a: 1\nb: [!!binary /w==]", "binary"),
             ("a = 1\n[db]\nb = 2", "TOML or INI"), ("\n[db]\nb = 2", "TOML or INI"), ("\n<a/>", "XML"),
@@ -221,6 +223,8 @@ struct SourceTextTests {
         let (range, pair) = (#"{"header":{"revision":"2"},"#, #"{"key":"YQ==","value":"eA=="}"#)
         let cases = [
             (page + #""count":1,"entries":[\#(entry)],"next":"YQ"}"#, "next page"),
+            (page + #""count":1,"entries":[\#(entry)],"prefixes":[],"continued":true}"#, "earlier page"),
+            (page + #""count":1,"entries":[\#(entry)],"prefixes":[],"next":"YQ","new":1}"#, "next page"),
             (page + #""count":2,"entries":[\#(entry)],"prefixes":["b/"]}"#, "delimiter"),
             (page + #""count":2,"entries":[\#(entry)]}"#, "1 of 2"),
             (page + #""count":1,"entries":[{"key":"a"}]}"#, "without values"),

@@ -201,7 +201,9 @@ function show() {
 function showClusterName(name) {
   if ($('cluster-name').textContent === name) return;
   for (const id of ['cluster-name', 'ask-cluster']) setText($(id), name);
-  const hue = [...name].reduce((sum, letter) => (sum * 31 + letter.codePointAt(0)) % 359, 0);
+  // Only production is red, so that no other name can look like it.
+  const isProduction = /(?<![a-z]|(pre|non).)(prod|production|prd|live)(?![a-z])/i.test(name);
+  const hue = isProduction ? 0 : 100 + [...name].reduce((sum, letter) => (sum * 31 + letter.codePointAt(0)) % 199, 0);
   document.body.style.setProperty('--cluster', name ? `hsl(${hue} 80% 27%)` : '');
 }
 /** Nodes of version 0.1 report no format. */

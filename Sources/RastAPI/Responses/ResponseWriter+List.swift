@@ -92,6 +92,7 @@ private struct ListPage {
         front.append(",\"count\":", UInt64(count))
         front.append(literal: ",\"entries\":[")
         prefixes.append(UInt8(ascii: "]"))
+        if listing.position != nil { prefixes.append(literal: ",\"continued\":true") }
         if !walk.isOver, let position = walk.position {
             prefixes.append(literal: ",\"next\":\"")
             Cursor.append(position, of: listing.parameters, to: &prefixes)

@@ -16,10 +16,13 @@ enum KeyDump {
         guard case .object(let members) = value.variant else { return nil }
         func has(_ names: String...) -> Bool { names.allSatisfy { value[$0] != nil } }
         func hasOnly(_ names: String...) -> Bool { members.allSatisfy { names.contains($0.name) } }
+        // A later version of the server may add fields.
+        let isPage =
+            has("revision", "count", "prefixes")
+            || hasOnly("revision", "count", "entries", "prefixes", "continued", "next")
+                && (has("revision") || has("count"))
         let isOfEtcd = value["header"]?["revision"] != nil
-        if value["entries"]?.elements != nil, hasOnly("revision", "count", "entries", "prefixes", "next"),
-            has("revision") || has("count")
-        {
+        if value["entries"]?.elements != nil, isPage {
             self = .page
         } else if hasOnly("header", "kvs", "more", "count"),
             isOfEtcd || value["kvs"]?.elements?.first?["mod_revision"] != nil
@@ -54,6 +57,7 @@ enum KeyDump {
             EntryError("this page of a list is incomplete, because \(reason): use `rast export`")
         }
         if page["next"]?.bytes != nil { throw incomplete("it names a next page") }
+        if page["continued"]?.boolean == true { throw incomplete("it continues an earlier page") }
         if !page.list("prefixes").isEmpty { throw incomplete("its delimiter hides keys in \"prefixes\"") }
         if let count = page["count"]?.number, count != entries.count {
             throw incomplete("it has \(entries.count) of \(count) entries")

@@ -34,6 +34,8 @@ struct YAMLReader {
 
     /// The number of names and values that all aliases of a file may stand for.
     private static let aliasedValuesMax = 100_000
+    /// Text from a web page has it in the place of spaces.
+    private static let noBreakSpace = Array("\u{A0}".utf8)
     private static let tagPrefix = "tag:yaml.org,2002:"
     private static let standardTags: Set = [
         "str", "int", "float", "bool", "null", "timestamp", "binary", "merge", "map", "seq", "set", "omap",
@@ -115,6 +117,8 @@ struct YAMLReader {
         let lines = source.bytes.split(separator: 0x0A, omittingEmptySubsequences: false)
         if lines.dropFirst(line - 1).first?.prefix(while: { $0 <= 0x20 }).contains(0x09) == true {
             problem += ". Indent with spaces, not with tabs"
+        } else if let index = lines.prefix(line).lastIndex(where: { $0.contains(Self.noBreakSpace) }) {
+            problem += ". Line \(index + 1) has a no-break space (U+00A0)"
         }
         return source.error("this is not valid YAML: \(problem)", line: line)
     }
@@ -183,6 +187,12 @@ struct YAMLReader {
             return .text(bytes)
         }
         guard event.isPlain, tag != "str" else { return .text(event.scalar) }
+        // YAML takes it for a letter, so an indentation or a name would become a part of this text.
+        let word = event.scalar.prefix { $0 > 0x20 }
+        if word.starts(with: Self.noBreakSpace) || word.contains(":".utf8 + Self.noBreakSpace) {
+            throw source.error(
+                "this line has a no-break space (U+00A0): write a space, or quote the text", line: event.line)
+        }
         switch JSONValue(event.scalar)?.variant {
         case .number, .boolean, .null: return .literal(event.scalar)
         default: return .text(event.scalar)

@@ -35,8 +35,8 @@ struct ExportCommand: ParsableCommand {
     var upper = false
     @Option(help: .value("name", "With env: write this variable, although it can control which code runs."))
     var allow: [String] = []
-    @Flag(help: "With env, json or yaml: succeed also if no key has the prefix.")
-    var allowEmpty = false
+    @Flag(help: "Exit with 1 if no key has the prefix.")
+    var failIfEmpty = false
     @Option(help: .value("dir", "Write a file for each key. Other files stay."), completion: .directory)
     var to: String?
     @Option(help: PastMoment.help("Export a past state"))
@@ -54,13 +54,10 @@ struct ExportCommand: ParsableCommand {
         try moment?.requireKnown(below: prefix, options)
         var store = EntryStore(try options.client())
         let entries = try store.entries(below: prefix, at: moment?.parameter)
-        if entries.isEmpty, !allowEmpty {
+        if entries.isEmpty {
             let problem = "no key begins with \(quoted(prefix))."
-            // A program would start without its settings.
-            guard format ?? .jsonl == .jsonl else {
-                throw EntryError("\(problem) --allow-empty accepts that.")
-            }
-            printError(problem)
+            if failIfEmpty { throw EntryError(problem) }
+            printError("\(problem) --fail-if-empty makes that an error.")
         }
         if to != nil || format ?? .jsonl != .jsonl, let first = entries.first?.key {
             let name = quoted(Array(first.dropFirst(prefix.count)))

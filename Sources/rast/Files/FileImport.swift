@@ -58,7 +58,6 @@ struct FileImport: ParsableArguments {
             throw UsageError("SOURCE is no URL: name etcd with --from-etcd, and rast with --endpoints.")
         }
         if diff || exitCode, !dryRun { throw UsageError("--diff and --exit-code go with --dry-run.") }
-        try refuse("--diff", with: "--output json", if: diff && output == .json)
         let selected = try argumentBytes(select ?? "", "--select")
         let target = try prefix.map { try argumentBytes($0, "--prefix") } ?? selected
         if prune { try checkPruning(below: target) }
@@ -217,6 +216,9 @@ struct FileImport: ParsableArguments {
                 add("changed", keys(.change))
                 add("deleted", keys(.delete))
                 add("leased", plan.leasedKeys)
+                if diff {
+                    json.objects("differences", plan.changes.compactMap(\.difference)) { $1.write(to: &$0) }
+                }
                 json.field("unchanged", plan.unchangedCount)
                 json.field("dryRun", dryRun)
                 json.field("revision", revision)
@@ -240,11 +242,10 @@ struct FileImport: ParsableArguments {
     private func writeDiff(of changes: [EntryChange]) throws {
         let diff = UnifiedDiff(oldLabel: "cluster", newLabel: "source")
         for change in changes.sorted(by: { $0.entry.key.lexicographicallyPrecedes($1.entry.key) }) {
-            let (key, value) = (change.entry.key, change.kind == .delete ? nil : change.entry.value)
-            if value == change.oldValue {
-                try writeLine("Only the content type or the TTL of \(quoted(key)) differs")
+            if let difference = change.difference {
+                try writeOutput(Array(diff.text(of: difference).utf8))
             } else {
-                try writeOutput(Array(diff.text(of: key, from: change.oldValue, to: value).utf8))
+                try writeLine("Only the content type or the TTL of \(quoted(change.entry.key)) differs")
             }
         }
     }
@@ -271,5 +272,11 @@ struct FileImport: ParsableArguments {
             }
             throw error
         }
+    }
+}
+
+extension EntryChange {
+    fileprivate var difference: ValueDifference? {
+        ValueDifference(of: entry.key, from: oldValue, to: kind == .delete ? nil : entry.value)
     }
 }

@@ -1,6 +1,7 @@
 // `rast diff`: shows how the values of a folder or a key differ between two states.
 internal import ArgumentParser
 internal import RastBlockingClient
+internal import RastJSON
 internal import RastServer
 
 struct DiffCommand: ParsableCommand {
@@ -30,6 +31,8 @@ struct DiffCommand: ParsableCommand {
     var to: String?
     @Flag(help: "Exit with 1 if the states differ.")
     var exitCode = false
+    @Option(help: "text: a unified diff; json: an object for each key, with its old and new value.")
+    var output = OutputFormat.text
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
     func run() throws {
@@ -47,10 +50,15 @@ struct DiffCommand: ParsableCommand {
         var client = try options.client()
         let old = try Self.values(of: keys, at: older, with: &client)
         let new = try Self.values(of: keys, at: newer, with: &client)
-        let text = UnifiedDiff(oldLabel: older.text, newLabel: newer?.text ?? "now").text(from: old, to: new)
-        try writeOutput(Array(text.utf8))
+        let differences = Set(old.keys).union(new.keys).sorted { $0.lexicographicallyPrecedes($1) }
+            .compactMap { ValueDifference(of: $0, from: old[$0], to: new[$0]) }
+        let diff = UnifiedDiff(oldLabel: older.text, newLabel: newer?.text ?? "now")
+        for difference in differences {
+            try writeOutput(
+                output == .json ? JSONWriter.line(difference.write) : Array(diff.text(of: difference).utf8))
+        }
         if old.isEmpty, new.isEmpty { printError("neither state has \(keys.text).") }
-        if exitCode, !text.isEmpty { throw ExitCode(1) }
+        if exitCode, !differences.isEmpty { throw ExitCode(1) }
     }
 
     /// The values of one state; the present one without a moment.

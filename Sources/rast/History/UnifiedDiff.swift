@@ -21,15 +21,8 @@ struct UnifiedDiff {
     /// With more edits, all lines between the first and the last difference count as replaced.
     private static let editsMax = 2_000
 
-    /// The differences of all keys, in byte order. It is empty if the states are equal.
-    func text(from old: [[UInt8]: [UInt8]], to new: [[UInt8]: [UInt8]]) -> String {
-        Set(old.keys).union(new.keys).sorted { $0.lexicographicallyPrecedes($1) }
-            .map { text(of: $0, from: old[$0], to: new[$0]) }.joined()
-    }
-
-    /// The differences of one key, whose value is nil where it is absent. It is empty for equal values.
-    func text(of key: [UInt8], from old: [UInt8]?, to new: [UInt8]?) -> String {
-        guard old != new else { return "" }
+    func text(of difference: ValueDifference) -> String {
+        let (key, old, new) = (difference.key, difference.old, difference.new)
         func name(_ value: [UInt8]?) -> String { value == nil ? "/dev/null" : printable(key) }
         let head = "--- \(name(old))\t\(oldLabel)\n+++ \(name(new))\t\(newLabel)\n"
         if [old ?? [], new ?? []].contains(where: { !isUTF8($0.span) || $0.contains(0) }) {

@@ -50,6 +50,8 @@ struct WatchCommand: ParsableCommand {
     var count: Int?
     @Option(help: .time("Run the command once no change has come for this long. (default: 0s)"))
     var settle: String?
+    @Flag(help: "Run the command also if the prefix has lost all its keys.")
+    var allowEmpty = false
     @Option(help: "text: a line for each event; json: an object for each event.")
     var output = OutputFormat.text
     @OptionGroup(title: "Cluster") var options: ClientOptions
@@ -75,8 +77,9 @@ struct WatchCommand: ParsableCommand {
         var query: [UInt8] = []
         let selector = try key.map { try keyBytes($0) } ?? argumentBytes(prefix ?? "", "PREFIX")
         if let job { return try runProgram(job, selector: selector) }
-        if settle ?? program.stop.stopSignal ?? program.stop.stopTimeout != nil {
-            throw UsageError("--settle, --stop-signal and --stop-timeout need a COMMAND after --.")
+        if settle ?? program.stop.stopSignal ?? program.stop.stopTimeout != nil || allowEmpty {
+            throw UsageError(
+                "--settle, --allow-empty, --stop-signal and --stop-timeout need a COMMAND after --.")
         }
         appendParameter(key == nil ? "prefix" : "key", selector, to: &query)
         var watch = ReconnectingWatch(

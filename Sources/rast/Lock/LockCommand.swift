@@ -106,5 +106,5 @@ struct LockError: CommandFailure {
     }
 
     static let leaseEnded = LockError(reason: "the lease has ended: the lock is lost.")
-    static let noAnswer = LockError(reason: "the lock is lost: no node answered in time.")
+    static let noAnswer = LockError(reason: "the lock is lost: no node renewed its lease in time.")
 }

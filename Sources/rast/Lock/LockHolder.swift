@@ -250,6 +250,12 @@ struct LockHolder {
         do throws(ClientError) {
             kept = try quick.send(request)
         } catch {
+            if let answer = error.failures.first(where: {
+                [.noLeader, .failed, .overloaded].contains($0.cause)
+            }) {
+                keepAliveError = LockError(
+                    reason: "\(LockError.noAnswer) \(answer.endpoint) says: \(answer.reason)")
+            }
             // Retry while there is time.
             if bootNanoseconds() < end { return }
             throw error

@@ -95,7 +95,7 @@ struct Job: Sendable {
         // A signal that the group has got until now has missed the command.
         for var arrival in signals.take() {
             if arrival.atWitness {
-                (arrival.atWitness, arrival.atSupervisor, arrival.atRunner) = (false, 1, 0)
+                (arrival.witnessCount, arrival.atSupervisor, arrival.atRunner) = (0, 1, 0)
             }
             handle(arrival)
         }
@@ -181,6 +181,8 @@ struct Job: Sendable {
         // No shell controls the group of a session's leader, so Linux discards Ctrl-Z for it. Here it has
         // not, because the command's parent is in another group.
         if signal == SIGTSTP, let group = signals.group, group == getsid(0) {
+            // First, because SIGCONT discards Ctrl-Z at a witness that has not read it yet.
+            for arrival in signals.take() { handle(arrival) }
             // For the group of process 1, `kill` has no name: -1 means all processes.
             let members = group > 1 ? [-group] : (ProcessTree.descendants { $0.group == 1 } ?? []).map(\.id)
             for member in members { kill(member, SIGCONT) }

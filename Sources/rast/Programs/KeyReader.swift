@@ -6,6 +6,8 @@ struct FollowedKey: Equatable, Sendable {
     let key: [UInt8]
     let value: [UInt8]
     let revision: UInt64
+    /// Whether it has a TTL or a lease.
+    let expires: Bool
 }
 
 /// Reads a range with long polls. Each response has the whole range at one revision.
@@ -73,7 +75,8 @@ struct KeyReader: Sendable {
                 throw CommandError(description: "\(node): its response is not a list of keys.", exitStatus: 1)
             }
             guard entry["keyBase64"] == nil, let key = entry["key"]?.bytes else { continue }
-            keys.append(FollowedKey(key: key, value: value, revision: revision))
+            let expires = entry["ttl"] != nil || entry["lease"] != nil
+            keys.append(FollowedKey(key: key, value: value, revision: revision, expires: expires))
         }
         return keys
     }

@@ -1,9 +1,9 @@
-// The connection between the runner and one of the two processes that report signals to it.
+// The connection between the runner and the supervisor.
 internal import Glibc
 internal import RastNetwork
 
 /// One end of a socket pair. It closes when its process ends, even by SIGKILL.
-struct RunnerLink: Sendable {
+struct RunnerLink: SignalReporter {
     enum LinkMessage: Equatable, Sendable {
         /// From the runner: report all pending signals. To the runner: that is done.
         case flush
@@ -20,18 +20,9 @@ struct RunnerLink: Sendable {
     /// Negative once either end is closed.
     private(set) var descriptor: Int32
 
-    var isClosed: Bool { descriptor < 0 }
-
     static func pair() throws(SystemError) -> (RunnerLink, RunnerLink) {
-        var ends: [Int32] = [-1, -1]
-        guard socketpair(AF_UNIX, Int32(SOCK_SEQPACKET.rawValue), 0, &ends) == 0 else {
-            throw SystemError("socketpair", code: errno)
-        }
-        defer { for end in ends { Glibc.close(end) } }
-        // Above the standard streams: if one of those is closed, printed text must not become a message.
-        let moved = ends.map { fcntl($0, F_DUPFD_CLOEXEC, 3) }
-        if moved.contains(-1) { throw SystemError("fcntl", code: errno) }
-        return (RunnerLink(descriptor: moved[0]), RunnerLink(descriptor: moved[1]))
+        let ends = try socketPair(of: SOCK_SEQPACKET)
+        return (RunnerLink(descriptor: ends.0), RunnerLink(descriptor: ends.1))
     }
 
     mutating func close() {
@@ -52,7 +43,8 @@ struct RunnerLink: Sendable {
         _ = Glibc.send(descriptor, words, 8, Int32(MSG_NOSIGNAL | MSG_DONTWAIT))
     }
 
-    /// The messages that have arrived.
+    func requestFlush() { send(.flush) }
+
     mutating func receive() -> [LinkMessage] {
         var messages: [LinkMessage] = []
         var words: [Int32] = [0, 0]
@@ -77,4 +69,17 @@ struct RunnerLink: Sendable {
         let kinds: [LinkMessage] = [.flush, .received(words[1]), .suspend(words[1]), .resume, .end(words[1])]
         return kinds[Int(words[0])]
     }
+}
+
+/// Two connected sockets, which a started program does not inherit.
+func socketPair(of type: __socket_type) throws(SystemError) -> (Int32, Int32) {
+    var ends: [Int32] = [-1, -1]
+    guard socketpair(AF_UNIX, Int32(type.rawValue), 0, &ends) == 0 else {
+        throw SystemError("socketpair", code: errno)
+    }
+    defer { for end in ends { close(end) } }
+    // Above the standard streams: if one of those is closed, printed text must not become a message.
+    let moved = ends.map { fcntl($0, F_DUPFD_CLOEXEC, 3) }
+    if moved.contains(-1) { throw SystemError("fcntl", code: errno) }
+    return (moved[0], moved[1])
 }

@@ -5,6 +5,20 @@
 internal import Glibc
 internal import RastNetwork
 
+/// The runner's end of a process that reports its signals.
+protocol SignalReporter: Sendable {
+    /// Negative once the process has ended.
+    var descriptor: Int32 { get }
+    /// Asks for all pending signals. The message `flush` follows them.
+    func requestFlush()
+    /// The messages that have arrived.
+    mutating func receive() -> [RunnerLink.LinkMessage]
+}
+
+extension SignalReporter {
+    var isClosed: Bool { descriptor < 0 }
+}
+
 /// The runner's source of signals: its own, and the reports of supervisor and witness.
 struct SignalCollector: Sendable {
     /// The reports of one signal that belong together.
@@ -12,8 +26,9 @@ struct SignalCollector: Sendable {
         let signal: Int32
         var atSupervisor = 0
         var atRunner = 0
-        var atWitness = false
+        var witnessCount = 0
 
+        var atWitness: Bool { witnessCount > 0 }
         /// How often it was sent.
         var count: Int { atWitness ? 1 : max(atSupervisor, atRunner) }
     }
@@ -22,8 +37,9 @@ struct SignalCollector: Sendable {
     let group: pid_t?
     private let signals: SignalQueue
     private let supervisorID: pid_t
-    /// To the supervisor, and to the witness.
-    private var links: [RunnerLink]
+    private var supervisor: RunnerLink
+    private var witness: SignalWitness
+    /// For each of ``links``.
     private var unansweredFlushes = [0, 0]
     private var arrivals: [SignalArrival] = []
     /// When ``take()`` should be called.
@@ -33,23 +49,27 @@ struct SignalCollector: Sendable {
     private static let windowNanoseconds: UInt64 = 20_000_000
     /// A process that was stopped does not answer.
     private static let flushNanoseconds: UInt64 = 1_000_000_000
+    /// Only a flood of signals reaches this limit. The last one may then arrive twice.
+    private static let flushesMax = 256
 
     /// Moves this process to a group of its own, so that it survives a SIGKILL or SIGSTOP for the job.
-    init(_ signals: SignalQueue, supervisor: pid_t, link: RunnerLink, witness: RunnerLink) {
+    init(_ signals: SignalQueue, supervisor: pid_t, link: RunnerLink, witness: SignalWitness) {
         self.signals = signals
         supervisorID = supervisor
-        links = [link, witness]
+        self.supervisor = link
+        self.witness = witness
         group = getpgrp() == 0 ? nil : getpgrp()
         if group != nil { setpgid(0, 0) }
     }
 
-    var descriptors: [Int32] { [signals.descriptor] + links.map(\.descriptor) }
-    var isSupervisorGone: Bool { links[0].isClosed }
+    private var links: [any SignalReporter] { [supervisor, witness] }
+    var descriptors: [Int32] { [signals.descriptor] + links.map { $0.descriptor } }
+    var isSupervisorGone: Bool { supervisor.isClosed }
     var isSupervisorProcessOne: Bool { supervisorID == 1 }
 
     func tellSupervisor(_ message: RunnerLink.LinkMessage) {
         guard !isSupervisorGone else { return }
-        links[0].send(message)
+        supervisor.send(message)
         if message == .resume { kill(supervisorID, SIGCONT) }
     }
 
@@ -58,34 +78,39 @@ struct SignalCollector: Sendable {
     mutating func read() -> Bool {
         var hasNews = false
         for signal in signals.take() {
-            note(signal) { $0.atRunner += 1 }
+            note(signal, at: \.atRunner)
             hasNews = true
         }
-        for index in links.indices {
-            for message in links[index].receive() {
+        for (index, messages) in [supervisor.receive(), witness.receive()].enumerated() {
+            for message in messages {
                 if message == .flush { unansweredFlushes[index] -= 1 }
                 guard case .received(let signal) = message else { continue }
-                note(signal) { if index == 0 { $0.atSupervisor += 1 } else { $0.atWitness = true } }
+                note(signal, at: index == 0 ? \.atSupervisor : \.witnessCount)
                 hasNews = true
             }
         }
         return hasNews
     }
 
-    private mutating func note(_ signal: Int32, _ change: (inout SignalArrival) -> Void) {
-        // Each discards the other in the kernel, maybe only at the witness. The command would get it twice.
-        if Signals.suspending.contains(signal) { arrivals.removeAll { $0.signal == SIGCONT } }
-        if signal == SIGCONT { arrivals.removeAll { Signals.suspending.contains($0.signal) } }
+    private mutating func note(_ signal: Int32, at process: WritableKeyPath<SignalArrival, Int>) {
+        // In the kernel, these discard each other while they are pending, so one process may miss the first.
+        // Discarding it for each process makes their reports agree, in whatever order they are read.
+        let discarded =
+            signal == SIGCONT ? Signals.suspending : Signals.suspending.contains(signal) ? [SIGCONT] : []
+        for index in arrivals.indices where discarded.contains(arrivals[index].signal) {
+            arrivals[index][keyPath: process] = 0
+        }
+        arrivals.removeAll { $0.atSupervisor + $0.atRunner + $0.witnessCount == 0 }
         let index = arrivals.firstIndex { $0.signal == signal } ?? arrivals.count
         if index == arrivals.count { arrivals.append(SignalArrival(signal: signal)) }
-        change(&arrivals[index])
+        arrivals[index][keyPath: process] += 1
         dueAt = dueAt ?? bootNanoseconds() + Self.windowNanoseconds
     }
 
     /// All signals that were sent until now, in their order.
     mutating func take() -> [SignalArrival] {
         // A signal for the group can fall between the two answers. So ask until neither has anything new.
-        for _ in 0..<8 { guard flush() else { break } }
+        for _ in 0..<Self.flushesMax { guard flush() else { break } }
         defer { (arrivals, dueAt) = ([], nil) }
         return arrivals.filter { $0.atSupervisor + $0.atRunner > 0 }
     }
@@ -93,7 +118,7 @@ struct SignalCollector: Sendable {
     /// Has both processes report their pending signals. Returns whether there were any.
     private mutating func flush() -> Bool {
         for index in links.indices where unansweredFlushes[index] == 0 {
-            links[index].send(.flush)
+            links[index].requestFlush()
             unansweredFlushes[index] = 1
         }
         let deadline = bootNanoseconds() + Self.flushNanoseconds

@@ -58,14 +58,24 @@ struct SignalQueue: Sendable {
     /// The pending signals, without SIGCHLD and those that this process or `partner` has caused.
     func take(exceptFrom partner: pid_t? = nil) -> [Int32] {
         var signals: [Int32] = []
-        // `struct signalfd_siginfo` begins with the signal, errno, code and sender.
-        var record = [Int32](repeating: 0, count: 32)
-        while read(descriptor, &record, 128) == 128 {
-            let (signal, sender) = (record[0], record[3])
+        while let record = SignalRecord(from: descriptor) {
+            let (signal, sender) = (record.signal, record.sender)
             if signal != SIGCHLD, sender != getpid(), sender != partner { signals.append(signal) }
         }
         return signals
     }
+}
+
+/// A `struct signalfd_siginfo`. It begins with the signal, errno, code and sender.
+struct SignalRecord {
+    private var words = [Int32](repeating: 0, count: 32)
+
+    var signal: Int32 { words[0] }
+    var sender: pid_t { words[3] }
+
+    init?(from descriptor: Int32) { guard read(descriptor, &words, 128) == 128 else { return nil } }
+
+    func write(to descriptor: Int32) -> Bool { Glibc.write(descriptor, words, 128) == 128 }
 }
 
 /// Waits until a descriptor is readable, or until a time of ``bootNanoseconds()``. Skips negative ones.

@@ -26,32 +26,23 @@ struct Supervisor {
     /// - Throws: `SystemError` if a process cannot be started.
     static func startRunner(named name: String, grace: UInt64) throws(SystemError) -> SignalCollector {
         let (signals, supervisor) = (try SignalQueue(), getpid())
-        var (witnessEnd, toWitness) = try RunnerLink.pair()
-        let witness = try fork(named: "signal-witness")
-        if witness == 0 {
-            toWitness.close()
-            // So `killall PATH` does not find it, unless root runs that. It would mean "all have the signal".
-            rast_forbid_core_dump()
-            while !witnessEnd.isClosed { _ = report(signals, to: &witnessEnd, exceptFrom: nil) }
-            _exit(0)
-        }
-        witnessEnd.close()
+        var witness = try SignalWitness()
         var (ownEnd, toSupervisor) = try RunnerLink.pair()
         let processes = ProcessTree()
         let runner = try fork(named: name)
         if runner == 0 {
             ownEnd.close()
-            return SignalCollector(signals, supervisor: supervisor, link: toSupervisor, witness: toWitness)
+            return SignalCollector(signals, supervisor: supervisor, link: toSupervisor, witness: witness)
         }
         toSupervisor.close()
-        toWitness.close()
+        witness.close()
         var this = Supervisor(
-            runner: runner, witness: witness, signals: signals, link: ownEnd, processes: processes)
+            runner: runner, witness: witness.id, signals: signals, link: ownEnd, processes: processes)
         this.run(grace: grace)
     }
 
     /// The child gets its own name, so that killing all programs named `rast` leaves it.
-    private static func fork(named name: String) throws(SystemError) -> pid_t {
+    static func fork(named name: String) throws(SystemError) -> pid_t {
         let child = rast_fork()
         if child < 0 { throw SystemError("fork", code: -child) }
         guard child == 0 else { return child }
@@ -68,9 +59,7 @@ struct Supervisor {
     }
 
     /// Waits for a signal or a message, and reports the signals. Returns the messages.
-    private static func report(
-        _ signals: SignalQueue, to link: inout RunnerLink, exceptFrom runner: pid_t?
-    ) -> [RunnerLink.LinkMessage] {
+    private mutating func report() -> [RunnerLink.LinkMessage] {
         waitForInput(on: [signals.descriptor, link.descriptor])
         let messages = link.receive()
         for signal in signals.take(exceptFrom: runner) { link.send(.received(signal)) }
@@ -84,7 +73,7 @@ struct Supervisor {
         var hasWitness = true
         while status == nil || !link.isClosed {
             var suspension: Int32?
-            for message in Self.report(signals, to: &link, exceptFrom: runner) {
+            for message in report() {
                 switch message {
                 case .suspend(let signal): suspension = signal
                 case .resume: suspension = nil

@@ -31,7 +31,7 @@ extension WatchCommand {
                         printError("\(runner.name) failed with \(end): it runs again after a write.")
                     }
                 }
-                state = try Self.nextState(after: state, follower, runner)
+                state = try nextState(after: state, follower, runner)
             }
         }
     }
@@ -48,7 +48,7 @@ extension WatchCommand {
     }
 
     /// Waits for the keys of the next run.
-    private static func nextState(
+    private func nextState(
         after last: KeyState, _ follower: KeyFollower, _ runner: CommandRunner
     ) throws -> KeyState {
         while true {
@@ -57,7 +57,15 @@ extension WatchCommand {
                 runner.wait(until: follower.settlesAt)
                 continue
             }
-            guard state.isOfOtherCluster(than: last.cluster) else { return state }
+            guard state.isOfOtherCluster(than: last.cluster) else {
+                // One key may go, and so may the keys of registered services.
+                let mayBeEmpty = allowEmpty || key != nil || last.ranges[0].allSatisfy(\.expires)
+                if mayBeEmpty || !state.ranges[0].isEmpty { return state }
+                printError(
+                    "no key with the prefix is left: \(runner.name) runs when there are some again. "
+                        + "`rast revert` brings keys back, and --allow-empty permits a run without any.")
+                continue
+            }
             let text = "the nodes are another cluster than before, or a restored one"
             guard state.ranges[0].isEmpty else {
                 printError("\(text): \(runner.name) gets its keys from now on.")

@@ -1,6 +1,7 @@
 // `rast recover`: makes a new cluster of one member, after its majority is lost or its files are corrupted.
 internal import ArgumentParser
 internal import RaftCore
+internal import RastJSON
 internal import RastJournal
 internal import RastKeyValue
 internal import RastServer
@@ -40,10 +41,18 @@ struct RecoverCommand: ParsableCommand {
     @Flag(help: "Also keep the valid data behind gaps. The result may be a state that never existed.")
     var keepAfterGaps = false
 
+    @Option(help: "text: a report with advice; json: one object.")
+    var output = OutputFormat.text
+
     func run() throws {
         let survivor = try SurvivorDirectory(at: data)
         let kept = keepAfterGaps ? survivor.contents.salvaged : survivor.contents.intact
-        for line in report(of: survivor, keeping: kept) { try writeLine(line) }
+        let findings = findings(about: survivor, keeping: kept)
+        if output == .text {
+            for line in report(of: survivor, keeping: kept) { try writeLine(line) }
+        } else if kept == nil || !yes {
+            try writeOutput(JSONWriter.line(findings))
+        }
         guard let kept else {
             throw failed("Nothing was changed. No complete state is left: add --keep-after-gaps.")
         }
@@ -60,6 +69,15 @@ struct RecoverCommand: ParsableCommand {
         let cluster = ClusterID(high: .random(in: 0 ... .max), low: .random(in: 0 ... .max))
         try survivor.rewrite(kept.store, as: cluster, revision: revision)
         RestoreCommand.warnIfAheadOfClock(revision)
+        if output == .json {
+            let result = JSONWriter.line {
+                findings(&$0)
+                $0.field("newCluster", "\(cluster)")
+                $0.field("newRevision", revision.rawValue)
+                $0.field("copy", survivor.copyPath)
+            }
+            return try writeOutput(result)
+        }
         let protection = kept.members?.roster.protection ?? []
         let options = protection.serveOptions
         try writeLine(
@@ -73,6 +91,32 @@ struct RecoverCommand: ParsableCommand {
             \(protection.advice(hasTokens: kept.store.tokens != nil))
             Then give this node --join too, so that it starts no empty cluster if it loses its disk.
             """)
+    }
+
+    /// The fields of the report in JSON. Without a complete state, it has no `keys` and no `revision`.
+    private func findings(
+        about survivor: SurvivorDirectory, keeping kept: Survivor.AppliedState?
+    ) -> (inout JSONWriter) -> Void {
+        let (contents, node, cluster) = (survivor.contents, survivor.node, "\(survivor.cluster)")
+        let last = (kept ?? contents.salvaged).last
+        return { json in
+            json.field("node", node.rawValue)
+            json.field("cluster", cluster)
+            json.field("term", last.term.rawValue)
+            json.field("index", last.index.rawValue)
+            json.field("keys", kept?.store.count)
+            json.field("revision", kept?.store.revision.rawValue)
+            json.field("voter", !contents.wasCatchingUp && kept?.members?.isVoter(node) != false)
+            json.array("otherMembers", (kept?.members?.all ?? []).filter { $0 != node }) {
+                $0.field(nil, $1.rawValue)
+            }
+            json.field("corruption", contents.corruption.map { "\($0)" })
+            json.objects("gaps", contents.gaps) {
+                $0.field("lost", text(of: $1.lost))
+                $0.field("entriesBehind", $1.entries)
+                $0.field("keysBehind", $1.keys)
+            }
+        }
     }
 
     private func report(of survivor: SurvivorDirectory, keeping kept: Survivor.AppliedState?) -> [String] {

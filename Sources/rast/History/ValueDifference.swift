@@ -1,0 +1,30 @@
+// The two values of a key that `rast diff` or `rast import --diff` reports.
+internal import RastJSON
+
+/// A key whose value differs between two states. A value is nil where the key is absent.
+struct ValueDifference {
+    let key: [UInt8]
+    let old: [UInt8]?
+    let new: [UInt8]?
+
+    /// Nil if the values are equal.
+    init?(of key: [UInt8], from old: [UInt8]?, to new: [UInt8]?) {
+        if old == new { return nil }
+        (self.key, self.old, self.new) = (key, old, new)
+    }
+
+    /// Writes `key`, `old` and `new`. Values have the fields of a list's entry.
+    func write(to json: inout JSONWriter) {
+        json.field("key", utf8: key)
+        if let old { json.object("old") { Self.write(old, to: &$0) } }
+        if let new { json.object("new") { Self.write(new, to: &$0) } }
+    }
+
+    private static func write(_ value: [UInt8], to json: inout JSONWriter) {
+        let isText = isUTF8(value.span)
+        var base64: [UInt8] = []
+        if !isText { base64.append(base64: value.span) }
+        json.field("value", utf8: isText ? value : base64)
+        json.field("encoding", isText ? "utf-8" : "base64")
+    }
+}

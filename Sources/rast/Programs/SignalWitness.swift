@@ -1,0 +1,59 @@
+// A process in the caller's group that shows the runner which signals have reached the command as well.
+internal import CRastLinux
+internal import Glibc
+internal import RastNetwork
+
+/// The runner's end of the witness, which copies the records of its own signalfd(2) to a socket.
+///
+/// The witness runs tee(1), which POSIX forbids to buffer. With the executable of `rast`, it would get the
+/// signal of `killall PATH` or `start-stop-daemon --exec`, which the command does not get.
+struct SignalWitness: SignalReporter {
+    let id: pid_t
+    private(set) var descriptor: Int32
+
+    /// SIGRTMAX: the kernel delivers it after all other pending signals.
+    private static let flushSignal: Int32 = 64
+
+    /// Call it while all signals are blocked, and before any thread is started.
+    init() throws(SystemError) {
+        let supervisor = getpid()
+        let (ownEnd, witnessEnd) = try socketPair(of: SOCK_STREAM)
+        id = try Supervisor.fork(named: "signal-witness")
+        if id == 0 { Self.copySignals(to: witnessEnd, whileAlive: supervisor) }
+        Glibc.close(witnessEnd)
+        _ = fcntl(ownEnd, F_SETFL, O_NONBLOCK)
+        descriptor = ownEnd
+    }
+
+    private static func copySignals(to output: Int32, whileAlive supervisor: pid_t) -> Never {
+        _ = rast_set_parent_death_signal(SIGKILL)
+        guard getppid() == supervisor, dup2(output, STDOUT_FILENO) >= 0, let signals = try? SignalQueue(),
+            dup2(signals.descriptor, STDIN_FILENO) >= 0, fcntl(STDIN_FILENO, F_SETFD, 0) == 0,
+            fcntl(STDIN_FILENO, F_SETFL, 0) == 0
+        else { _exit(1) }
+        Glibc.close(STDERR_FILENO)
+        for path in ["/usr/bin/tee", "/bin/tee"] { execve(path, [strdup("tee"), nil], [nil]) }
+        // Without tee, this hides the executable at least from other users than root.
+        rast_forbid_core_dump()
+        while let record = SignalRecord(from: STDIN_FILENO), record.write(to: STDOUT_FILENO) {}
+        _exit(0)
+    }
+
+    mutating func close() {
+        if !isClosed { Glibc.close(descriptor) }
+        descriptor = -1
+    }
+
+    func requestFlush() { if !isClosed { kill(id, Self.flushSignal) } }
+
+    mutating func receive() -> [RunnerLink.LinkMessage] {
+        var messages: [RunnerLink.LinkMessage] = []
+        while let record = SignalRecord(from: descriptor) {
+            let isFlush = record.signal == Self.flushSignal && record.sender == getpid()
+            messages.append(isFlush ? .flush : .received(record.signal))
+        }
+        var byte: UInt8 = 0
+        if recv(descriptor, &byte, 1, Int32(MSG_PEEK)) == 0 { close() }
+        return messages
+    }
+}

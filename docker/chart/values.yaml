@@ -11,6 +11,8 @@ image:
   repository: rast
   # Empty: the chart's version.
   tag: ""
+  # Such as sha256:…, to pin the image.
+  digest: ""
   pullPolicy: IfNotPresent
   pullSecrets: []
 
@@ -25,7 +27,8 @@ resources:
   limits:
     memory: 1Gi
 
-# Use a class with fast syncs, because every write waits for them on a majority.
+# Use a class with fast syncs, because every write waits for them on a majority. A later change of the size needs the
+# steps of the manual.
 storage:
   size: 10Gi
   className: ""
@@ -73,6 +76,25 @@ backup:
     size: 20Gi
     className: ""
     existingClaim: ""
+
+# Clients outside also need an entry in networkPolicy.from, and their name for the service in tls.extraHosts.
+service:
+  # ClusterIP, NodePort or LoadBalancer.
+  type: ClusterIP
+  annotations: {}
+
+# For HTTP, not gRPC. networkPolicy.from must admit the controller.
+ingress:
+  enabled: false
+  className: ""
+  host: ""
+  # The secret with the certificate for this host. Empty: the controller's default.
+  tlsSecret: ""
+  # The controller must speak HTTPS to the nodes, and have the settings of docs/operations/proxies.md. For ingress-nginx:
+  #   nginx.ingress.kubernetes.io/backend-protocol: HTTPS
+  #   nginx.ingress.kubernetes.io/proxy-body-size: 4m
+  #   nginx.ingress.kubernetes.io/proxy-next-upstream: "off"
+  annotations: {}
 
 # Needs the Prometheus operator.
 serviceMonitor:

@@ -35,17 +35,42 @@ data:
         exec rast serve --id $id --advertise "$(url $id)" "${members[@]}" "$@"
     }
 
-    stop() {
-        # A removed node refuses requests, so the service must drop it first. Founders wait too: if all pods stop together,
-        # the removals need them.
-        sleep 3
-        [ $id -gt $founders ] || return 0
+    leave() {
+        [ $id -gt $founders ] || return 1
         # The leader makes one change at a time.
         for _ in {1..8}; do
             if rast members remove $id --endpoints "$endpoints,$(url $id)"; then return; fi
             sleep 0.5
         done
         return 1
+    }
+
+    # Whether the leader has a healthy majority without this node.
+    is_spare() {
+        local table member role healthy voters=0 others=0
+        table=$(rast members) || return 1
+        while read -r member role healthy _; do
+            [ "$role" = voter ] || continue
+            voters=$((voters + 1))
+            if [ "$member" != $id ] && [ "$healthy" = yes ]; then others=$((others + 1)); fi
+        done <<<"$table"
+        [ $((2 * others)) -gt $voters ]
+    }
+
+    # Whether this node is part of a quorum that a pod serves which is not stopping too.
+    is_in_use() { rast health --ready && getent hosts "${HOSTNAME%-*}-ready.$NAMESPACE.svc"; }
+
+    stop() {
+        # A removed node refuses requests, so the service must drop it first. Founders wait too: if all pods stop together,
+        # the removals need them.
+        sleep 3
+        # A rolling update stops this pod even while one with a lower number is down. So it stays while the quorum needs it.
+        local misses=0
+        until leave || is_spare; do
+            # An election or a lost DNS query must not end the wait.
+            if is_in_use; then misses=0; elif [ $((++misses)) -eq 3 ]; then return; fi
+            sleep 2
+        done
     }
 
     "$@"

@@ -21,6 +21,14 @@ until_true() {
 
 refused() { ! "$@"; }
 
+# refuses REASON WHAT COMMAND…: checks that a command fails, and prints the reason.
+refuses() {
+    local reason=$1 what=$2 got
+    shift 2
+    if got=$("$@" 2>&1) || [[ $got != *"$reason"* ]]; then fail "$what: $got"; fi
+    say "  passed: $what"
+}
+
 # expect TEXT WHAT COMMAND…: checks the exact output of a command.
 expect() {
     local expected=$1 what=$2 got

@@ -21,7 +21,8 @@ def read_names() -> dict[str, list[str]]:
         name = part["metadata"]["labels"]["kubernetes.io/service-name"] + "." + part["metadata"]["namespace"]
         for pod in part["endpoints"] or []:
             if pod["conditions"]["ready"]:
-                names[f"{pod['hostname']}.{name}"] = pod["addresses"]
+                if "hostname" in pod:
+                    names[f"{pod['hostname']}.{name}"] = pod["addresses"]
                 names.setdefault(name, []).extend(pod["addresses"])
     return {f"{name}.svc.cluster.local": addresses for name, addresses in names.items()}
 

@@ -140,6 +140,7 @@ class Secrets:
         self.ca, self.tokens = self.folder / "ca.pem", self.folder / "tokens.json"
         self.run("cert", "create-ca", self.folder)
         self.run("cert", "create-node", self.folder, "--name", "node", "--host", "localhost", "--host", "127.0.0.1")
+        self.context = ssl.create_default_context(cafile=self.ca)
         self.admin = self.token("root", "--admin")
         certificate, key = self.folder / "node.pem", self.folder / "node-key.pem"
         self.flags: list[Word] = [
@@ -200,7 +201,7 @@ class Cluster:
         self, node: int, path: str, method: str = "GET", body: bytes | str | None = None, timeout: float = 5
     ) -> bytes:
         """The body of a successful response, with the rights of an admin. It follows the redirect of a follower."""
-        tls = ssl.create_default_context(cafile=self.secrets.ca) if self.secrets else None
+        tls = self.secrets.context if self.secrets else None
         token = {"Authorization": f"Bearer {self.secrets.admin}"} if self.secrets else {}
         status, headers, content = call(self.ports[node], method, path, body, token, timeout, tls)
         if status == 307:

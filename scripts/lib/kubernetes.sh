@@ -123,7 +123,7 @@ add_volumes() {
     {
         echo '{"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "provisioner": "kubernetes.io/no-provisioner",
             "metadata": {"name": "local", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}},
-            "volumeBindingMode": "WaitForFirstConsumer"}'
+            "volumeBindingMode": "WaitForFirstConsumer", "allowVolumeExpansion": true}'
         for number in $(seq "$1"); do
             mkdir -p "volumes/$number/lost+found"
             jq -n --arg name "volume-$number" --arg path "$PWD/volumes/$number" '{
@@ -142,5 +142,5 @@ start_kubernetes() {
     isolate
     start_control_plane
     start_node "$1"
-    add_volumes 24
+    add_volumes 32
 }

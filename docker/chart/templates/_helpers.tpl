@@ -28,6 +28,30 @@
 {{- concat $hosts .Values.tls.extraHosts | toJson -}}
 {{- end }}
 
+{{/* Refuses changes of the running StatefulSet that would fail or take the quorum. */}}
+{{- define "rast.checkUpgrade" -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "rast.name" .) }}
+{{- $sizes := list (first .spec.volumeClaimTemplates).spec.resources.requests.storage $.Values.storage.size }}
+{{- /* Kubernetes rewrites quantities, so only those in one unit can be compared as text. */}}
+{{- if and (regexMatch "^[0-9]+Gi [0-9]+Gi$" (join " " $sizes)) (ne (first $sizes) (last $sizes)) }}
+{{- fail (printf "The StatefulSet has storage.size=%s, which cannot change. See 'Enlarge the volumes' in docs/operations/containers.md." (first $sizes)) }}
+{{- end }}
+{{- $ready := int .status.readyReplicas }}
+{{- if and (eq (int .spec.template.spec.terminationGracePeriodSeconds) 60) $ready (lt $ready (int .spec.replicas)) $.Values.replicas }}
+{{- fail "A pod is not ready, and those of chart 0.3.0 stop even if the quorum needs them. Repair it first, or accept an outage: set replicas=0, and then the number again." }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/*
+The annotations of a generated secret, which is rendered only while it is missing. As a hook, it is no part of a
+revision. So `helm rollback` cannot bring replaced credentials back, and `helm uninstall` keeps it.
+*/}}
+{{- define "rast.secretAnnotations" -}}
+helm.sh/hook: pre-install,pre-upgrade
+helm.sh/resource-policy: keep
+{{- end }}
+
 {{/* The settings that all pods share. */}}
 {{- define "rast.pod" -}}
 # rast never calls Kubernetes.
@@ -55,7 +79,8 @@ priorityClassName: {{ quote . }}
 
 {{/* The settings that all containers share. A backup and a restore need as much memory as a node. */}}
 {{- define "rast.container" -}}
-image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+{{- $image := printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) -}}
+image: {{ list $image .Values.image.digest | compact | join "@" | quote }}
 imagePullPolicy: {{ .Values.image.pullPolicy }}
 resources:
   {{- toYaml .Values.resources | nindent 2 }}

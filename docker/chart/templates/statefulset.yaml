@@ -1,7 +1,8 @@
 {{- $name := include "rast.name" . }}
 {{- if has (int .Values.replicas) (list 1 2) }}
 {{- fail "replicas must be 0 or at least 3: the first three pods are always members, and two of them must run." }}
-{{- end -}}
+{{- end }}
+{{- include "rast.checkUpgrade" . -}}
 # The nodes: pod 0 is node 1, and so on.
 apiVersion: apps/v1
 kind: StatefulSet
@@ -17,6 +18,9 @@ spec:
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
+    # With a partition, a pod that is deleted during an update returns with the new settings, which may repair it.
+    rollingUpdate:
+      partition: 0
   minReadySeconds: 10
   # Always keep the volumes: a lost one can be restored only while a majority has its data.
   persistentVolumeClaimRetentionPolicy:
@@ -35,8 +39,8 @@ spec:
       {{- end }}
     spec:
       {{- include "rast.pod" . | nindent 6 }}
-      # For `node.sh stop`, --drain-time, and the last requests.
-      terminationGracePeriodSeconds: 60
+      # A stop takes about 10 s. But `node.sh stop` waits while the quorum needs this node, for at most a week.
+      terminationGracePeriodSeconds: 604800
       affinity:
         # If a machine with two of three nodes fails, the majority is lost.
         podAntiAffinity:
@@ -116,6 +120,7 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 300
+            terminationGracePeriodSeconds: 60
           # Liveness does not depend on quorum, peers or disk.
           livenessProbe:
             httpGet:
@@ -125,6 +130,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: 60
           # Ready means that the node knows a leader and has applied nearly all entries.
           readinessProbe:
             httpGet:

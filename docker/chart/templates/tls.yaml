@@ -3,17 +3,18 @@
 {{- $name := include "rast.name" . }}
 {{- $ca := (lookup "v1" "Secret" .Release.Namespace (printf "%s-ca" $name)).data }}
 {{- $node := (lookup "v1" "Secret" .Release.Namespace (include "rast.tlsSecret" .)).data }}
+{{- $missing := dict }}
 {{- if not (or $ca $node) }}
 {{- $new := genCA (printf "%s CA" $name) 3650 }}
 {{- $ca = dict "tls.crt" (b64enc $new.Cert) "tls.key" (b64enc $new.Key) }}
+{{- $_ := set $missing "ca" $ca }}
 {{- end }}
 {{- if not $node }}
 {{- $signer := buildCustomCert (get $ca "tls.crt") (get $ca "tls.key") }}
 {{- $new := genSignedCert $name nil (include "rast.hosts" . | fromJsonArray) 825 $signer }}
-{{- $node = dict "tls.crt" (b64enc $new.Cert) "tls.key" (b64enc $new.Key) "ca.crt" (get $ca "tls.crt") }}
+{{- $_ := set $missing "tls" (dict "tls.crt" (b64enc $new.Cert) "tls.key" (b64enc $new.Key) "ca.crt" (get $ca "tls.crt")) }}
 {{- end }}
-{{- range $suffix, $data := dict "ca" $ca "tls" $node }}
-{{- if $data }}
+{{- range $suffix, $data := $missing }}
 ---
 apiVersion: v1
 kind: Secret
@@ -22,10 +23,9 @@ metadata:
   labels:
     app.kubernetes.io/name: {{ $name }}
   annotations:
-    helm.sh/resource-policy: keep
+    {{- include "rast.secretAnnotations" $ | nindent 4 }}
 type: kubernetes.io/tls
 data:
   {{- toYaml $data | nindent 2 }}
-{{- end }}
 {{- end }}
 {{- end }}

@@ -1,15 +1,12 @@
-{{- if not .Values.tokens.existingSecret }}
-{{- $data := (lookup "v1" "Secret" .Release.Namespace (include "rast.tokensSecret" .)).data }}
-{{- if not $data }}
-{{- $data = dict }}
+{{- if not (or .Values.tokens.existingSecret (lookup "v1" "Secret" .Release.Namespace (include "rast.tokensSecret" .))) }}
+{{- $data := dict }}
 {{- $tokens := list }}
 {{- range $name, $rights := dict "admin" (dict "admin" true) "nodes" (dict "admin" true) "backup" (dict "backup" true) "metrics" dict }}
 {{- $secret := printf "rast_%s" (randBytes 32 | sha256sum) }}
 {{- $_ := set $data $name (b64enc $secret) }}
 {{- $tokens = append $tokens (merge (dict "name" $name "sha256" (sha256sum $secret) "grants" list) $rights) }}
 {{- end }}
-{{- $_ := set $data "tokens.json" (dict "tokens" $tokens | toJson | b64enc) }}
-{{- end -}}
+{{- $_ := set $data "tokens.json" (dict "tokens" $tokens | toJson | b64enc) -}}
 apiVersion: v1
 kind: Secret
 metadata:
@@ -17,7 +14,7 @@ metadata:
   labels:
     app.kubernetes.io/name: {{ include "rast.name" . }}
   annotations:
-    helm.sh/resource-policy: keep
+    {{- include "rast.secretAnnotations" . | nindent 4 }}
 data:
   {{- toYaml $data | nindent 2 }}
 {{- end }}

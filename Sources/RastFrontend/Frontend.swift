@@ -36,7 +36,7 @@ public struct Frontend: ~Copyable {
         _ settings: FrontendSettings, _ identity: FrontendIdentity, _ credentials: AccessCredentials,
         host: any FrontendHost
     ) {
-        calls = CallTable(settings, identity, credentials, host)
+        calls = CallTable(settings, identity, credentials, host, RestAPI.terraformLog)
     }
 
     /// For the service, which empties it.

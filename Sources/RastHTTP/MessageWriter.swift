@@ -2,13 +2,19 @@
 
 /// Writes messages to a buffer. Field values must not have control characters.
 public enum MessageWriter {
-    /// Appends the status line.
-    public static func appendStatusLine(_ status: Int, to out: inout [UInt8]) {
-        out.add("HTTP/1.1 ")
-        out.add(decimal: status)
-        out.append(0x20)
-        out.add(title(of: status))
-        out.add("\r\n")
+    /// The size of the longest status line.
+    @inlinable public static var statusLineBytesMax: Int { 64 }
+
+    /// Writes the status line. The most frequent ones take a single copy.
+    @inlinable @inline(__always)
+    public static func writeStatusLine(_ status: Int, to out: inout BufferWriter) {
+        if status == 200 { return out.write("HTTP/1.1 200 OK\r\n") }
+        if status == 201 { return out.write("HTTP/1.1 201 Created\r\n") }
+        out.write("HTTP/1.1 ")
+        out.write(decimal: UInt64(status))
+        out.write(byte: 0x20)
+        out.write(title(of: status))
+        out.write("\r\n")
     }
 
     /// Appends a request line with a Host field. The target must be visible ASCII.

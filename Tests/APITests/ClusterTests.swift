@@ -107,9 +107,9 @@ func forwarded() throws {
     var inner: [UInt8] = []
     ResponseWriter(.bare, ResponseOptions()).append(.overloaded, to: &inner)
     let direct = try response { $0.append(.overloaded, to: &$1) }
-    let passed = try response { #expect($0.append(forwarded: inner.span, to: &$1) == 429) }
+    let passed = try response { $0.append(forwarded: inner.span, to: &$1) }
     #expect(passed.fields == direct.fields && passed.content == direct.content)
-    let closing = try response(ResponseOptions().closing) { _ = $0.append(forwarded: inner.span, to: &$1) }
+    let closing = try response(ResponseOptions().closing) { $0.append(forwarded: inner.span, to: &$1) }
     #expect(closing["Connection"] == "close" && closing["Rast-Node"] == "1")
     for text in [
         "", "HTTP/1.1 200 OK", "HTTP/1.1 2x0 OK|a: b||", "HTTP/1.0 200 OK|||||", "HTTP/1.1 100 Continue||",

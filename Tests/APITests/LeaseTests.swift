@@ -131,7 +131,7 @@ struct LeaseTests {
             let listing = try #require(try ParsedRequest("GET \(path)").request.listing)
             let page = try response {
                 let content = $0.leasesBody(listing, of: store, remainingMilliseconds: { $0 * 300 })
-                $0.append(.leases(store.revision), content.span, to: &$1)
+                return $0.append(.leases(store.revision), content.span, to: &$1)
             }
             #expect(page["Vary"] == "Accept-Encoding" && page["Rast-Revision"] == "\(store.revision)")
             let leases = try page.object["leases"] as? [NSDictionary] ?? []

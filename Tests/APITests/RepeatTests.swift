@@ -114,7 +114,7 @@ struct EventSourceTests {
 func oldVersion() throws {
     let request = try ParsedRequest("GET /kv").request
     let tag = try #require(request.listing).tag(at: Revision(4))
-    let heads: [(ResponseWriter, inout [UInt8]) -> Void] = [
+    let heads: [(ResponseWriter, inout [UInt8]) -> Int] = [
         { $0.appendWatchHead(.events, storeRevision: Revision(4), to: &$1) },
         { $0.appendWatchHead(.lines, storeRevision: Revision(4), to: &$1) },
         { $0.appendStreamHead(tag, isGzip: true, to: &$1) },

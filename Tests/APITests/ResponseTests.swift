@@ -9,7 +9,7 @@ import Testing
 func everyAnswer() throws {
     let parsed = try ParsedRequest("GET /kv/a")
     let some = record()
-    let answers: [(ResponseWriter, inout [UInt8]) throws -> Void] = [
+    let answers: [(ResponseWriter, inout [UInt8]) throws -> Int] = [
         { $0.append(Readiness([]), isVerbose: false, to: &$1) },
         { $0.append(Readiness([.init("leader", isOK: true)]), isVerbose: true, to: &$1) },
         { $0.append(Readiness([.init("leader", isOK: false)]), isVerbose: true, to: &$1) },

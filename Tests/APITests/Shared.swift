@@ -4,6 +4,7 @@ import RastAPI
 import RastHTTP
 import RastJSON
 import RastKeyValue
+import Testing
 
 /// Text in which `|` stands for a line's end, CR LF.
 func wire(_ text: String) -> [UInt8] {
@@ -110,11 +111,13 @@ let commonFields: CommonFields = {
 
 /// The response that `body` writes, by default to a GET.
 func response(
-    _ options: ResponseOptions = ResponseOptions(), _ body: (ResponseWriter, inout [UInt8]) throws -> Void
+    _ options: ResponseOptions = ResponseOptions(), _ body: (ResponseWriter, inout [UInt8]) throws -> Int?
 ) throws -> Response {
     var out: [UInt8] = []
-    try body(ResponseWriter(commonFields, options), &out)
-    return try Response(out, isHead: options.isHead)
+    let status = try body(ResponseWriter(commonFields, options), &out)
+    let response = try Response(out, isHead: options.isHead)
+    #expect(status == response.status)
+    return response
 }
 
 func record(

@@ -125,6 +125,21 @@ struct FrontendTests {
         #expect(try clients[2].response()?.status == 200)
     }
 
+    @Test("a candidate whose key exists is not told that nothing was applied")
+    func enteredLock() throws {
+        let cluster = try ThreeNodes()
+        let leader = try #require(cluster.leader)
+        let (client, before) = (LocalClient(leader), leader.service.state.revision)
+        client.send("POST /v3/lease/grant", #"{"TTL":60,"ID":1}"#)
+        cluster.run(milliseconds: 100)
+        #expect(try client.response()?.status == 200)
+        cluster.isCut = { leader.service.state.revision > before }
+        client.send("POST /v3/lock/lock", #"{"name":"bA==","lease":1}"#)
+        cluster.run(milliseconds: 5_000)
+        #expect(leader.service.replica.store.record(Array("l/1".utf8).span) != nil)
+        #expect(try client.response()?["Rast-Error"] == "timeout")
+    }
+
     @Test("a stream ends when its token loses the grant, and another one continues")
     func lapsedToken() throws {
         let all = Grant(prefix: [], mayRead: true, mayWrite: true)

@@ -12,6 +12,8 @@ final class ThreeNodes {
     private var unanswered: [(sender: LocalNode, request: PeerRequest)] = []
     /// The messages from and to this node wait.
     var delayed: LocalNode?
+    /// While this holds, all messages wait.
+    var isCut = { false }
     private(set) var deliveredCount = 0
 
     var leader: LocalNode? { nodes.first { $0.service.state.isLeader } }
@@ -45,7 +47,7 @@ final class ThreeNodes {
         for sender in nodes where sender !== delayed {
             for request in exchange(&sender.peerRequests, with: []) {
                 let receiver = nodes[Int(request.to.rawValue) - 1]
-                if receiver === delayed {
+                if receiver === delayed || isCut() {
                     sender.peerRequests.append(request)
                     continue
                 }

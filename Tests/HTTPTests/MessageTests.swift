@@ -104,7 +104,9 @@ func titles() {
     ]
     for (status, title) in words {
         var out: [UInt8] = []
-        MessageWriter.appendStatusLine(status, to: &out)
+        out.append(capacity: MessageWriter.statusLineBytesMax) {
+            MessageWriter.writeStatusLine(status, to: &$0)
+        }
         #expect(out == wire("HTTP/1.1 \(status) \(title)|"))
     }
 }
@@ -186,7 +188,7 @@ func overhead() throws {
 func responses() throws {
     var out: [UInt8] = []
     MessageWriter.appendContinue(to: &out)
-    MessageWriter.appendStatusLine(201, to: &out)
+    out.append(capacity: MessageWriter.statusLineBytesMax) { MessageWriter.writeStatusLine(201, to: &$0) }
     MessageWriter.appendField("Content-Type", "application/json", to: &out)
     MessageWriter.appendField("Location", Array("/a".utf8).span, to: &out)
     MessageWriter.appendField("Content-Length", 2, to: &out)

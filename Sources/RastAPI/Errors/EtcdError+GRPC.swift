@@ -48,12 +48,12 @@ extension EtcdError {
 
 extension ResponseWriter {
     /// The response to the node that has forwarded the call.
-    func append(grpc error: EtcdError, cause: ErrorCode?, to out: inout [UInt8]) {
-        MessageWriter.appendStatusLine(error.code.status, to: &out)
-        begin("Content-Type: application/grpc\r\n", to: &out)
+    func append(grpc error: EtcdError, cause: ErrorCode?, to out: inout [UInt8]) -> Int {
+        let status = begin(error.code.status, "Content-Type: application/grpc\r\n", to: &out)
         if let cause { out.append(text: "Rast-Error: \(cause.rawValue)\r\n") }
         field("grpc-status: ", error.code.rawValue, to: &out)
         out += "grpc-message: ".utf8 + error.grpcMessage + "\r\n".utf8
         end(bodyBytes: 0, to: &out)
+        return status
     }
 }

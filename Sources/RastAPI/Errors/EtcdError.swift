@@ -68,46 +68,48 @@ public struct EtcdError: Error, Equatable, Sendable {
 
 extension ResponseWriter {
     /// `200` with a message of etcd's API. A write names its revision for the node that has forwarded it.
-    public func append(etcd message: [UInt8], written: Revision? = nil, to out: inout [UInt8]) {
+    @discardableResult
+    public func append(message: [UInt8], written: Revision? = nil, to out: inout [UInt8]) -> Int {
         out.append(capacity: 160 + beginBytesMax + message.count) { out in
-            begin(etcdHead, to: &out)
+            begin(200, etcdFields, to: &out)
             if let written { field("Rast-Revision: ", written.rawValue, to: &out) }
             end(bodyBytes: message.count, to: &out)
             if !options.isHead { out.write(bytes: message.span) }
         }
+        return 200
     }
 
     /// The same response for a long message.
-    public func parts(etcd message: PartedText, written: Revision? = nil) -> PartedText {
-        var head: [UInt8] = []
-        begin(etcdHead, to: &head)
-        if let written { field("Rast-Revision: ", written.rawValue, to: &head) }
-        return parts(head: head, body: message)
+    public func parts(message: PartedText, written: Revision? = nil) -> HTTPParts {
+        parts(message, fields: etcdFields, revision: written)
     }
 
-    private var etcdHead: StaticString { options.isForGRPC ? "HTTP/1.1 200 OK\r\n" : Self.object }
+    private var etcdFields: StaticString { options.isForGRPC ? "" : Self.object }
 
     /// `200` and the head of a stream of messages.
-    public func appendEtcdStreamHead(to out: inout [UInt8]) {
-        beginStream(etcdHead, to: &out)
+    @discardableResult
+    public func appendEtcdStreamHead(to out: inout [UInt8]) -> Int {
+        let status = beginStream(200, etcdFields, to: &out)
         out.append(literal: "X-Accel-Buffering: no\r\n")
         endStreamHead(to: &out)
+        return status
     }
 
     /// The response to `/health`.
-    public func appendEtcdHealth(problem: String?, to out: inout [UInt8]) {
-        beginEtcd(problem == nil ? 200 : 503, to: &out)
+    @discardableResult
+    public func appendEtcdHealth(problem: String?, to out: inout [UInt8]) -> Int {
         let body = JSONWriter.object {
             $0.field("health", problem == nil ? "true" : "false")
             $0.field("reason", problem)
         }
-        end(body.span, to: &out)
+        return append(problem == nil ? 200 : 503, Self.object, body, to: &out)
     }
 
     /// `cause` is rast's own code. It tells a write that was not applied from one with an unknown outcome.
-    public func append(etcd error: EtcdError, cause: ErrorCode? = nil, to out: inout [UInt8]) {
+    @discardableResult
+    public func append(etcd error: EtcdError, cause: ErrorCode? = nil, to out: inout [UInt8]) -> Int {
         if options.isForGRPC { return append(grpc: error, cause: cause, to: &out) }
-        beginEtcd(error.code.status, to: &out)
+        let status = begin(error.code.status, Self.object, to: &out)
         if let cause { out.append(text: "Rast-Error: \(cause.rawValue)\r\n") }
         if error.code == .unauthenticated {
             out.append(literal: "WWW-Authenticate: Bearer realm=\"rast\"\r\n")
@@ -118,21 +120,17 @@ extension ResponseWriter {
             $0.field("code", error.code.rawValue)
         }
         end(body.span, to: &out)
+        return status
     }
 
     /// Unknown paths and methods get plain text, as from etcd.
-    func append(forEtcd refusal: Refusal, to out: inout [UInt8]) {
+    func append(forEtcd refusal: Refusal, to out: inout [UInt8]) -> Int {
         guard refusal.code == .noRoute || refusal.allowing != nil else {
             return append(etcd: EtcdError(refusal), cause: refusal.code, to: &out)
         }
-        MessageWriter.appendStatusLine(refusal.status, to: &out)
-        begin("Cache-Control: no-store\r\nContent-Type: text/plain; charset=utf-8\r\n", to: &out)
+        let status = begin(refusal.status, Self.plainText, to: &out)
         if let route = refusal.allowing { out.append(text: "Allow: \(route.allow)\r\n") }
         end(Array("\(refusal.detail)\n".utf8).span, to: &out)
-    }
-
-    private func beginEtcd(_ status: Int, to out: inout [UInt8]) {
-        MessageWriter.appendStatusLine(status, to: &out)
-        begin("Cache-Control: no-store\r\nContent-Type: application/json\r\n", to: &out)
+        return status
     }
 }

@@ -39,7 +39,7 @@ extension Request {
         self.init(.etcd, route)
         (etcdCall, mayRedirect) = (call, false)
         let wanted = call?.isDuplex == true ? 0 : min(milliseconds, Request.timeoutMillisecondsMax)
-        timeoutMilliseconds = max(wanted, Request.etcdTimeoutMilliseconds)
+        timeoutMilliseconds = max(wanted, Request.procedureTimeoutMilliseconds)
         // etcd reads a message that exceeds its limit by 512 KiB. The other routes need no token.
         let messageBytesMax = max(3 << 19, limits.valueBytesMax) + (512 << 10)
         bodyBytesMax = route == .etcd ? Request.grpcPrefixBytes + messageBytesMax : Request.objectBytesMax

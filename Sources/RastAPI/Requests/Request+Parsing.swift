@@ -159,7 +159,7 @@ extension Request {
     ) {
         etcdCall = EtcdCall.find(bytes.extracting(head.path))
         mayRedirect = false
-        timeoutMilliseconds = Request.etcdTimeoutMilliseconds
+        timeoutMilliseconds = Request.procedureTimeoutMilliseconds
         bodyBytesMax = Request.base64BodyBytesMax(limits)
         // The other routes need no token.
         if route != .etcd { bodyBytesMax = Request.objectBytesMax }

@@ -128,7 +128,7 @@ public struct Request: Sendable {
     /// 5 s.
     public static let timeoutMillisecondsDefault: UInt64 = 5_000
     /// 3 s. Patroni gives each of three nodes 3.3 s.
-    public static let etcdTimeoutMilliseconds: UInt64 = 3_000
+    public static let procedureTimeoutMilliseconds: UInt64 = 3_000
     /// 60 s.
     public static let timeoutMillisecondsMax: UInt64 = 60_000
 

@@ -155,12 +155,34 @@ public struct PartedText: Sendable {
     }
 }
 
+/// A response in the syntax of HTTP/1.1, whose body may be encoded later.
+public struct HTTPParts: Sendable {
+    public let status: Int
+    public internal(set) var text: PartedText
+
+    /// `write` appends bytes of the response, and returns its status.
+    public init(_ write: (inout [UInt8]) -> Int) {
+        var bytes: [UInt8] = []
+        status = write(&bytes)
+        text = PartedText(bytes)
+    }
+}
+
 extension ResponseWriter {
-    /// A response with this body. `head` has all fields but the length.
-    func parts(head: [UInt8], body: consuming PartedText) -> PartedText {
-        var response = PartedText(head)
-        end(bodyBytes: body.measure(), to: &response.bytes)
-        if !options.isHead { response.append(body) }
+    /// A response with this body. `head` appends all fields but the length, and returns the status.
+    func parts(_ body: consuming PartedText, head: (inout [UInt8]) -> Int) -> HTTPParts {
+        var response = HTTPParts(head)
+        end(bodyBytes: body.measure(), to: &response.text.bytes)
+        if !options.isHead { response.text.append(body) }
         return response
+    }
+
+    /// `200` with this body.
+    func parts(_ body: consuming PartedText, fields: StaticString, revision: Revision?) -> HTTPParts {
+        parts(body) { head in
+            let status = begin(200, fields, to: &head)
+            if let revision { field("Rast-Revision: ", revision.rawValue, to: &head) }
+            return status
+        }
     }
 }

@@ -5,44 +5,53 @@ public import RastKeyValue
 extension ResponseWriter {
     /// `401` with the accepted schemes. A browser opens a password dialog for Basic, so scripts of a page can
     /// do without it.
-    public func appendUnauthorized(_ refusal: Refusal, offersBasic: Bool, to out: inout [UInt8]) {
+    @discardableResult
+    public func appendUnauthorized(_ refusal: Refusal, offersBasic: Bool, to out: inout [UInt8]) -> Int {
         var fields: [UInt8] = []
         fields.append(literal: "WWW-Authenticate: Bearer realm=\"rast\"\r\n")
         if offersBasic {
             fields.append(literal: "WWW-Authenticate: Basic realm=\"rast\", charset=\"UTF-8\"\r\n")
         }
-        appendProblem(refusal, fields: fields.span, to: &out)
+        return appendProblem(refusal, fields: fields.span, to: &out)
     }
 
     /// `200` with the caller's token as a JSON object; nil if the node requires none.
-    public func append(token: AccessToken?, to out: inout [UInt8]) {
+    @discardableResult
+    public func append(token: AccessToken?, to out: inout [UInt8]) -> Int {
         let object = token?.encoded(as: .visible) ?? Array("{\"grants\":[],\"admin\":true}".utf8)
-        append(Self.object, object + [UInt8(ascii: "\n")], to: &out)
+        return append(200, Self.object, object + [UInt8(ascii: "\n")], to: &out)
     }
 
     /// `200` with the cluster's tokens, without their hashes.
-    public func append(tokens: [AccessToken], to out: inout [UInt8]) {
-        append(Self.object, JSONWriter.line { $0.objects("tokens", tokens) { $1.write(to: &$0) } }, to: &out)
+    @discardableResult
+    public func append(tokens: [AccessToken], to out: inout [UInt8]) -> Int {
+        append(
+            200, Self.object, JSONWriter.line { $0.objects("tokens", tokens) { $1.write(to: &$0) } }, to: &out
+        )
     }
 
     /// `201` with a new token, and its secret if it has one.
-    public func append(created token: AccessToken, secret: [UInt8]?, to out: inout [UInt8]) {
+    @discardableResult
+    public func append(created token: AccessToken, secret: [UInt8]?, to out: inout [UInt8]) -> Int {
         let body = JSONWriter.line {
             token.write(to: &$0)
             $0.field("token", utf8: secret)
         }
-        append(Self.createdObject, body, to: &out)
+        return append(201, Self.object, body, to: &out)
     }
 
-    public func append(revokedToken name: [UInt8], to out: inout [UInt8]) {
-        append(Self.object, JSONWriter.line { $0.field("name", utf8: name) }, to: &out)
+    @discardableResult
+    public func append(revokedToken name: [UInt8], to out: inout [UInt8]) -> Int {
+        append(200, Self.object, JSONWriter.line { $0.field("name", utf8: name) }, to: &out)
     }
 
     /// `204` with the answer to a peer's challenge.
-    public func append(challenge: [UInt8], to out: inout [UInt8]) {
-        begin("HTTP/1.1 204 No Content\r\nCache-Control: no-store\r\n", to: &out)
+    @discardableResult
+    public func append(challenge: [UInt8], to out: inout [UInt8]) -> Int {
+        let status = begin(204, "Cache-Control: no-store\r\n", to: &out)
         out.append(literal: "Rast-Challenge: ")
         out += challenge
         out.append(literal: "\r\n\r\n")
+        return status
     }
 }

@@ -32,63 +32,77 @@ extension ContentCoding {
 
 extension ResponseWriter {
     /// `200` with this body. `isGzip` says whether it is compressed.
+    @discardableResult
     public func append(
         _ large: CompressibleResponse, _ body: Span<UInt8>, isGzip: Bool = false, to out: inout [UInt8]
-    ) {
-        appendHead(of: large, bodyBytes: body.count, isGzip: isGzip, to: &out)
+    ) -> Int {
+        let status = appendHead(of: large, bodyBytes: body.count, isGzip: isGzip, to: &out)
         if !options.isHead { out.append(bytes: body) }
+        return status
     }
 
-    func appendHead(of large: CompressibleResponse, bodyBytes: Int, isGzip: Bool, to out: inout [UInt8]) {
+    func appendHead(
+        of large: CompressibleResponse, bodyBytes: Int, isGzip: Bool, to out: inout [UInt8]
+    ) -> Int {
+        let status: Int
         switch large {
         case .page(let tag, let staleness):
-            begin(
+            status = begin(
+                200,
                 """
-                HTTP/1.1 200 OK\r\nCache-Control: no-cache\r\nContent-Type: application/json\r\n\
+                Cache-Control: no-cache\r\nContent-Type: application/json\r\n\
                 Vary: Accept, Accept-Encoding\r\n
                 """, to: &out)
             tag.append(to: &out)
             field("Rast-Revision: ", tag.revision.rawValue, to: &out)
             appendFields(of: staleness, to: &out)
         case .leases(let revision):
-            begin(
+            status = begin(
+                200,
                 """
-                HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: application/json\r\n\
+                Cache-Control: no-store\r\nContent-Type: application/json\r\n\
                 Vary: Accept-Encoding\r\n
                 """, to: &out)
             field("Rast-Revision: ", revision.rawValue, to: &out)
         case .openapi:
-            begin(
+            status = begin(
+                200,
                 """
-                HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: application/yaml\r\n\
+                Cache-Control: no-store\r\nContent-Type: application/yaml\r\n\
                 Vary: Accept-Encoding\r\n
                 """, to: &out)
         case .dashboard(let policy):
-            begin(
+            status = begin(
+                200,
                 """
-                HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: text/html; charset=utf-8\r\n\
+                Cache-Control: no-store\r\nContent-Type: text/html; charset=utf-8\r\n\
                 Vary: Accept-Encoding\r\nX-Content-Type-Options: nosniff\r\nReferrer-Policy: no-referrer\r\n
                 """, to: &out)
             out.append(literal: "Content-Security-Policy: ")
             out.append(bytes: policy.span)
             out.append(literal: "\r\n")
         case .metrics:
-            begin(
+            status = begin(
+                200,
                 """
-                HTTP/1.1 200 OK\r\nCache-Control: no-store\r\n\
+                Cache-Control: no-store\r\n\
                 Content-Type: text/plain; version=0.0.4; charset=utf-8\r\nVary: Accept-Encoding\r\n
                 """, to: &out)
         }
         if isGzip { out.append(literal: "Content-Encoding: gzip\r\n") }
         end(bodyBytes: bodyBytes, to: &out)
+        return status
     }
 
     /// `200` and the head of a backup. The file follows in chunks, and then the last chunk.
-    public func appendBackupHead(storeRevision: Revision, staleness: Staleness? = nil, to out: inout [UInt8])
-    {
-        beginStream(
+    @discardableResult
+    public func appendBackupHead(
+        storeRevision: Revision, staleness: Staleness? = nil, to out: inout [UInt8]
+    ) -> Int {
+        let status = beginStream(
+            200,
             """
-            HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: application/gzip\r\n\
+            Cache-Control: no-store\r\nContent-Type: application/gzip\r\n\
             X-Accel-Buffering: no\r\n
             """, to: &out)
         field("Rast-Revision: ", storeRevision.rawValue, to: &out)
@@ -96,5 +110,6 @@ extension ResponseWriter {
         out.append("Content-Disposition: attachment; filename=\"rast-", storeRevision.rawValue)
         out.append(literal: ".ndjson.gz\"\r\n")
         endStreamHead(to: &out)
+        return status
     }
 }

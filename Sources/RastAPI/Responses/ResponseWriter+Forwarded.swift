@@ -26,7 +26,7 @@ extension ResponseWriter {
         }
         guard status >= 200 else { return nil }
         out.append(bytes: answer.extracting(0...end))
-        begin("", to: &out)
+        out.append(capacity: beginBytesMax) { writeCommonFields(to: &$0) }
         out.append(bytes: answer.extracting(end + 1..<answer.count))
         return status
     }

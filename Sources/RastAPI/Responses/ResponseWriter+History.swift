@@ -7,13 +7,12 @@ extension ResponseWriter {
     private static let plannedKeysMax = 1_000
 
     /// `200` with the last versions of a key, or `404`.
-    public func parts(versionsOf key: [UInt8], in store: Store, staleness: Staleness?) -> PartedText {
+    public func parts(versionsOf key: [UInt8], in store: Store, staleness: Staleness?) -> HTTPParts {
         let versions = store.lastVersions(of: key)
         var body = PartedText()
         guard let newest = versions.first else {
             let refusal = Refusal(404, .keyNotFound, "No version of the key is known.")
-            append(refusal, storeRevision: store.revision, to: &body.bytes)
-            return body
+            return HTTPParts { append(refusal, storeRevision: store.revision, to: &$0) }
         }
         body.bytes.append(literal: "{\"key\":")
         body.bytes.append(keyOf: newest.record)
@@ -31,11 +30,11 @@ extension ResponseWriter {
             out.append(literal: "}")
         }
         body.bytes.append(endWithEarliestIn: KeyRange(key: key), of: store)
-        return parts(head: head(store.revision, staleness), body: body)
+        return parts(body) { appendHead(store.revision, staleness, to: &$0) }
     }
 
     /// `200` with the latest revisions that have changed the keys of a list.
-    public func parts(changesOf listing: ListRequest, in store: Store, staleness: Staleness?) -> PartedText {
+    public func parts(changesOf listing: ListRequest, in store: Store, staleness: Staleness?) -> HTTPParts {
         var body = PartedText(Array("{\"changes\":[".utf8))
         let changes = store.lastChanges(in: listing.range, limit: listing.parameters.limit ?? 100)
         body.append(changes, ownBytes: changes.flatMap(\.keys).reduce(0) { $0 + 48 + $1.count }) {
@@ -48,19 +47,17 @@ extension ResponseWriter {
             out.append(literal: "}")
         }
         body.bytes.append(endWithEarliestIn: listing.range, of: store)
-        return parts(head: head(store.revision, staleness), body: body)
+        return parts(body) { appendHead(store.revision, staleness, to: &$0) }
     }
 
     /// The response to a dry run: that of the revert, with the keys that it would change.
-    public func parts(dryRunOf request: RevertRequest, in store: Store, wallClockSeconds: Int) -> PartedText {
-        var out: [UInt8] = []
-        func refuse(tooMany count: Int) {
+    public func parts(dryRunOf request: RevertRequest, in store: Store, wallClockSeconds: Int) -> HTTPParts {
+        func refuse(tooMany count: Int) -> HTTPParts {
             let reply = Reply.tooManyKeys(count: count, at: nil)
-            appendReply(reply, key: Span(), route: .revert, storeRevision: store.revision, to: &out)
+            return parts(of: reply, key: Span(), route: .revert, storeRevision: store.revision)
         }
         if request.isAfterDelete, store.count(in: request.range) > Transaction.rangeChangesMax {
-            refuse(tooMany: store.count(in: request.range))
-            return PartedText(out)
+            return refuse(tooMany: store.count(in: request.range))
         }
         let point = request.isAfterDelete ? .revision(store.revision) : request.point
         let planned = request.isAfterDelete ? store.afterDeleting(request.range) : store
@@ -68,22 +65,18 @@ extension ResponseWriter {
             let plan = try RevertPlan(request.range, to: point, in: planned, now: wallClockSeconds)
             var reply = plan.reply
             reply.revision = store.revision
-            if plan.count > Transaction.rangeChangesMax {
-                refuse(tooMany: plan.count)
-            } else {
-                append(reply, plan: plan, to: &out)
-            }
+            if plan.count > Transaction.rangeChangesMax { return refuse(tooMany: plan.count) }
+            return HTTPParts { append(reply, plan: plan, to: &$0) }
         } catch {
             let refusal =
                 error == .compacted && !request.isAfterDelete
                 ? Refusal(unknown: point, of: request.range, in: store) : Refusal(revertFailure: error)
-            append(refusal, storeRevision: store.revision, to: &out)
+            return HTTPParts { append(refusal, storeRevision: store.revision, to: &$0) }
         }
-        return PartedText(out)
     }
 
     /// `200`: the keys are what they were.
-    func append(_ reply: RevertReply, plan: RevertPlan? = nil, to out: inout [UInt8]) {
+    func append(_ reply: RevertReply, plan: RevertPlan? = nil, to out: inout [UInt8]) -> Int {
         var body: [UInt8] = []
         body.append("{\"revision\":", reply.revision.rawValue)
         body.append(",\"restored\":", UInt64(reply.restoredCount))
@@ -95,16 +88,14 @@ extension ResponseWriter {
             body.append("deletedKeys", keys: plan.deleted.prefix(Self.plannedKeysMax).map(\.key))
         }
         body.append(literal: "}\n")
-        out += head(reply.revision, nil)
-        end(body.span, to: &out)
+        return append(object: body, revision: reply.revision, to: &out)
     }
 
-    private func head(_ revision: Revision, _ staleness: Staleness?) -> [UInt8] {
-        var head: [UInt8] = []
-        begin(Self.object, to: &head)
+    private func appendHead(_ revision: Revision, _ staleness: Staleness?, to head: inout [UInt8]) -> Int {
+        let status = begin(200, Self.object, to: &head)
         field("Rast-Revision: ", revision.rawValue, to: &head)
         appendFields(of: staleness, to: &head)
-        return head
+        return status
     }
 }
 

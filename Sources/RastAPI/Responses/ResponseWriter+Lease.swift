@@ -10,8 +10,8 @@ extension ResponseWriter {
     /// `201`: a lease was granted.
     func appendGranted(
         _ id: UInt64, ttlMilliseconds: UInt64, _ revision: Revision, to out: inout [UInt8]
-    ) {
-        begin(Self.createdObject, to: &out)
+    ) -> Int {
+        let status = begin(201, Self.object, to: &out)
         field("Location: /leases/", id, to: &out)
         field("Rast-Revision: ", revision.rawValue, to: &out)
         let body = JSONWriter.line {
@@ -19,6 +19,7 @@ extension ResponseWriter {
             $0.field("keys", encoded: "[]".utf8)
         }
         end(body.span, to: &out)
+        return status
     }
 
     /// `200`: a lease and its keys.
@@ -33,7 +34,7 @@ extension ResponseWriter {
     public func parts(
         of lease: Lease, remainingMilliseconds: UInt64, keys: [[UInt8]], hiddenKeys: Int = 0,
         storeRevision revision: Revision
-    ) -> PartedText {
+    ) -> HTTPParts {
         var start = JSONWriter(continuing: Array("{".utf8))
         start.fields(ofLease: lease.id, ttl: lease.ttlMilliseconds, remaining: remainingMilliseconds)
         var body = PartedText(start.bytes)
@@ -80,13 +81,13 @@ extension ResponseWriter {
     }
 
     /// `200`: a lease was revoked, and its keys were deleted.
-    func appendRevoked(_ id: UInt64, deleted: Int, _ revision: Revision, to out: inout [UInt8]) {
+    func appendRevoked(_ id: UInt64, deleted: Int, _ revision: Revision, to out: inout [UInt8]) -> Int {
         let body = JSONWriter.line {
             $0.field("id", "\(id)")
             $0.field("deleted", deleted)
             $0.field("revision", revision.rawValue)
         }
-        append(object: body, revision: revision, to: &out)
+        return append(object: body, revision: revision, to: &out)
     }
 }
 

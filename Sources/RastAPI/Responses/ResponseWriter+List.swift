@@ -5,26 +5,28 @@ public import RastKeyValue
 
 extension ResponseWriter {
     /// `200` with one page of a list, or `429` if it would be larger than `bytesMax`.
+    @discardableResult
     public func appendPage(
         _ listing: ListRequest, of store: borrowing Store, staleness: Staleness? = nil, bytesMax: Int = .max,
         to out: inout [UInt8]
-    ) {
+    ) -> Int {
         guard let page = ListPage(listing, of: store, now: now, bytesMax: bytesMax) else {
-            append(.bodyMemoryFull, to: &out)
-            return
+            return append(.bodyMemoryFull, to: &out)
         }
         let tag = listing.tag(at: store.revision)
-        appendHead(of: .page(tag, staleness), bodyBytes: page.bytes, isGzip: false, to: &out)
+        let status = appendHead(of: .page(tag, staleness), bodyBytes: page.bytes, isGzip: false, to: &out)
         if !options.isHead { page.append(to: &out) }
+        return status
     }
 
     /// `200` with the number of keys in the range of a list.
+    @discardableResult
     public func appendCount(
         _ listing: ListRequest, of store: borrowing Store, staleness: Staleness?, to out: inout [UInt8]
-    ) {
+    ) -> Int {
         let body = Array(
             "{\"revision\":\(store.revision),\"count\":\(store.count(in: listing.range))}\n".utf8)
-        append(.page(listing.tag(at: store.revision), staleness), body.span, to: &out)
+        return append(.page(listing.tag(at: store.revision), staleness), body.span, to: &out)
     }
 
     /// The body of one page of a list, for ``append(_:_:isGzip:to:)``; nil if it would be larger than
@@ -39,12 +41,14 @@ extension ResponseWriter {
 
     /// `200` and the head of a stream of lines. The lines follow in chunks, and then the last chunk. `isGzip`
     /// says whether they are compressed.
+    @discardableResult
     public func appendStreamHead(
         _ tag: ListTag, staleness: Staleness? = nil, isGzip: Bool = false, to out: inout [UInt8]
-    ) {
-        beginStream(
+    ) -> Int {
+        let status = beginStream(
+            200,
             """
-            HTTP/1.1 200 OK\r\nCache-Control: no-cache\r\nContent-Type: application/x-ndjson\r\n\
+            Cache-Control: no-cache\r\nContent-Type: application/x-ndjson\r\n\
             Vary: Accept, Accept-Encoding\r\nX-Accel-Buffering: no\r\n
             """, to: &out)
         if isGzip { out.append(literal: "Content-Encoding: gzip\r\n") }
@@ -52,18 +56,22 @@ extension ResponseWriter {
         field("Rast-Revision: ", tag.revision.rawValue, to: &out)
         appendFields(of: staleness, to: &out)
         endStreamHead(to: &out)
+        return status
     }
 
     /// `304`: the client has a copy of the list with the same bytes.
-    public func appendUnchanged(_ tag: ListTag, staleness: Staleness? = nil, to out: inout [UInt8]) {
-        begin(
+    @discardableResult
+    public func appendUnchanged(_ tag: ListTag, staleness: Staleness? = nil, to out: inout [UInt8]) -> Int {
+        let status = begin(
+            304,
             """
-            HTTP/1.1 304 Not Modified\r\nCache-Control: no-cache\r\nVary: Accept, Accept-Encoding\r\n
+            Cache-Control: no-cache\r\nVary: Accept, Accept-Encoding\r\n
             """, to: &out)
         tag.append(to: &out)
         field("Rast-Revision: ", tag.revision.rawValue, to: &out)
         appendFields(of: staleness, to: &out)
         out.append(literal: "\r\n")
+        return status
     }
 }
 

@@ -69,23 +69,22 @@ extension Status {
 }
 
 extension ResponseWriter {
-    public func append(_ response: MemberChangeResponse, to out: inout [UInt8]) {
+    @discardableResult
+    public func append(_ response: MemberChangeResponse, to out: inout [UInt8]) -> Int {
         switch response {
         case .refused(let refusal, let blockers, let command):
-            appendProblem(refusal, to: &out) {
+            return appendProblem(refusal, to: &out) {
                 if !blockers.isEmpty { $0.array("blockers", blockers) { $0.field(nil, $1) } }
                 $0.field("command", command)
             }
         case .member(let member, let isNew):
-            begin(isNew ? Self.createdObject : Self.object, to: &out)
+            let status = begin(isNew ? 201 : 200, Self.object, to: &out)
             if isNew { field("Location: /cluster/members/", member.id, to: &out) }
             end(JSONWriter.line(member.write).span, to: &out)
+            return status
         case .members(let members, let isPending):
             let body = JSONWriter.line { $0.objects("members", members) { $1.write(to: &$0) } }
-            append(isPending ? Self.acceptedObject : Self.object, body, to: &out)
+            return append(isPending ? 202 : 200, Self.object, body, to: &out)
         }
     }
-
-    private static let acceptedObject: StaticString =
-        "HTTP/1.1 202 Accepted\r\nCache-Control: no-store\r\nContent-Type: application/json\r\n"
 }

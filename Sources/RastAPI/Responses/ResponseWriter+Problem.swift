@@ -67,7 +67,8 @@ extension NoLeader {
 
 extension ResponseWriter {
     /// Writes an error as a problem object.
-    public func append(_ refusal: Refusal, storeRevision: Revision? = nil, to out: inout [UInt8]) {
+    @discardableResult
+    public func append(_ refusal: Refusal, storeRevision: Revision? = nil, to out: inout [UInt8]) -> Int {
         appendProblem(refusal, storeRevision: storeRevision, to: &out)
     }
 
@@ -79,10 +80,11 @@ extension ResponseWriter {
     ///   - head: the request.
     ///   - bytes: the bytes that contain the head. Path and query are returned as received.
     ///   - out: receives the response.
+    @discardableResult
     public func appendRedirect(
         leader: UInt64, url: Span<UInt8>, head: borrowing RequestHead, in bytes: Span<UInt8>,
         to out: inout [UInt8]
-    ) {
+    ) -> Int {
         var fields: [UInt8] = []
         fields.append(literal: "Location: ")
         fields.append(bytes: url)
@@ -96,11 +98,12 @@ extension ResponseWriter {
             Node \(leader) is the leader. Follow the redirect, as curl -L does, or add ?redirect=no, and \
             this node forwards the request.
             """
-        appendProblem(Refusal(307, .notLeader, detail), fields: fields.span, to: &out)
+        return appendProblem(Refusal(307, .notLeader, detail), fields: fields.span, to: &out)
     }
 
     /// `503`: no leader is known, and the request was not applied.
-    public func append(_ noLeader: NoLeader, to out: inout [UInt8]) {
+    @discardableResult
+    public func append(_ noLeader: NoLeader, to out: inout [UInt8]) -> Int {
         let detail =
             switch noLeader.reason {
             case .noQuorum: noLeader.quorumDetail
@@ -124,7 +127,7 @@ extension ResponseWriter {
             case .removed: "This node was removed from the cluster: ask another one. Nothing was applied."
             case .notLeading: "This node does not lead; nothing was applied."
             }
-        appendProblem(Refusal(503, .noLeader, detail), to: &out) {
+        return appendProblem(Refusal(503, .noLeader, detail), to: &out) {
             $0.field("reason", noLeader.reason.rawValue)
             $0.array("reachable", noLeader.reachable) { $0.field(nil, $1) }
             $0.array("missing", noLeader.missing) { $0.field(nil, $1) }
@@ -133,14 +136,17 @@ extension ResponseWriter {
     }
 
     /// `504`: the request has timed out. For a write, `outcome` says whether it may still take effect.
-    public func appendTimeout(_ outcome: WriteOutcome?, to out: inout [UInt8]) {
+    @discardableResult
+    public func appendTimeout(_ outcome: WriteOutcome?, to out: inout [UInt8]) -> Int {
         let detail =
             switch outcome {
             case .unknown: "The write was not confirmed in time; it may yet be applied."
             case .notApplied: "The write was not applied, and will not be."
             case nil: "The read could not be confirmed in time."
             }
-        appendProblem(Refusal(504, .timeout, detail), to: &out) { $0.field("outcome", outcome?.rawValue) }
+        return appendProblem(Refusal(504, .timeout, detail), to: &out) {
+            $0.field("outcome", outcome?.rawValue)
+        }
     }
 
     /// `507`: the store has no memory left for the write, which was not applied.
@@ -149,12 +155,13 @@ extension ResponseWriter {
     ///   - bytes: the memory that the store takes.
     ///   - bytesMax: the maximum memory of the store.
     ///   - out: receives the response.
-    public func appendStoreFull(bytes: UInt64, bytesMax: UInt64, to out: inout [UInt8]) {
+    @discardableResult
+    public func appendStoreFull(bytes: UInt64, bytesMax: UInt64, to out: inout [UInt8]) -> Int {
         let detail = """
             The store uses \(bytes) of at most \(bytesMax) bytes of memory, and this write does not fit; \
             nothing was applied. Delete keys, or raise --max-store-bytes on nodes that have more memory.
             """
-        appendProblem(Refusal(507, .storeFull, detail), to: &out) {
+        return appendProblem(Refusal(507, .storeFull, detail), to: &out) {
             $0.field("memoryBytes", bytes)
             $0.field("maxBytes", bytesMax)
         }
@@ -164,14 +171,11 @@ extension ResponseWriter {
     func appendProblem(
         _ refusal: Refusal, storeRevision: Revision? = nil, fields: Span<UInt8> = Span(),
         to out: inout [UInt8], members: (inout JSONWriter) -> Void = { _ in }
-    ) {
+    ) -> Int {
         if options.isForEtcd { return append(forEtcd: refusal, to: &out) }
-        if options.isForEventSource, refusal.isTemporary {
-            appendRetry(after: refusal, to: &out)
-            return
-        }
-        MessageWriter.appendStatusLine(refusal.status, to: &out)
-        begin("Cache-Control: no-store\r\nContent-Type: application/problem+json\r\n", to: &out)
+        if options.isForEventSource, refusal.isTemporary { return appendRetry(after: refusal, to: &out) }
+        let status = begin(
+            refusal.status, "Cache-Control: no-store\r\nContent-Type: application/problem+json\r\n", to: &out)
         out.append(bytes: fields)
         if let route = refusal.allowing { out.append(text: "Allow: \(route.allow)\r\n") }
         if let seconds = refusal.retryAfterSeconds {
@@ -188,6 +192,7 @@ extension ResponseWriter {
             members(&$0)
         }
         end(body.span, to: &out)
+        return status
     }
 }
 

@@ -25,23 +25,22 @@ extension ResponseWriter {
     ///   - storeRevision: the revision of the store.
     ///   - staleness: for a local read, how current it is; nil for a linearizable one.
     ///   - out: receives the response.
+    @discardableResult
     public func appendRead(
         _ record: Record?, for request: borrowing Request, storeRevision: Revision,
         staleness: Staleness? = nil,
         to out: inout [UInt8]
-    ) {
+    ) -> Int {
         // Conditions apply only if the response would be 200 without them (RFC 9110 §13.2.1).
         guard let record else {
-            appendAbsent(storeRevision: storeRevision, staleness: staleness, to: &out)
-            return
+            return appendAbsent(storeRevision: storeRevision, staleness: staleness, to: &out)
         }
         guard request.precondition.ifMatchHolds(current: record.revision) else {
-            appendConditionFailed(
+            return appendConditionFailed(
                 current: record.revision, storeRevision: storeRevision, staleness: staleness, to: &out)
-            return
         }
         guard request.precondition.ifNoneMatchHolds(current: record.revision) else {
-            begin("HTTP/1.1 304 Not Modified\r\nCache-Control: no-cache\r\n", to: &out)
+            let status = begin(304, "Cache-Control: no-cache\r\n", to: &out)
             out.append(capacity: Self.fieldsBytesMax + 16) {
                 writeFields(
                     of: record, isWeak: request.wantsJSON, storeRevision: storeRevision, staleness: staleness,
@@ -49,31 +48,32 @@ extension ResponseWriter {
                 if record.contentTypeCount == 0, !request.wantsJSON { $0.write("Vary: Accept\r\n") }
                 $0.write("\r\n")
             }
-            return
+            return status
         }
         if request.wantsJSON {
-            begin(Self.value, to: &out)
+            let status = begin(200, Self.value, to: &out)
             out.append(capacity: Self.fieldsBytesMax) {
                 writeFields(
                     of: record, isWeak: true, storeRevision: storeRevision, staleness: staleness, to: &$0)
             }
             appendObject(record, to: &out)
-            return
+            return status
         }
         let bodyBytes = options.isHead ? 0 : record.valueCount
         let capacity = Self.value.utf8CodeUnitCount + beginBytesMax + Self.fieldsBytesMax
         // (The fields of a value without a type have up to 55 bytes, Content-Length 40.)
         out.append(capacity: capacity + 96 + record.contentTypeCount + bodyBytes) { out in
-            begin(Self.value, to: &out)
+            begin(200, Self.value, to: &out)
             writeFields(
                 of: record, isWeak: false, storeRevision: storeRevision, staleness: staleness, to: &out)
             write(record, prefersHTML: request.prefersHTML, to: &out)
         }
+        return 200
     }
 
     /// The first fields of a value. The sandbox keeps a stored page from acting as the dashboard.
     private static let value: StaticString = """
-        HTTP/1.1 200 OK\r\nCache-Control: no-cache\r\nAccept-Ranges: none\r\n\
+        Cache-Control: no-cache\r\nAccept-Ranges: none\r\n\
         X-Content-Type-Options: nosniff\r\nContent-Security-Policy: sandbox\r\n
         """
 
@@ -139,21 +139,22 @@ extension ResponseWriter {
     }
 
     /// `410` or `400`: the keys cannot be read at the requested revision.
+    @discardableResult
     public func appendUnreadable(
         _ failure: OperationFailure, of store: borrowing Store, to out: inout [UInt8]
-    ) {
+    ) -> Int {
         var refusal = Refusal(failure)
         if failure == .compacted, store.history.previousFloor == nil {
             refusal = Refusal(
                 410, .compacted, "Past revisions are kept once format 3 is active: see /status.")
         }
-        append(refusal, oldest: store.oldestReadable, storeRevision: store.revision, to: &out)
+        return append(refusal, oldest: store.oldestReadable, storeRevision: store.revision, to: &out)
     }
 
     /// `404`: the key is absent.
-    private func appendAbsent(storeRevision: Revision, staleness: Staleness?, to out: inout [UInt8]) {
-        begin(
-            "HTTP/1.1 404 Not Found\r\nCache-Control: no-store\r\nContent-Type: application/problem+json\r\n",
+    private func appendAbsent(storeRevision: Revision, staleness: Staleness?, to out: inout [UInt8]) -> Int {
+        let status = begin(
+            404, "Cache-Control: no-store\r\nContent-Type: application/problem+json\r\n",
             to: &out)
         field("Rast-Revision: ", storeRevision.rawValue, to: &out)
         appendFields(of: staleness, to: &out)
@@ -164,6 +165,7 @@ extension ResponseWriter {
             """
         end(bodyBytes: body.utf8CodeUnitCount, to: &out)
         if !options.isHead { out.append(literal: body) }
+        return status
     }
 }
 

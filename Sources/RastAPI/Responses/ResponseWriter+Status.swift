@@ -3,21 +3,19 @@ internal import RastJSON
 
 extension ResponseWriter {
     /// `200` if all checks pass, otherwise `503` `not_ready` with the checks.
-    public func append(_ readiness: Readiness, isVerbose: Bool, to out: inout [UInt8]) {
-        guard readiness.isReady else {
-            appendNotReady(readiness, to: &out)
-            return
-        }
+    @discardableResult
+    public func append(_ readiness: Readiness, isVerbose: Bool, to out: inout [UInt8]) -> Int {
+        guard readiness.isReady else { return appendNotReady(readiness, to: &out) }
         let lines = readiness.checks.map {
             "[+]\($0.name) ok\($0.detail.isEmpty ? "" : ", but \($0.detail)")\n"
         }
-        append(Self.plainText, Array("\(isVerbose ? lines.joined() : "")ok\n".utf8), to: &out)
+        return append(200, Self.plainText, Array("\(isVerbose ? lines.joined() : "")ok\n".utf8), to: &out)
     }
 
-    private func appendNotReady(_ readiness: Readiness, to out: inout [UInt8]) {
+    private func appendNotReady(_ readiness: Readiness, to out: inout [UInt8]) -> Int {
         let reasons = readiness.checks.filter { !$0.isOK }
             .map { $0.detail.isEmpty ? "\($0.name) is not ok" : $0.detail }
-        appendProblem(Refusal(503, .notReady, reasons.joined(separator: "; ")), to: &out) {
+        return appendProblem(Refusal(503, .notReady, reasons.joined(separator: "; ")), to: &out) {
             $0.objects("checks", readiness.checks) { json, check in
                 json.field("name", check.name)
                 json.field("ok", check.isOK)
@@ -27,21 +25,24 @@ extension ResponseWriter {
     }
 
     /// `200` with the latest durable snapshot.
-    public func append(snapshotIndex index: UInt64, bytes: UInt64, to out: inout [UInt8]) {
+    @discardableResult
+    public func append(snapshotIndex index: UInt64, bytes: UInt64, to out: inout [UInt8]) -> Int {
         let body = JSONWriter.object {
             $0.field("index", index)
             $0.field("bytes", bytes)
         }
-        append(Self.object, body, to: &out)
+        return append(200, Self.object, body, to: &out)
     }
 
     /// `200` with the node's state.
-    public func append(_ status: Status, to out: inout [UInt8]) {
-        append(Self.object, JSONWriter.line(status.write), to: &out)
+    @discardableResult
+    public func append(_ status: Status, to out: inout [UInt8]) -> Int {
+        append(200, Self.object, JSONWriter.line(status.write), to: &out)
     }
 
     /// `200` with the members of the cluster.
-    public func append(members: [Status.Member], to out: inout [UInt8]) {
+    @discardableResult
+    public func append(members: [Status.Member], to out: inout [UInt8]) -> Int {
         append(.members(members, isPending: false), to: &out)
     }
 }

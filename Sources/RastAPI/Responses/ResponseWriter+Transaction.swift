@@ -5,61 +5,60 @@ public import RastKeyValue
 
 extension ResponseWriter {
     /// `200` with the result of each operation in the branch that was taken.
-    public func append(_ reply: TransactionReply, to out: inout [UInt8]) {
+    @discardableResult
+    public func append(_ reply: TransactionReply, to out: inout [UInt8]) -> Int {
         append(object: PartedText(reply).joined, revision: reply.revision, to: &out)
     }
 
     /// The response to a request that ``Request/isReadingWrite``. `key` is empty for a range.
-    func append(single reply: TransactionReply, key: Span<UInt8>, to out: inout [UInt8]) {
-        appendHead(ofSingle: reply, to: &out)
+    func append(single reply: TransactionReply, key: Span<UInt8>, to out: inout [UInt8]) -> Int {
+        let status = appendHead(ofSingle: reply, to: &out)
         let body = PartedText(single: reply, key: key).joined
         end(body.span, to: &out)
+        return status
     }
 
     /// The response that ``appendReply(_:key:route:storeRevision:isKeyed:to:)`` writes, in parts.
-    public func parts(of reply: Reply, key: Span<UInt8>, route: Route, storeRevision: Revision) -> PartedText
-    {
-        var head: [UInt8] = []
+    public func parts(of reply: Reply, key: Span<UInt8>, route: Route, storeRevision: Revision) -> HTTPParts {
         guard case .transacted(let transaction) = reply else {
-            appendReply(reply, key: key, route: route, storeRevision: storeRevision, to: &head)
-            return PartedText(head)
+            return HTTPParts {
+                appendReply(reply, key: key, route: route, storeRevision: storeRevision, to: &$0)
+            }
         }
         if key.isEmpty, route != .list {
             return parts(object: PartedText(transaction), revision: transaction.revision)
         }
-        appendHead(ofSingle: transaction, to: &head)
-        return parts(head: head, body: PartedText(single: transaction, key: key))
+        return parts(PartedText(single: transaction, key: key)) { appendHead(ofSingle: transaction, to: &$0) }
     }
 
-    private func appendHead(ofSingle reply: TransactionReply, to out: inout [UInt8]) {
+    private func appendHead(ofSingle reply: TransactionReply, to out: inout [UInt8]) -> Int {
         let written = reply.results.first?.written
-        MessageWriter.appendStatusLine(written?.version == 1 ? 201 : 200, to: &out)
-        begin("Cache-Control: no-store\r\nContent-Type: application/json\r\n", to: &out)
+        let status = begin(written?.version == 1 ? 201 : 200, Self.object, to: &out)
         if let written { out.append(text: "ETag: \"\(written.revision)\"\r\n") }
         field("Rast-Revision: ", reply.revision.rawValue, to: &out)
+        return status
     }
 
     /// `200` with the number of deleted keys.
-    public func appendDeleted(count: UInt64, revision: Revision, to out: inout [UInt8]) {
+    @discardableResult
+    public func appendDeleted(count: UInt64, revision: Revision, to out: inout [UInt8]) -> Int {
         let body = JSONWriter.line {
             $0.field("deleted", count)
             $0.field("revision", revision.rawValue)
         }
-        append(object: body, revision: revision, to: &out)
+        return append(object: body, revision: revision, to: &out)
     }
 
-    func append(object body: [UInt8], revision: Revision, to out: inout [UInt8]) {
-        begin(ResponseWriter.object, to: &out)
+    func append(object body: [UInt8], revision: Revision, to out: inout [UInt8]) -> Int {
+        let status = begin(200, Self.object, to: &out)
         field("Rast-Revision: ", revision.rawValue, to: &out)
         end(body.span, to: &out)
+        return status
     }
 
     /// `200` with a JSON object.
-    public func parts(object body: PartedText, revision: Revision?) -> PartedText {
-        var head: [UInt8] = []
-        begin(ResponseWriter.object, to: &head)
-        if let revision { field("Rast-Revision: ", revision.rawValue, to: &head) }
-        return parts(head: head, body: body)
+    public func parts(object body: PartedText, revision: Revision?) -> HTTPParts {
+        parts(body, fields: Self.object, revision: revision)
     }
 }
 
@@ -208,7 +207,7 @@ extension Refusal {
 
 extension ResponseWriter {
     /// `422`: too many keys would change, or would be attached to the lease. `count` says how many (rule 23).
-    func appendTooMany(_ refusal: Refusal, count: Int, _ revision: Revision, to out: inout [UInt8]) {
+    func appendTooMany(_ refusal: Refusal, count: Int, _ revision: Revision, to out: inout [UInt8]) -> Int {
         appendProblem(refusal, storeRevision: revision, to: &out) { $0.field("count", count) }
     }
 }

@@ -5,34 +5,39 @@ public import RastKeyValue
 
 extension ResponseWriter {
     static let eventStream: StaticString = """
-        HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: text/event-stream\r\n\
+        Cache-Control: no-store\r\nContent-Type: text/event-stream\r\n\
         Vary: Accept\r\nX-Accel-Buffering: no\r\n
         """
     private static let eventLines: StaticString = """
-        HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: application/x-ndjson\r\n\
+        Cache-Control: no-store\r\nContent-Type: application/x-ndjson\r\n\
         Vary: Accept\r\nX-Accel-Buffering: no\r\n
         """
 
     /// `200` and the head of a watch. Events follow in chunks, without an end.
-    public func appendWatchHead(_ form: WatchFormat, storeRevision: Revision, to out: inout [UInt8]) {
-        beginStream(form.isEventStream ? Self.eventStream : Self.eventLines, to: &out)
+    @discardableResult
+    public func appendWatchHead(_ form: WatchFormat, storeRevision: Revision, to out: inout [UInt8]) -> Int {
+        let status = beginStream(200, form.isEventStream ? Self.eventStream : Self.eventLines, to: &out)
         field("Rast-Revision: ", storeRevision.rawValue, to: &out)
         endStreamHead(to: &out)
+        return status
     }
 
     /// `410`: the requested events are no longer in the history. `oldest` is the smallest `since` that is
     /// possible.
-    public func appendCompacted(oldest: Revision, storeRevision: Revision, to out: inout [UInt8]) {
+    @discardableResult
+    public func appendCompacted(oldest: Revision, storeRevision: Revision, to out: inout [UInt8]) -> Int {
         let detail =
             "Events up to revision \(oldest) are gone: list the keys, and watch from the list's revision."
-        append(Refusal(410, .compacted, detail), oldest: oldest, storeRevision: storeRevision, to: &out)
+        return append(
+            Refusal(410, .compacted, detail), oldest: oldest, storeRevision: storeRevision, to: &out)
     }
 
     /// `410`: the client has received an event after the last revision of this cluster. `oldest` is the
     /// smallest `since` that is possible.
+    @discardableResult
     public func appendUnknownEvent(
         _ id: EventID, oldest: Revision, storeRevision: Revision, to out: inout [UInt8]
-    ) {
+    ) -> Int {
         var event: [UInt8] = []
         id.append(to: &event)
         let detail = """
@@ -40,10 +45,11 @@ extension ResponseWriter {
             this cluster: Last-Event-ID is of another cluster, or of the time before a restore. List the \
             keys, and watch from the list's revision.
             """
-        append(Refusal(410, .compacted, detail), oldest: oldest, storeRevision: storeRevision, to: &out)
+        return append(
+            Refusal(410, .compacted, detail), oldest: oldest, storeRevision: storeRevision, to: &out)
     }
 
-    func append(_ refusal: Refusal, oldest: Revision, storeRevision: Revision, to out: inout [UInt8]) {
+    func append(_ refusal: Refusal, oldest: Revision, storeRevision: Revision, to out: inout [UInt8]) -> Int {
         appendProblem(refusal, storeRevision: storeRevision, to: &out) { $0.field("oldest", oldest.rawValue) }
     }
 }
@@ -177,12 +183,12 @@ extension ResponseWriter {
     /// `200` with a complete stream that has no event: it sets the time after which the client reconnects,
     /// and has the reason in a comment. An error status would end an EventSource for good
     /// (WHATWG HTML §9.2.3).
-    func appendRetry(after refusal: Refusal, to out: inout [UInt8]) {
+    func appendRetry(after refusal: Refusal, to out: inout [UInt8]) -> Int {
         let milliseconds = 1_000 * max(refusal.retryAfterSeconds ?? 1, 1)
         var body = Array("retry: \(milliseconds)\n: \(refusal.status) \(refusal.code.rawValue): ".utf8)
         // A line's end in the text would end the comment, too.
         body += refusal.detail.utf8.map { $0 == 0x0A || $0 == 0x0D ? 0x20 : $0 }
-        append(Self.eventStream, body + "\n\n".utf8, to: &out)
+        return append(200, Self.eventStream, body + "\n\n".utf8, to: &out)
     }
 }
 

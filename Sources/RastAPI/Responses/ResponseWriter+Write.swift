@@ -13,72 +13,77 @@ extension ResponseWriter {
     ///   - revision: the revision of the store after the write.
     ///   - isKeyed: whether the request had an idempotency key.
     ///   - out: receives the response.
+    @discardableResult
     public func appendReply(
         _ reply: Reply, key: Span<UInt8>, route: Route = .key, storeRevision revision: Revision,
         isKeyed: Bool = false, to out: inout [UInt8]
-    ) {
+    ) -> Int {
         let hasKey = !key.isEmpty
         var isTransaction: Bool { !hasKey && route != .list }
         switch reply {
         case .written(let created, let revision, let createdRevision, let version):
-            appendWritten(
+            return appendWritten(
                 key: key, isNew: created, revision: revision, createdRevision: createdRevision,
                 version: version, to: &out)
         case .deleted(let count, let revision):
             if key.isEmpty {
-                appendDeleted(count: UInt64(count), revision: revision, to: &out)
+                return appendDeleted(count: UInt64(count), revision: revision, to: &out)
             } else {
-                appendDeleted(key: key, count: UInt64(count), revision: revision, to: &out)
+                return appendDeleted(key: key, count: UInt64(count), revision: revision, to: &out)
             }
         case .conditionFailed(let current):
-            appendConditionFailed(current: current, storeRevision: revision, to: &out)
-        case .transacted(let transaction) where isTransaction: append(transaction, to: &out)
-        case .transacted(let transaction): append(single: transaction, key: key, to: &out)
-        case .reverted(let reply): append(reply, to: &out)
+            return appendConditionFailed(current: current, storeRevision: revision, to: &out)
+        case .transacted(let transaction) where isTransaction: return append(transaction, to: &out)
+        case .transacted(let transaction): return append(single: transaction, key: key, to: &out)
+        case .reverted(let reply): return append(reply, to: &out)
         case .failed(let failure, _) where route == .revert:
-            append(Refusal(revertFailure: failure), storeRevision: revision, to: &out)
+            return append(Refusal(revertFailure: failure), storeRevision: revision, to: &out)
         case .tooManyKeys(let count, _) where route == .revert:
-            appendTooMany(.tooManyReverts(count), count: count, revision, to: &out)
+            return appendTooMany(.tooManyReverts(count), count: count, revision, to: &out)
         case .failed(let failure, let position):
-            append(Refusal(failure).at(position?.text, if: isTransaction), storeRevision: revision, to: &out)
+            return append(
+                Refusal(failure).at(position?.text, if: isTransaction), storeRevision: revision, to: &out)
         case .tooManyKeys(let count, let position):
-            appendTooMany(
+            return appendTooMany(
                 .tooManyKeys(count).at(position?.keysPointer, if: isTransaction), count: count, revision,
                 to: &out)
         case .leaseFull(let position):
-            appendTooMany(
+            return appendTooMany(
                 .leaseFull.at(position?.leasePointer, if: isTransaction), count: Lease.keysMax + 1, revision,
                 to: &out)
         case .answerTooLarge(let position):
             let refusal: Refusal = isKeyed ? .answerTooLargeToKeep : .answerTooLarge
-            append(refusal.at(position.text, if: isTransaction), storeRevision: revision, to: &out)
-        case .granted(let lease, let ttl): appendGranted(lease, ttlMilliseconds: ttl, revision, to: &out)
-        case .leaseExists: append(.leaseExists, storeRevision: revision, to: &out)
+            return append(refusal.at(position.text, if: isTransaction), storeRevision: revision, to: &out)
+        case .granted(let lease, let ttl):
+            return appendGranted(lease, ttlMilliseconds: ttl, revision, to: &out)
+        case .leaseExists: return append(.leaseExists, storeRevision: revision, to: &out)
         case .leaseNotFound(let position):
             let refusal: Refusal = route == .lease ? .leaseAbsent : .noSuchLease
-            append(refusal.at(position?.leasePointer, if: isTransaction), storeRevision: revision, to: &out)
+            return append(
+                refusal.at(position?.leasePointer, if: isTransaction), storeRevision: revision, to: &out)
         case .revoked(let lease, let count, let revision):
-            appendRevoked(lease, deleted: count, revision, to: &out)
+            return appendRevoked(lease, deleted: count, revision, to: &out)
         case .replayed(let reply, let then):
             var again = self
             again.isReplay = true
-            again.appendReply(
+            return again.appendReply(
                 reply, key: key, route: route, storeRevision: then, isKeyed: isKeyed, to: &out)
-        case .leaseForbidden: append(.leaseForbidden, storeRevision: revision, to: &out)
-        case .tokenRefused(let refusal): append(Refusal(refusal), to: &out)
-        case .keyReused: append(.keyReused, storeRevision: revision, to: &out)
-        case .keysFull: append(.keysFull, storeRevision: revision, to: &out)
+        case .leaseForbidden: return append(.leaseForbidden, storeRevision: revision, to: &out)
+        case .tokenRefused(let refusal): return append(Refusal(refusal), to: &out)
+        case .keyReused: return append(.keyReused, storeRevision: revision, to: &out)
+        case .keysFull: return append(.keysFull, storeRevision: revision, to: &out)
         case .none, .malformed:
             // No request of this API leads to these replies.
-            append(.badRequest("The command was not understood, and nothing was changed."), to: &out)
+            return append(.badRequest("The command was not understood, and nothing was changed."), to: &out)
         }
     }
 
     /// `201` or `200`: the value was stored.
+    @discardableResult
     public func appendWritten(
         key: Span<UInt8>, isNew: Bool, revision: Revision, createdRevision: Revision, version: UInt64,
         to out: inout [UInt8]
-    ) {
+    ) -> Int {
         guard isPlain(key) else {
             var escaped: [UInt8] = []
             escaped.append(jsonString: key)
@@ -86,7 +91,7 @@ extension ResponseWriter {
                 name: escaped.span.extracting(1..<escaped.count - 1), isNew: isNew, revision: revision,
                 createdRevision: createdRevision, version: version, to: &out)
         }
-        appendWritten(
+        return appendWritten(
             name: key, isNew: isNew, revision: revision, createdRevision: createdRevision, version: version,
             to: &out)
     }
@@ -95,15 +100,12 @@ extension ResponseWriter {
     private func appendWritten(
         name: Span<UInt8>, isNew: Bool, revision: Revision, createdRevision: Revision, version: UInt64,
         to out: inout [UInt8]
-    ) {
-        let first: StaticString =
-            isNew
-            ? "HTTP/1.1 201 Created\r\nCache-Control: no-store\r\nContent-Type: application/json\r\n"
-            : "HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: application/json\r\n"
+    ) -> Int {
+        let (status, fields) = (isNew ? 201 : 200, Self.object)
         let (numbers, literals) = (6 * 20, 134)
-        let capacity = first.utf8CodeUnitCount + beginBytesMax + name.count + numbers + literals
+        let capacity = fields.utf8CodeUnitCount + beginBytesMax + name.count + numbers + literals
         out.append(capacity: capacity) { out in
-            begin(first, to: &out)
+            begin(status, fields, to: &out)
             out.write("ETag: \"")
             out.write(decimal: revision.rawValue)
             out.write("\"\r\n")
@@ -123,11 +125,15 @@ extension ResponseWriter {
             out.write(decimal: version)
             out.write("}\n")
         }
+        return status
     }
 
     /// `200` with the number of deleted keys.
-    public func appendDeleted(key: Span<UInt8>, count: UInt64, revision: Revision, to out: inout [UInt8]) {
-        begin("HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: application/json\r\n", to: &out)
+    @discardableResult
+    public func appendDeleted(
+        key: Span<UInt8>, count: UInt64, revision: Revision, to out: inout [UInt8]
+    ) -> Int {
+        let status = begin(200, Self.object, to: &out)
         field("Rast-Revision: ", revision.rawValue, to: &out)
         var name: [UInt8] = []
         name.append(jsonString: key)
@@ -138,16 +144,18 @@ extension ResponseWriter {
         out.append(",\"deleted\":", count)
         out.append(",\"revision\":", revision.rawValue)
         out.append(literal: "}\n")
+        return status
     }
 
     /// `412`: If-Match or If-None-Match failed.
+    @discardableResult
     public func appendConditionFailed(
         current: Revision?, storeRevision: Revision, staleness: Staleness? = nil, to out: inout [UInt8]
-    ) {
+    ) -> Int {
         let detail = current.map { "The key's revision is \($0)." } ?? "The key is absent."
         var fields = current.map { Array("ETag: \"\($0)\"\r\n".utf8) } ?? []
         appendFields(of: staleness, to: &fields)
-        appendProblem(
+        return appendProblem(
             Refusal(412, .conditionFailed, detail), storeRevision: storeRevision, fields: fields.span,
             to: &out)
     }

@@ -5,8 +5,8 @@ public import RastKeyValue
 
 /// Writes the responses to one request.
 ///
-/// It has the properties that all of them share. Each function appends one complete response to `out`. The
-/// responses to common PUTs and GETs allocate nothing, except to extend `out`.
+/// It has the properties that all of them share. Each function appends one complete response to `out`, and
+/// returns its status. The responses to common PUTs and GETs allocate nothing, except to extend `out`.
 public struct ResponseWriter: Sendable {
     @usableFromInline let commonFields: CommonFields
     @usableFromInline let options: ResponseOptions
@@ -22,18 +22,25 @@ public struct ResponseWriter: Sendable {
         self.now = now
     }
 
-    /// Appends the status line and first fields in `first`, and then the fields that all responses have.
+    /// Appends the status line, these fields, and those that all responses have. Returns the status.
     @inlinable
-    func begin(_ first: StaticString, to out: inout [UInt8]) {
-        out.append(capacity: first.utf8CodeUnitCount + beginBytesMax) { begin(first, to: &$0) }
+    func begin(_ status: Int, _ fields: StaticString, to out: inout [UInt8]) -> Int {
+        out.append(capacity: fields.utf8CodeUnitCount + beginBytesMax) { begin(status, fields, to: &$0) }
+        return status
     }
 
-    /// The maximum size of the fields that ``begin(_:to:)`` appends after `first`.
-    @inlinable var beginBytesMax: Int { 56 + commonFields.lines.count }
+    /// The maximum size of the status line, and of the fields that all responses have.
+    @inlinable var beginBytesMax: Int { MessageWriter.statusLineBytesMax + 56 + commonFields.lines.count }
+
+    @inlinable @inline(__always)
+    func begin(_ status: Int, _ fields: StaticString, to out: inout BufferWriter) {
+        MessageWriter.writeStatusLine(status, to: &out)
+        out.write(fields)
+        writeCommonFields(to: &out)
+    }
 
     @inlinable
-    func begin(_ first: StaticString, to out: inout BufferWriter) {
-        out.write(first)
+    func writeCommonFields(to out: inout BufferWriter) {
         out.write(bytes: commonFields.lines.span)
         if !options.keepAlive {
             out.write("Connection: close\r\n")
@@ -81,49 +88,55 @@ public struct ResponseWriter: Sendable {
 
 extension ResponseWriter {
     /// `204` with the methods of the route. etcd's routes answer `200`, as etcd does.
-    public func appendOptions(_ route: Route, to out: inout [UInt8]) {
-        if route.isEtcd {
-            begin("HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nAllow: ", to: &out, after: route.allow)
-            return end(bodyBytes: 0, to: &out)
-        }
-        begin("HTTP/1.1 204 No Content\r\nCache-Control: no-store\r\nAllow: ", to: &out, after: route.allow)
-        out.append(literal: "\r\n")
+    @discardableResult
+    public func appendOptions(_ route: Route, to out: inout [UInt8]) -> Int {
+        let status = begin(
+            route.isEtcd ? 200 : 204, "Cache-Control: no-store\r\nAllow: ", to: &out, after: route.allow)
+        if route.isEtcd { end(bodyBytes: 0, to: &out) } else { out.append(literal: "\r\n") }
+        return status
     }
 
     /// `200` to a peer's request. `body` was encoded by Wire.
+    @discardableResult
     public func appendPeerResponse(
         _ body: Span<UInt8>, contentType: StaticString = "application/json", to out: inout [UInt8]
-    ) {
-        begin("HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: ", to: &out, after: contentType)
+    ) -> Int {
+        let status = begin(200, "Cache-Control: no-store\r\nContent-Type: ", to: &out, after: contentType)
         end(body, to: &out)
+        return status
     }
 
-    /// The status line and fields of a plain text.
+    /// The fields of a plain text.
     static let plainText: StaticString =
-        "HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: text/plain; charset=utf-8\r\n"
-    /// The status line and fields of a JSON object.
+        "Cache-Control: no-store\r\nContent-Type: text/plain; charset=utf-8\r\n"
+    /// The fields of a JSON object.
     static let object: StaticString =
-        "HTTP/1.1 200 OK\r\nCache-Control: no-store\r\nContent-Type: application/json\r\n"
-    static let createdObject: StaticString =
-        "HTTP/1.1 201 Created\r\nCache-Control: no-store\r\nContent-Type: application/json\r\n"
+        "Cache-Control: no-store\r\nContent-Type: application/json\r\n"
 
-    /// Appends a response that has only the fields in `first` and those of all responses.
-    func append(_ first: StaticString, _ body: [UInt8], to out: inout [UInt8]) {
-        begin(first, to: &out)
+    /// Appends a response that has only these fields and those of all responses.
+    func append(_ status: Int, _ fields: StaticString, _ body: [UInt8], to out: inout [UInt8]) -> Int {
+        let status = begin(status, fields, to: &out)
         end(body.span, to: &out)
+        return status
     }
 
-    /// As ``begin(_:to:)``, with a value for the last field of `first`.
-    func begin(_ first: StaticString, to out: inout [UInt8], after value: StaticString) {
-        out.append(literal: first)
-        out.append(literal: value)
-        begin("\r\n", to: &out)
+    /// As ``begin(_:_:to:)``, with a value for the last of the fields.
+    func begin(_ status: Int, _ fields: StaticString, to out: inout [UInt8], after value: StaticString) -> Int
+    {
+        out.append(capacity: fields.utf8CodeUnitCount + value.utf8CodeUnitCount + 2 + beginBytesMax) {
+            MessageWriter.writeStatusLine(status, to: &$0)
+            $0.write(fields)
+            $0.write(value)
+            $0.write("\r\n")
+            writeCommonFields(to: &$0)
+        }
+        return status
     }
 
-    /// As ``begin(_:to:)`` for a stream. HTTP/1.0 has no chunks, so the connection must end after it.
-    func beginStream(_ first: StaticString, to out: inout [UInt8]) {
+    /// As ``begin(_:_:to:)`` for a stream. HTTP/1.0 has no chunks, so the connection must end after it.
+    func beginStream(_ status: Int, _ fields: StaticString, to out: inout [UInt8]) -> Int {
         let writer = options.isVersion10 ? ResponseWriter(commonFields, options.closing, now: now) : self
-        writer.begin(first, to: &out)
+        return writer.begin(status, fields, to: &out)
     }
 
     /// Ends the head of a stream.

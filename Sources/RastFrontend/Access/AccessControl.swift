@@ -110,7 +110,7 @@ struct AccessControl {
 
     /// Finds the caller's token by its secret, or else by its certificate. An expired one is noted too, for
     /// the audit log. A watch has no head any more, and keeps the secret that it began with.
-    func identify(_ caller: Caller, _ message: RequestMessage, isEtcd: Bool) throws(Refusal) {
+    func identify(_ caller: Caller, _ message: RequestMessage, to route: Route?) throws(Refusal) {
         guard requiresTokens else {
             caller.token = nil
             return
@@ -119,7 +119,8 @@ struct AccessControl {
         if message.hasHead {
             var field = message.head[.authorization].map(message.slice)
             if message.isGRPC, let token = message.field(named: "token") { field = ByteSlice(token) }
-            hash = field?.withSpan { presentedSecret(in: $0, mayBeBare: isEtcd) }.map(host.sha256)
+            hash = field?.withSpan { presentedSecret(in: $0, mayBeBare: route?.isEtcd == true) }.map(
+                host.sha256)
         }
         guard let token = hash.map(token(withHash:)) ?? caller.certificateName.flatMap(token(forCertificate:))
         else { throw hash == nil ? .missingToken : knowsTokens ? .unknownToken : .noTokensHere }

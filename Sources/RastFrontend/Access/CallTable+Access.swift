@@ -73,7 +73,7 @@ extension CallTable {
             guard access.clusterTokens?.admits(author) != false else { throw .unknownToken }
         } else if access.requiresTokens || calls[id].caller != nil {
             let caller = caller(id)
-            try access.identify(caller, calls[id].message, isEtcd: calls[id].route?.isEtcd == true)
+            try access.identify(caller, calls[id].message, to: calls[id].route)
         }
     }
 
@@ -130,7 +130,7 @@ extension CallTable {
             }
             let phase = calls[id].phase
             if calls[id].hasOpenStream || phase.isStreaming {
-                if let refusal = lapse(id) { cutOff(id, EtcdError(grpc: refusal)) }
+                if let refusal = lapse(id) { cutOff(id, .failure(.refused(refusal))) }
                 continue
             }
             // A write is judged at its place in the log. Without a generation, the call has asked for the

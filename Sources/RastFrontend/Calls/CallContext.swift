@@ -171,7 +171,7 @@ internal import RastWire
     /// Frees the head and the body, which an open stream may not need.
     func releaseRequest() { calls.releaseRequest(id) }
 
-    /// Sends one part of a stream. In JSON, clients of etcd take each for a message.
+    /// Sends one part of a stream. Over HTTP/1.1, a client may take each chunk for a message.
     func send(_ part: [UInt8]) { calls.send(part, id) }
 
     /// Sends events as one part, between these bytes.
@@ -189,7 +189,7 @@ internal import RastWire
     func endStream() { calls.endStream(id) }
 
     /// Ends a stream that is not complete, after the parts that are written. Only gRPC can name the reason.
-    func breakStream(_ status: EtcdError = .interrupted) { calls.breakStream(id, status) }
+    func breakStream(_ end: HTTP2Stream.End = .interrupted) { calls.breakStream(id, end) }
 
     // Subscribe -------------------------------------------------------------------------------------------
 

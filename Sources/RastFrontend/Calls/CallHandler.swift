@@ -37,6 +37,8 @@ protocol CallHandler: AnyObject {
     var needsCleanup: Bool { get }
     /// Whether it must go on without its client, until it can clean up.
     var outlivesClient: Bool { get }
+    /// Whether an earlier step has written something that ``cancel(_:)`` cannot take back.
+    var hasLastingWrite: Bool { get }
 }
 
 extension CallHandler {
@@ -44,4 +46,5 @@ extension CallHandler {
     func cancel(_ call: borrowing CallContext) {}
     var needsCleanup: Bool { false }
     var outlivesClient: Bool { false }
+    var hasLastingWrite: Bool { false }
 }

@@ -81,6 +81,9 @@ struct CallPhase {
         mayHaveWritten = isWrite
     }
 
+    /// An earlier step has written, and the handler cannot take that back.
+    mutating func noteEarlierWrite() { mayHaveWritten = true }
+
     /// The service or the leader has answered the call's own request with this failure.
     mutating func noteRefusal(_ failure: ServiceFailure) {
         if failure.deniesEffect { mayHaveWritten = false }

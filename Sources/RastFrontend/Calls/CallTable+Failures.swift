@@ -25,6 +25,12 @@ struct ResponseContext {
     }
 }
 
+/// Sees the status of every response to a client of one route, also of those that its API has not written.
+struct ResponseObserver {
+    let route: Route
+    let note: (Int, borrowing CallContext) -> Void
+}
+
 extension CallTable {
     /// Answers that there is no result, unless the call can go on: in another way, or with the next leader.
     mutating func fail(_ id: CallID, _ cause: ServiceFailure) {
@@ -53,6 +59,8 @@ extension CallTable {
     mutating func reject(_ id: CallID, _ failure: CallFailure, closing: Bool = false) {
         if calls[id].phase.isClosed { return }
         if calls[id].hasOpenStream { return interruptStream(id, .failure(failure.cause)) }
+        if calls[id].handler?.hasLastingWrite == true { calls[id].phase.noteEarlierWrite() }
+        let failure = calls[id].phase.failure(failure.cause)
         let isLast = closing || calls[id].message.isUnreadable
         if calls[id].message.isGRPC {
             let isStream = calls[id].speaksGRPC && calls[id].message.isDuplex
@@ -84,8 +92,8 @@ extension CallTable {
             case .storeFull(let bytes, let bytesMax):
                 writer.appendStoreFull(bytes: UInt64(bytes), bytesMax: UInt64(bytesMax), to: &out)
             case .refused(let refusal) where refusal.code == .unauthorized:
-                let offersBasic = message.field(named: "x-requested-with") == nil
-                writer.appendUnauthorized(refusal, offersBasic: offersBasic, to: &out)
+                writer.appendUnauthorized(
+                    refusal, offersBasic: message.field(named: "x-requested-with") == nil, to: &out)
             case .refused(let refusal): writer.append(refusal, to: &out)
             }
         }
@@ -118,7 +126,7 @@ extension CallTable {
         let duration = now - calls[id].startedAt
         let route = calls[id].route
         responses.uncounted.append((route, calls[id].message.head.method, status, duration))
-        if case .terraform? = route { withCall(id) { RestAPI.logTerraform(status: status, $0) } }
+        if route == observer.route { withCall(id) { [observer] in observer.note(status, $0) } }
         if access.settings.isAudited { audit(id, status: status) }
         if duration >= settings.slowRequest.nanoseconds { logSlow(id, status, duration) }
     }

@@ -9,14 +9,13 @@ internal import RastService
 internal import RastWire
 
 extension CallTable {
-    typealias Writing = (ResponseWriter, inout [UInt8]) -> Void
+    /// Appends a response or its head, and returns the status.
+    typealias Writing = (ResponseWriter, inout [UInt8]) -> Int
 
     /// The writer of a call's response.
     func writer(_ id: CallID, closing: Bool = false) -> ResponseWriter {
-        let route = calls[id].route
-        var options = ResponseOptions(isHead: calls[id].message.isHead)
-        options.isForEtcd = route?.isEtcd == true
-        if calls[id].message.isGRPC { (options.isForEtcd, options.isForGRPC) = (true, true) }
+        var options = ResponseOptions(
+            for: calls[id].route, isHead: calls[id].message.isHead, isGRPC: calls[id].message.isGRPC)
         // The node that the client has asked adds the rest.
         if calls[id].isFromPeer || options.isForGRPC {
             return ResponseWriter(.bare, options, now: service.clusterTime)
@@ -57,12 +56,12 @@ extension CallTable {
     /// Writes a complete response. Without memory for a large one, the client gets `429` instead.
     mutating func respond(_ id: CallID, _ write: Writing) {
         let start = calls[id].sink.buffer.bytes.count
-        write(writer(id), &calls[id].sink.buffer.bytes)
+        let status = write(writer(id), &calls[id].sink.buffer.bytes)
         guard reserve(ifLarge: calls[id].sink.buffer.bytes.count - start, for: id) else {
             calls[id].sink.buffer.truncate(from: start)
             return refuse(id, .bodyMemoryFull)
         }
-        noteResponse(id, from: start)
+        noteResponse(id, status: status)
         finish(id)
         sendIfLarge(id)
     }
@@ -84,18 +83,11 @@ extension CallTable {
         if count > TimeBudget.largeBytes, !reserve(shares.required(for: count), for: id) {
             return refuse(id, .bodyMemoryFull)
         }
-        guard !calls[id].speaksGRPC else {
-            let value: Response =
-                response.status == 200
-                ? Response(message: response.body.copied)
-                : .error(response.grpcError ?? .interrupted, cause: response.cause)
-            return respond(id, value, isReplaceable: false)
-        }
+        if calls[id].speaksGRPC { return respond(id, Response(grpc: response), isReplaceable: false) }
         let (bytes, writer) = (response.bytes.bytes, writer(id))
         writer.append(
             forwarded: bytes.span.extracting(response.bytes.range), to: &calls[id].sink.buffer.bytes)
-        self.count(id, status: response.status)
-        flushLater(id)
+        noteResponse(id, status: response.status)
         finish(id)
         sendIfLarge(id)
     }
@@ -108,9 +100,8 @@ extension CallTable {
 
     /// Writes a response or its head, and counts it.
     mutating func append(_ id: CallID, closing: Bool = false, _ write: Writing) {
-        let start = calls[id].sink.buffer.bytes.count
-        write(writer(id, closing: closing), &calls[id].sink.buffer.bytes)
-        noteResponse(id, from: start)
+        let status = write(writer(id, closing: closing), &calls[id].sink.buffer.bytes)
+        noteResponse(id, status: status)
     }
 
     mutating func append(_ id: CallID, _ response: Response) {
@@ -118,21 +109,19 @@ extension CallTable {
         case .message(let message, _) where calls[id].speaksGRPC:
             calls[id].sink.buffer.append(whole: message.joined)
             calls[id].stream?.end = .success
-            count(id, status: 200)
+            noteResponse(id, status: 200)
         case .message(let message, let written):
-            writer(id).append(etcd: message.joined, written: written, to: &calls[id].sink.buffer.bytes)
-            count(id, status: 200)
+            append(id) { $0.append(message: message.joined, written: written, to: &$1) }
         case .http, .error:
             let encoded = encoder(id).encode(response)
             calls[id].sink.buffer.append(whole: encoded.text.joined)
             calls[id].stream?.end = encoded.end
-            count(id, status: encoded.status)
+            noteResponse(id, status: encoded.status)
         }
-        flushLater(id)
     }
 
-    private mutating func noteResponse(_ id: CallID, from start: Int) {
-        count(id, status: Response.status(ofHTTP: calls[id].sink.buffer.bytes, at: start))
+    mutating func noteResponse(_ id: CallID, status: Int) {
+        count(id, status: status)
         flushLater(id)
     }
 

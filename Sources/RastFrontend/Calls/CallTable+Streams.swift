@@ -18,8 +18,7 @@ extension CallTable {
     private mutating func beginBody(_ id: CallID, _ head: Writing) -> Bool {
         if calls[id].speaksGRPC {
             calls[id].stream?.owesHead = true
-            count(id, status: 200)
-            flushLater(id)
+            noteResponse(id, status: 200)
             return true
         }
         append(id, head)
@@ -59,7 +58,7 @@ extension CallTable {
     mutating func mayWait(on terms: StreamTerms?, _ id: CallID) -> Bool {
         switch watches.refusal(of: terms, self) {
         case nil: return true
-        case .leaderless: respond(id, .error(.noLeader, cause: .noLeader), isReplaceable: false)
+        case .leaderless: respond(id, .leaderless, isReplaceable: false)
         case .failure(let cause): reject(id, calls[id].phase.failure(cause))
         }
         return false
@@ -78,26 +77,24 @@ extension CallTable {
 
     /// Ends an open stream for a cause of this node.
     mutating func interruptStream(_ id: CallID, _ end: StreamEnd) {
-        guard case .failure(let cause) = end else { return cutOff(id, .noLeader) }
-        if case .refused(let refusal) = cause, refusal.deniesAccess {
-            return cutOff(id, EtcdError(grpc: refusal))
-        }
+        guard case .failure(let cause) = end else { return cutOff(id, end) }
+        if case .refused(let refusal) = cause, refusal.deniesAccess { return cutOff(id, end) }
         // The positions of a store that the cluster may never have had would mislead the client.
         if !cause.isOfOtherStore { report(.streamEnds, to: id) }
-        breakStream(id, EtcdError(endingStream: cause))
+        breakStream(id, HTTP2Stream.End(end))
     }
 
     /// Ends a stream that is not complete, after the parts that are written. Only gRPC can name the reason.
-    mutating func breakStream(_ id: CallID, _ status: EtcdError) {
-        if calls[id].speaksGRPC { calls[id].stream?.end = .failure(status, cause: nil) }
+    mutating func breakStream(_ id: CallID, _ end: HTTP2Stream.End) {
+        if calls[id].speaksGRPC { calls[id].stream?.end = end }
         stopReading(id)
         setDeadline(id, after: settings.idleTime)
     }
 
     /// The same at once, whatever the client has read.
-    mutating func cutOff(_ id: CallID, _ status: EtcdError) {
+    mutating func cutOff(_ id: CallID, _ end: StreamEnd) {
         if calls[id].speaksGRPC {
-            calls[id].stream?.end = .failure(status, cause: nil)
+            calls[id].stream?.end = HTTP2Stream.End(end)
             // Flush first: unsent bytes would reset the stream and lose the gRPC status.
             _ = calls[id].sink.send()
         }

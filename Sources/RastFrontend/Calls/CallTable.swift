@@ -33,6 +33,7 @@ struct CallTable: ~Copyable {
     private(set) var limits: FrontendLimits
     let identity: FrontendIdentity
     let host: any FrontendHost
+    let observer: ResponseObserver
     let clocks: any Clocks
     var access: AccessControl
     var auditTime: (milliseconds: UInt64, text: String) = (0, "")
@@ -45,11 +46,12 @@ struct CallTable: ~Copyable {
 
     init(
         _ settings: FrontendSettings, _ identity: FrontendIdentity, _ credentials: AccessCredentials,
-        _ host: any FrontendHost
+        _ host: any FrontendHost, _ observer: ResponseObserver
     ) {
         self.settings = settings
         self.identity = identity
         self.host = host
+        self.observer = observer
         clocks = host.clocks
         budget = TimeBudget(host.clocks)
         memory = ConnectionMemory(identity)

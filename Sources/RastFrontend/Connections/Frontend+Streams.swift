@@ -208,7 +208,7 @@ extension Frontend {
     }
 
     private mutating func refuseBody(_ id: CallID, _ refusal: Refusal) {
-        if calls[id].hasOpenStream { return calls.cutOff(id, EtcdError(endingStream: .refused(refusal))) }
+        if calls[id].hasOpenStream { return calls.cutOff(id, .failure(.refused(refusal))) }
         // A further stream of this call would get the service's late reply.
         calls.refuse(id, refusal, closing: !calls[id].phase.isReceiving)
     }

@@ -82,7 +82,7 @@ final class HTTP2Stream: Transport {
 
     /// Its call is closed. `isBetweenMessages`: the client has only whole messages of gRPC.
     func cutOff(isBetweenMessages: Bool) {
-        let failure = end?.failure ?? End.failure(.interrupted, cause: nil).failure
+        let failure = end?.failure ?? End.interrupted.failure
         framer.cutOff(isBetweenMessages ? failure : nil, on: connection.session)
         connection.flushLater()
     }

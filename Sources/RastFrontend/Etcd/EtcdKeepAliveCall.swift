@@ -63,7 +63,7 @@ final class EtcdKeepAliveCall: CallHandler {
             if call.hasTakenLastMessage { return call.endStream() }
             call.listen(until: call.now + etcdReviewTime)
         } catch {
-            call.breakStream(error)
+            call.breakStream(.failure(error, cause: nil))
         }
     }
 }

@@ -34,6 +34,7 @@ final class EtcdLockCall: CallHandler {
     var needsCleanup: Bool { true }
     /// It can withdraw its key only once it knows it.
     var outlivesClient: Bool { position == nil }
+    var hasLastingWrite: Bool { if case .entered = standing { true } else { false } }
 
     func checkRights(_ call: borrowing CallContext) throws(Refusal) {
         try call.authorize(.enqueue(candidate))

@@ -95,7 +95,7 @@ final class EtcdWatchCall: CallHandler {
                 commands = further
             }
         } catch {
-            return call.breakStream(error)
+            return call.breakStream(.failure(error, cause: nil))
         }
         guard commands.contains(where: \.needsCurrentStore) else {
             executeCommands(call)

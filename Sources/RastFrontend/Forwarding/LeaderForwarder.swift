@@ -35,14 +35,14 @@ final class LeaderForwarder {
         if calls[id].phase.isClosed { return }
         let milliseconds = calls[id].remainingMilliseconds(at: calls.now)
         // The target of a gRPC call has no place for its timeout.
-        let isExtended = calls[id].message.isGRPC && milliseconds > Request.etcdTimeoutMilliseconds
+        let isExtended = calls[id].message.isGRPC && milliseconds > Request.procedureTimeoutMilliseconds
         let request = Self.request(
             calls[id].message, line, body, calls[id].request, calls[id].caller?.token, calls.service.format,
             timeout: isExtended && calls.service.format >= .forwardedDeadlines ? milliseconds : nil)
         calls.notify(.forward(request: request, to: leader, timeout: .milliseconds(milliseconds)), for: id)
         let deadline = calls.now + (milliseconds + Self.graceMilliseconds) * 1_000_000
         calls[id].phase.forward(to: leader, until: deadline, isWrite: isWrite)
-        let usual = calls.now + (Request.etcdTimeoutMilliseconds + Self.graceMilliseconds) * 1_000_000
+        let usual = calls.now + (Request.procedureTimeoutMilliseconds + Self.graceMilliseconds) * 1_000_000
         calls.setDeadline(id, at: isExtended ? usual : deadline)
     }
 

@@ -13,7 +13,7 @@ final class BackgroundResponse {
         /// A compressed body. The head follows it, because it has the length.
         case compressed(CompressibleResponse)
         /// Head and body of the response to a read. It can be refused for lack of memory or time.
-        case large
+        case large(WholeResponse)
         /// No bytes yet: the response is made from this store afterwards.
         case past(RewoundStore, respond: (Store, Staleness?, borrowing CallContext) -> Void)
         case parts(PartedResponse)
@@ -112,12 +112,12 @@ final class BackgroundResponse {
             end(id, &calls)
             let body = chunk ?? []
             calls.respond(id) { $0.append(large, body.span, isGzip: true, to: &$1) }
-        case (.large, _):
+        case (.large(let whole), _):
             end(id, &calls)
             let response = chunk ?? []
             if calls[id].isTimedOut(at: calls.now) { return calls.fail(id, .timedOut(.notApplied)) }
             if !calls.reserve(ifLarge: response.count, for: id) { return calls.refuse(id, .bodyMemoryFull) }
-            calls.count(id, status: Response.status(ofHTTP: response))
+            calls.count(id, status: whole.status)
             calls[id].sink.append(response)
             calls.finish(id)
             calls.sendIfLarge(id)

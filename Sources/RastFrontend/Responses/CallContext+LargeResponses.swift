@@ -48,14 +48,10 @@ extension CallContext {
     }
 
     /// Has another thread write the response to a read, which takes at least `bytes` of memory.
-    func respondLater(bytes: Int, _ write: @escaping @Sendable (ResponseWriter, inout [UInt8]) -> Void) {
+    func respondLater(bytes: Int, _ write: @escaping @Sendable (ResponseWriter, inout [UInt8]) -> Int) {
         let writer = encoder.writer
-        let source = SingleChunk {
-            var response: [UInt8] = []
-            write(writer, &response)
-            return response
-        }
-        respond(BackgroundResponse(source, .large, bytesHeld: bytes))
+        let whole = WholeResponse { write(writer, &$0) }
+        respond(BackgroundResponse(whole, .large(whole), bytesHeld: bytes))
     }
 
     /// Has another thread write a page with many entries, and compress it if the client wants that. `body`
@@ -68,7 +64,7 @@ extension CallContext {
             guard let body = body(writer) else { return writer.append(.bodyMemoryFull, to: &out) }
             let isGzip = coding.compresses(bodyBytes: body.count)
             let bytes = isGzip ? gzip(body) : body
-            writer.append(page, bytes.span, isGzip: isGzip, to: &out)
+            return writer.append(page, bytes.span, isGzip: isGzip, to: &out)
         }
     }
 

@@ -56,7 +56,24 @@ final class CompressedList: ChunkSource, @unchecked Sendable {
     func cancel() { store = nil }
 }
 
-/// Bytes that take long to make: a response, a compressed body, or a large event.
+/// Head and body of a response in one chunk. The loop reads ``status`` only after that has arrived.
+final class WholeResponse: ChunkSource, @unchecked Sendable {
+    private var write: (@Sendable (inout [UInt8]) -> Int)?
+    private(set) var status = 0
+
+    init(_ write: @escaping @Sendable (inout [UInt8]) -> Int) { self.write = write }
+
+    func next() -> [UInt8]? {
+        guard let write = write.take() else { return nil }
+        var bytes: [UInt8] = []
+        status = write(&bytes)
+        return bytes
+    }
+
+    func cancel() { write = nil }
+}
+
+/// Bytes that take long to make: a compressed body, or a large event.
 final class SingleChunk: ChunkSource, @unchecked Sendable {
     private var make: (@Sendable () -> [UInt8])?
 

@@ -5,7 +5,7 @@ internal import RastService
 
 enum Response: Sendable {
     /// Head and body in the syntax of HTTP/1.1.
-    case http(PartedText)
+    case http(HTTPParts)
     /// The result of a remote procedure. A write names its revision, for the node that has forwarded it.
     case message(PartedText, written: Revision? = nil)
     /// `cause` is rast's own code. It tells a write that was not applied from one with an unknown outcome.
@@ -16,17 +16,10 @@ enum Response: Sendable {
     /// Its size, without the lists that are encoded later.
     var bytes: Int {
         switch self {
-        case .http(let text), .message(let text, _): text.count
+        case .http(let parts): parts.text.count
+        case .message(let text, _): text.count
         case .error: 0
         }
-    }
-
-    /// The digits after `HTTP/1.1 ` of the response that begins at `start`.
-    static func status(ofHTTP bytes: [UInt8], at start: Int = 0) -> Int {
-        guard bytes.count >= start + 12 else { return 0 }
-        let hundreds = Int(bytes[start + 9] &- 0x30)
-        let tens = Int(bytes[start + 10] &- 0x30)
-        return hundreds * 100 + tens * 10 + Int(bytes[start + 11] &- 0x30)
     }
 }
 
@@ -47,11 +40,11 @@ struct ResponseEncoder: Sendable {
 
     func encode(_ response: Response) -> EncodedResponse {
         switch response {
-        case .http(let text): return EncodedResponse(status: Response.status(ofHTTP: text.bytes), text: text)
+        case .http(let parts): return EncodedResponse(status: parts.status, text: parts.text)
         case .message(let message, _) where speaksGRPC:
             return EncodedResponse(status: 200, text: message, end: .success)
         case .message(let message, let written):
-            return EncodedResponse(status: 200, text: writer.parts(etcd: message, written: written))
+            return encode(.http(writer.parts(message: message, written: written)))
         case .error(let error, let cause):
             var text = PartedText()
             if !speaksGRPC { writer.append(etcd: error, cause: cause, to: &text.bytes) }
@@ -61,7 +54,26 @@ struct ResponseEncoder: Sendable {
     }
 }
 
+extension ResponseOptions {
+    /// Errors take the form of the request's API.
+    init(for route: Route?, isHead: Bool, isGRPC: Bool) {
+        self.init(isHead: isHead)
+        (isForEtcd, isForGRPC) = (isGRPC || route?.isEtcd == true, isGRPC)
+    }
+}
+
 extension Response {
+    /// A stream that needs a leader cannot begin. Go does not try again.
+    static var leaderless: Self { .error(.noLeader, cause: .noLeader) }
+
+    /// The leader's response to a gRPC call.
+    init(grpc response: ForwardedResponse) {
+        self =
+            response.status == 200
+            ? Response(message: response.body.copied)
+            : .error(response.grpcError ?? .interrupted, cause: response.cause)
+    }
+
     /// The failure of a gRPC call. `isStream`: its client resumes it, unless the status forbids that.
     init(grpc failure: CallFailure, isStream: Bool) {
         let refusal: Refusal =
@@ -76,9 +88,22 @@ extension Response {
     }
 }
 
+extension HTTP2Stream.End {
+    /// The client may continue on any node.
+    static var interrupted: Self { .failure(.interrupted, cause: nil) }
+
+    /// The status with which this node ends an open stream.
+    init(_ end: StreamEnd) {
+        switch end {
+        case .leaderless: self = .failure(.noLeader, cause: nil)
+        case .failure(let cause): self = .failure(EtcdError(endingStream: cause), cause: nil)
+        }
+    }
+}
+
 extension EtcdError {
     /// Go resumes a watch after status 14, unless its text is that of ``noLeader``. Any other status ends it.
-    init(endingStream cause: ServiceFailure) {
+    fileprivate init(endingStream cause: ServiceFailure) {
         switch cause {
         case .noLeader(let noLeader), .notLeader(_, _, let noLeader):
             self.init(.unavailable, "etcdserver: this node cannot serve streams: \(noLeader.reason.rawValue)")

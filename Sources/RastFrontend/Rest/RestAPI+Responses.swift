@@ -85,7 +85,7 @@ extension RestAPI {
         }
         call.acknowledge { writer, out in
             let bytes = key.bytes
-            writer.appendReply(
+            return writer.appendReply(
                 reply, key: bytes.span.extracting(key.range), route: route, storeRevision: revision,
                 isKeyed: isKeyed, to: &out)
         }

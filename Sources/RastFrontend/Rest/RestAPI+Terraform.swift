@@ -33,9 +33,10 @@ extension RestAPI {
         call.acknowledge { $0.append(reply, for: request, to: &$1) }
     }
 
-    /// Sees every response of the route to a client, also a refusal of the head, and that of the leader.
-    @inline(never)
-    static func logTerraform(status: Int, _ call: borrowing CallContext) {
+    /// Warns about responses of the route, also about a refusal of the head, and that of the leader.
+    static var terraformLog: ResponseObserver { ResponseObserver(route: .terraform, note: logTerraform) }
+
+    private static func logTerraform(status: Int, _ call: borrowing CallContext) {
         let message = call.message
         let warning = terraformLimits(call).warning(
             about: status, to: message.head.method, path: message.slice(message.head.path).copied,

@@ -63,14 +63,22 @@ struct ResponseSink: ~Copyable {
 
     /// Appends events as one part. Their bytes are copied only if they are few.
     mutating func append(_ portion: EventPortion, opening: [UInt8], closing: StaticString) {
-        let count = opening.count + portion.bytes.count + closing.utf8CodeUnitCount
+        let bytes = portion.bytes
+        let count = opening.count + bytes.count + closing.utf8CodeUnitCount
+        if framing == .frames, count < 1 << 10 {
+            return buffer.bytes.append(capacity: count) {
+                $0.write(bytes: opening.span)
+                $0.write(bytes: bytes.span)
+                $0.write(closing)
+            }
+        }
         if framing == .chunks { MessageWriter.appendChunkSize(count, to: &buffer.bytes) }
         buffer.bytes.append(bytes: opening.span)
         if let large = portion.large {
-            buffer.append(reference: portion.bytes)
+            buffer.append(reference: bytes)
             largePortions.append(large)
         } else {
-            buffer.append(portion.bytes, portion.bytes.indices)
+            buffer.append(bytes, bytes.indices)
         }
         if closing.utf8CodeUnitCount > 0 { buffer.bytes.append(literal: closing) }
         if framing == .chunks { buffer.bytes.append(literal: "\r\n") }

@@ -58,7 +58,7 @@ final class EtcdObserveCall: CallHandler, EventReceiver {
 
     func send(_ portion: EventPortion, through position: EventID, _ call: borrowing CallContext) {
         guard portion.last.kind == .put else { return fellBehind(after: position, call) }
-        envelope.enclose(.leader, bytes: portion.bytes.count, call.header(at: portion.last.revision))
+        envelope.enclose(.leader, bytes: portion.bytes.count, call.header(at: portion.revision))
         call.send(portion, opening: envelope.opening, closing: envelope.closing)
     }
 

@@ -225,11 +225,12 @@ private final class EtcdWatcher: EventReceiver {
 
     func send(_ portion: EventPortion, through position: EventID, _ call: borrowing CallContext) {
         // Clients resume after a header's revision, so only the last past event may have a later one.
-        let isLastPast = subscription?.backlog.isEmpty == true && portion.last.revision < createdAt
-        reported = isLastPast ? min(position.completeRevision, createdAt) : portion.last.revision
+        let isLastPast = portion.revision < createdAt && subscription?.backlog.isEmpty == true
+        reported = isLastPast ? min(position.completeRevision, createdAt) : portion.revision
+        let stream = stream
         stream.envelope.enclose(
             .events(watch: id, isFragment: !portion.endsRevision), bytes: portion.bytes.count,
-            call.header(at: max(reported, portion.last.revision)))
+            call.header(at: max(reported, portion.revision)))
         call.send(portion, opening: stream.envelope.opening, closing: stream.envelope.closing)
     }
 

@@ -24,9 +24,11 @@ enum EventGrouping: Equatable {
 /// An event that has subscribers. It is encoded once for each coding, when the first of them needs that.
 final class MatchedEvent {
     let event: Event
+    /// Reading it from the event would copy that.
+    let id: EventID
     @safe @exclusivity(unchecked) private var encodings: [(key: Int, bytes: [UInt8])] = []
 
-    init(_ event: Event) { self.event = event }
+    init(_ event: Event) { (self.event, id) = (event, event.id) }
 
     func encoded(in coding: any EventCoding, isLast: Bool, now: ClusterTime) -> [UInt8] {
         let key = 2 * coding.number + (isLast ? 1 : 0)
@@ -39,8 +41,8 @@ final class MatchedEvent {
     }
 }
 
-/// Events that a subscriber gets in one piece.
-struct EventPortion {
+/// Events that a subscriber gets in one piece. Subscribers with the same backlog share a small portion.
+final class EventPortion {
     let events: ArraySlice<MatchedEvent>
     /// Whether the subscriber has no further event in the last one's revision.
     let endsRevision: Bool
@@ -48,10 +50,20 @@ struct EventPortion {
     let isMessage: Bool
     /// Another thread encodes them.
     let isLarge: Bool
-    /// The encoded events, which other subscribers may share.
-    var bytes: [UInt8] = []
+    /// That of the last event.
+    let revision: Revision
+    /// The encoded events.
+    @safe @exclusivity(unchecked) var bytes: [UInt8] = []
     /// The owner of the bytes of a large portion.
-    var large: LargePortion?
+    @safe @exclusivity(unchecked) var large: LargePortion?
+
+    init(_ events: ArraySlice<MatchedEvent>, endsRevision: Bool, isMessage: Bool, isLarge: Bool) {
+        self.events = events
+        self.endsRevision = endsRevision
+        self.isMessage = isMessage
+        self.isLarge = isLarge
+        revision = events[events.endIndex - 1].event.revision
+    }
 
     var last: Event { events[events.endIndex - 1].event }
 
@@ -68,6 +80,23 @@ struct EventPortion {
             bytes += events[index].encoded(in: coding, isLast: isLast(index), now: now)
         }
         return bytes
+    }
+}
+
+/// Identifies a backlog and its form, as long as its events live. Of two backlogs of a topic with the same
+/// ends, one is a part of the other.
+struct BacklogKey: Equatable {
+    private let topic, first, last: ObjectIdentifier
+    private let indices: Range<Int>
+    private let form: Int
+
+    @inline(__always)
+    init(_ backlog: borrowing ArraySlice<MatchedEvent>, of topic: Topic, form: Int) {
+        self.topic = ObjectIdentifier(topic)
+        first = ObjectIdentifier(backlog[backlog.startIndex])
+        last = ObjectIdentifier(backlog[backlog.endIndex - 1])
+        indices = backlog.startIndex..<backlog.endIndex
+        self.form = form
     }
 }
 

@@ -10,15 +10,37 @@ protocol EventReceiver: AnyObject {
     func fellBehind(after position: EventID, _ call: borrowing CallContext)
 }
 
-/// The events that a subscriber wants, and their form.
-struct EventDelivery {
+/// The events that a subscriber wants, and their form. It is a class, because each turn would copy it.
+final class EventDelivery {
     let receiver: any EventReceiver
     let coding: any EventCoding
     let grouping: EventGrouping
-    var omitsPuts = false
-    var omitsDeletes = false
+    let omitsPuts: Bool
+    let omitsDeletes: Bool
     /// The subscriber falls behind at an event without its previous record.
-    var needsPrevious = false
+    let needsPrevious: Bool
+    /// Deliveries of the same form make the same small portions of a backlog.
+    let form: Int
+
+    init(
+        receiver: any EventReceiver, coding: any EventCoding, grouping: EventGrouping,
+        omitsPuts: Bool = false,
+        omitsDeletes: Bool = false, needsPrevious: Bool = false
+    ) {
+        self.receiver = receiver
+        self.coding = coding
+        self.grouping = grouping
+        self.omitsPuts = omitsPuts
+        self.omitsDeletes = omitsDeletes
+        self.needsPrevious = needsPrevious
+        let kind =
+            switch grouping {
+            case .any: 0
+            case .single: 1
+            case .revisions(let areJoined, _): areJoined ? 2 : 3
+            }
+        form = 8 * coding.number + 2 * kind + (needsPrevious ? 1 : 0)
+    }
 }
 
 final class Subscription {
@@ -76,7 +98,7 @@ final class Subscription {
 
     /// The position through which everything is sent.
     func sentPosition(served: Revision) -> EventID {
-        backlog.first?.event.id.previous ?? takenPosition(served: served)
+        backlog.isEmpty ? takenPosition(served: served) : backlog[backlog.startIndex].id.previous
     }
 
     /// The first events of the backlog, which must not be empty. Nil if they lack a previous record.
@@ -117,7 +139,7 @@ final class Subscription {
     private func portion(upTo end: Int, isMessage: Bool, isLarge: Bool) -> EventPortion {
         let isEnd = end == backlog.endIndex || backlog[end].event.revision != backlog[end - 1].event.revision
         return EventPortion(
-            events: backlog[..<end], endsRevision: isEnd, isMessage: isMessage, isLarge: isLarge)
+            backlog[..<end], endsRevision: isEnd, isMessage: isMessage, isLarge: isLarge)
     }
 }
 

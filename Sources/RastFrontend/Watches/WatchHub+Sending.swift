@@ -83,7 +83,7 @@ extension WatchHub {
         var events = topic.events[(subscription.position - topic.takenCount)...]
         subscription.position = topic.end
         guard let first = events.first else { return }
-        if first.event.id <= subscription.cursor || subscription.delivery?.omitsPuts == true
+        if first.id <= subscription.cursor || subscription.delivery?.omitsPuts == true
             || subscription.delivery?.omitsDeletes == true
         {
             events = ArraySlice(events.filter { subscription.wants($0.event) })
@@ -107,7 +107,7 @@ extension WatchHub {
                 calls.wake(id)
                 break
             }
-            guard var portion = nextPortion(of: subscription, delivery, calls.service.clusterTime) else {
+            guard let portion = nextPortion(of: subscription, delivery, calls.service.clusterTime) else {
                 lose(subscription, &calls)
                 break
             }
@@ -123,8 +123,8 @@ extension WatchHub {
                     BufferPool.excess(count) == 0 || calls.reserveForStream(count, for: id)
                 else { return false }
             }
-            let rest = subscription.backlog[portion.events.endIndex...]
-            subscription.backlog = rest.isEmpty ? [] : rest
+            let end = portion.events.endIndex
+            subscription.backlog = end == subscription.backlog.endIndex ? [] : subscription.backlog[end...]
             let position = subscription.sentPosition(served: feed.served)
             calls.withCall(id) { delivery.receiver.send(portion, through: position, $0) }
         }
@@ -135,20 +135,12 @@ extension WatchHub {
     private func nextPortion(
         of subscription: Subscription, _ delivery: EventDelivery, _ time: ClusterTime
     ) -> EventPortion? {
-        let backlog = subscription.backlog
-        let isShared = backlog.count > 1 && delivery.grouping != .single
-        let coding = isShared ? 2 * delivery.coding.number + (delivery.needsPrevious ? 1 : 0) : 0
-        // Of two backlogs with the same ends, one is a part of the other.
-        if isShared, let last = lastPortion, last.topic === subscription.topic, last.coding == coding,
-            last.backlog.indices == backlog.indices, last.backlog.first === backlog.first,
-            last.backlog.last === backlog.last
-        {
-            return last.portion
-        }
-        guard var portion = subscription.nextPortion(delivery) else { return nil }
+        let key = BacklogKey(subscription.backlog, of: subscription.topic, form: delivery.form)
+        if key == lastBacklog, let lastPortion { return lastPortion }
+        guard let portion = subscription.nextPortion(delivery) else { return nil }
         if portion.isLarge { return portion }
         portion.bytes = portion.encoded(in: delivery.coding, now: time)
-        if isShared { lastPortion = (portion, subscription.topic, coding, backlog) }
+        (lastPortion, lastBacklog) = (portion, key)
         return portion
     }
 

@@ -153,7 +153,7 @@ struct PutPipeline {
             let (reply, revision) = replies[index]
             let answer = ResponseWriter(
                 commonFields, ResponseOptions(parsers[index].head), now: store.clusterTime)
-            request.withKey(in: bytes.span, scratch: &scratch) { key in
+            _ = request.withKey(in: bytes.span, scratch: &scratch) { key in
                 answer.appendReply(
                     reply, key: key, route: request.route, storeRevision: revision,
                     isKeyed: request.idempotencyKey != nil, to: &output)

@@ -11,9 +11,10 @@ extension CLI {
             (201, #"{"revision":2}"#),
         ]
         private static let denied = (401, #"{"code":"unauthorized","detail":"Unknown token."}"#)
+        private static let none = (0, "")
 
         private func lock(keepAlives: [(Int, String)], reports words: String) throws {
-            let server = try CannedServer(Self.acquired + keepAlives + [(0, "")])
+            let server = try CannedServer(Self.acquired + keepAlives)
             defer { server.end() }
             try ShellSession().run(
                 "rast lock j --ttl 8s --endpoints \(server.url) -- sleep 50", 3, "the lock is lost", words)
@@ -21,12 +22,14 @@ extension CLI {
 
         @Test("a lost lock reports the denial of a keepalive, though later ones have no response")
         func lockDenied() throws {
-            try lock(keepAlives: [Self.denied], reports: "401 unauthorized")
+            try lock(keepAlives: [Self.denied, Self.none], reports: "401 unauthorized")
         }
 
         @Test("a lost lock does not report a denial that a keepalive has overcome")
         func lockRenewed() throws {
-            try lock(keepAlives: [Self.denied, (200, "{}")], reports: "no node renewed its lease in time.\n")
+            try lock(
+                keepAlives: [Self.denied, (200, "{}"), Self.none],
+                reports: "no node renewed its lease in time.\n")
         }
 
         @Test("a lost lock reports the reason of a node without a leader")

@@ -2,6 +2,8 @@
 import RaftCore
 import RastFrontend
 import RastKeyValue
+import RastReplica
+import RastService
 import RastSimulation
 import Testing
 
@@ -137,7 +139,7 @@ struct FrontendTests {
         client.send("POST /v3/lock/lock", #"{"name":"bA==","lease":1}"#)
         cluster.run(milliseconds: 5_000)
         #expect(leader.service.replica.store.record(Array("l/1".utf8).span) != nil)
-        #expect(try client.response()?["Rast-Error"] == "timeout")
+        #expect(try client.response()?.field("rast-error") == "timeout")
     }
 
     @Test("a stream ends when its token loses the grant, and another one continues")

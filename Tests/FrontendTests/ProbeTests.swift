@@ -2,6 +2,7 @@
 import RaftCore
 import RastFrontend
 import RastKeyValue
+import RastReplica
 import RastService
 import RastSimulation
 import Testing

@@ -22,7 +22,7 @@ final class ThreeNodes {
     /// Waits until the newest format is active.
     init(storeBytesMax: Int = .max) throws {
         nodes = try (1...3).map {
-            var settings = FrontendSettings(node: NodeID($0))
+            var settings = FrontendSettings(node: NodeID(UInt64($0)))
             settings.storeBytesMax = storeBytesMax
             return try LocalNode(settings, of: 3)
         }

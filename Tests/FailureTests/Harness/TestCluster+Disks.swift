@@ -130,18 +130,4 @@ extension TestCluster {
         try handle.close()
         return "\(id)/\(entry.file), entry \(entry.index), byte \(entry.place)"
     }
-
-    /// Moves the node's data away, so that it starts with an empty directory.
-    func moveDataAway(_ id: Int) throws {
-        let aside = folder.path + "/\(id).aside"
-        try? FileManager.default.removeItem(atPath: aside)
-        try FileManager.default.createDirectory(atPath: aside, withIntermediateDirectories: true)
-        try move(from: self[id].data, to: aside)
-    }
-
-    private func move(from: String, to: String) throws {
-        for name in try FileManager.default.contentsOfDirectory(atPath: from) {
-            try FileManager.default.moveItem(atPath: from + "/" + name, toPath: to + "/" + name)
-        }
-    }
 }

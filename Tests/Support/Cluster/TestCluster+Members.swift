@@ -37,4 +37,14 @@ extension TestCluster {
         }
         try #require(isEqual, "node \(id) has \(found), not \(expected)", sourceLocation: place)
     }
+
+    /// Moves the node's data away, so that it starts with an empty directory.
+    package func moveDataAway(_ id: Int) throws {
+        let (files, aside) = (FileManager.default, folder.path + "/\(id).aside")
+        try? files.removeItem(atPath: aside)
+        try files.createDirectory(atPath: aside, withIntermediateDirectories: true)
+        for name in try files.contentsOfDirectory(atPath: self[id].data) {
+            try files.moveItem(atPath: self[id].data + "/" + name, toPath: aside + "/" + name)
+        }
+    }
 }

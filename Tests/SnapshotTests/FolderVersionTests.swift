@@ -56,6 +56,38 @@ struct FolderVersionTests {
         #expect(model.plan(folder, to: good) == [1, 1])
     }
 
+    @Test(
+        "a delete of many small folders that just exceeds the budget displaces no other folder",
+        arguments: [300, 400, 600])
+    func manySmallFolders(count: Int) throws {
+        var (model, good) = broken("app/", budget: 100_000)
+        for number in 0..<count { model.put("t\(1_000 + number)/a", "1") }
+        model.delete(prefix: "t")
+        try model.reload()
+        #expect(model.twin.versions.displacedCount > 0)
+        #expect(model.plan("app/", to: good) == [1, 1])
+    }
+
+    @Test(
+        "a small folder can be restored after a delete that is too large because of another one",
+        arguments: [
+            ("prod/app/", "prod/cache/", ""), ("prod/app/", "prod/cache/", "/x"), ("prod/app/", "prod/k", ""),
+            ("prod/app/", "prod/k", "/x"), ("prod/a/b/app/", "prod/a/b/cache/", ""),
+        ])
+    func deleteOfParent(folder: String, cache: String, suffix: String) throws {
+        var (model, good) = broken(folder, budget: 100_000)
+        for number in 0..<100 {
+            model.put("\(cache)\(100 + number)\(suffix)", String(repeating: "x", count: 2_000))
+        }
+        let before = model.present
+        model.delete(prefix: "prod/")
+        for _ in 0..<3 { model.put("other", "x") }
+        try model.reload()
+        #expect(model.plan("prod/", to: before) == nil)
+        #expect(model.plan(folder, to: before) == [2, 0])
+        #expect(model.plan(folder, to: good) == [1, 0])
+    }
+
     @Test("a folder is large whatever the size of its first keys")
     func unevenFolder() {
         var (model, good) = broken("app/", budget: 400_000)

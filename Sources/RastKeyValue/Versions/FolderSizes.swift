@@ -40,7 +40,7 @@ struct FolderSizes: Sendable {
     private var undividedBytesMax = 0
 
     /// Deeper folders are not told apart, because each level takes a pass over its keys.
-    private static let depthMax = 16
+    static let depthMax = 16
 
     var bytes: Int { divided[0].bytes }
     /// A folder with more memory is large.

@@ -36,15 +36,50 @@ extension Versions {
     private mutating func evictNewestIfTooLarge(beside tree: Tree) {
         let revision = order.newestFirst.first { _ in true }.map { self[$0].lastChange }
         let newest: [Int] = order.newestFirst.prefix { self[$0].lastChange == revision }
-        guard newest.reduce(0, { $0 + self[$1].bytes }) > bytesMax - slackBytes else { return }
+        guard exceedsBudget(newest) else { return }
+        var dropped = newest
         if isPerFolder {
+            dropped = withoutSmallFolders(newest)
             // A key with large values keeps its last ones, if they fit.
-            let share = bytesMax / 2 / newest.count
-            for slot in newest { shorten(slot) { $0.bytes > share && $0.valueCount > 1 } }
+            let share = bytesMax / 2 / dropped.count
+            for slot in dropped { shorten(slot) { $0.bytes > share && $0.valueCount > 1 } }
             displacedCount += 1
-            guard newest.reduce(0, { $0 + self[$1].bytes }) > bytesMax - slackBytes else { return }
+            guard exceedsBudget(newest) else { return }
         }
-        for slot in newest { evict(slot, beside: tree) }
+        for slot in dropped { evict(slot, beside: tree) }
+    }
+
+    /// Format 4 does not count the records that find the lists.
+    private func exceedsBudget(_ change: [Int]) -> Bool {
+        var sum = 0
+        for slot in change { sum += isPerFolder ? self[slot].storedBytes : self[slot].bytes }
+        return sum > bytesMax - slackBytes
+    }
+
+    /// Leaves out the smallest folders of a change, outer ones first, up to a quarter of the budget. So
+    /// `prod/app/` can be restored after a delete of `prod/` that is too large because of `prod/cache/`.
+    private func withoutSmallFolders(_ change: [Int]) -> [Int] {
+        var (rest, spareBytes) = (change, bytesMax / 4)
+        var outer: [[UInt8]] = []
+        for depth in 1...FolderSizes.depthMax where rest.count > 1 {
+            let folders: [[UInt8]] = rest.map { folder(of: self[$0].entries[0].key, depthMax: depth) }
+            var sizes: [[UInt8]: Int] = [:]
+            for (slot, prefix) in zip(rest, folders) { sizes[prefix, default: 0] += self[slot].storedBytes }
+            // Folders of equal size are spared together, so their order does not matter.
+            var sums: [Int: Int] = [:]
+            for size in sizes.values { sums[size, default: 0] += size }
+            var sparedSize = 0
+            for (size, sum) in sums.sorted(by: { $0.key < $1.key }) {
+                guard sum <= spareBytes else { break }
+                spareBytes -= sum
+                sparedSize = size
+            }
+            let large: [Int] = rest.indices.filter { sizes[folders[$0], default: 0] > sparedSize }
+            rest = large.map { rest[$0] }
+            if folders == outer { break }
+            outer = large.map { folders[$0] }
+        }
+        return rest
     }
 
     /// Leaves half of the budget to the other keys, however large and busy some are. From format 5 on, it

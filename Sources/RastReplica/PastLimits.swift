@@ -98,8 +98,9 @@ extension Replica {
         past.fit(versions, settings.store, into: space)
         let count = store.versions.displacedCount
         past.displaced = (count, count > past.displaced.count ? now : past.displaced.at)
+        let dropped = displacedWarning(isLimitedByDisks: past.versionBytes < versions)
         let warnings =
-            [differentLimitsWarning, shortenedWarning(from: versions, to: space), displacedWarning]
+            [differentLimitsWarning, shortenedWarning(from: versions, to: space), dropped]
             .compactMap(\.self) + smallDiskWarnings(beside: space)
         let begun = warnings.filter { new in
             !past.warnings.contains { $0.code == new.code && $0.member == new.member }
@@ -176,13 +177,14 @@ extension Replica {
         }
     }
 
-    private var displacedWarning: MemberWarning? {
+    private func displacedWarning(isLimitedByDisks: Bool) -> MemberWarning? {
         guard let at = past.displaced.at, now - at < Self.displacedWarningTime,
             let bytesMax = store.versions.summary?.bytesMax, bytesMax > 0 || settings.versionBytesMax > 0
         else { return nil }
+        let remedy = isLimitedByDisks ? "free some disk space" : "raise --versions-bytes"
         return MemberWarning(
             "versions_dropped", nil,
             "Old versions were dropped in the last 10 minutes: they exceed their budget of "
-                + "\(bytesMax) bytes. To keep more, raise --versions-bytes.")
+                + "\(bytesMax) bytes. To keep more, \(remedy).")
     }
 }

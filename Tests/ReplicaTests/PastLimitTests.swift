@@ -68,6 +68,21 @@ struct PastLimitTests {
         #expect(net.members[leader].replica.store.settings.memoryBytes <= 2 << 20)
     }
 
+    @Test("the warning of dropped versions asks for disk space if the disks limit them")
+    func droppedForDisks() throws {
+        var net = network()
+        let leader = try #require(net.leader)
+        for at in 0..<3 { net.members[at].replica.diskCapacity(0) }
+        net.advance(2_500)
+        for _ in 0..<5 {
+            try net.put("a", String(repeating: "x", count: 600_000))
+            net.advance(100)
+        }
+        net.advance(1_500)
+        let news = net.members[leader].replica.past.news
+        #expect(news.contains { $0.hasSuffix("To keep more, free some disk space.") })
+    }
+
     @Test("versions and history do not count toward the limit of the store")
     func fullPast() throws {
         var net = network { $0.storeBytesMax = 100_000 }

@@ -574,9 +574,9 @@ paths:
       summary: Store keys with the revisions of another store
       description: |
         `rast import --from-etcd` sends this, and needs an admin. All keys change or none, deletes first. The store's new
-        revision is above `after` and above its own. The changes have no events: all watches, past states and kept
-        versions end. Errors are `409` `format_not_active` before format 4, `412` if the store is not at `ifRevision`,
-        and `409` `lease_not_found`.
+        revision is above `after` and above its own. The changes have no events: all watches end, and so do the kept
+        versions of these keys. Errors are `409` `format_not_active` before format 4, `412` if the store is not at
+        `ifRevision`, and `409` `lease_not_found`.
       parameters:
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
@@ -638,7 +638,7 @@ paths:
       operationId: readyz
       summary: Check that this node can serve requests
       description: >-
-        The node is ready if it has had recent contact with a leader, has applied all but at most 1,000 committed
+        The node is ready if it has had recent contact with a leader, is not behind with applying committed
         entries, and is not stopping. `/readyz/NAME` runs one of etcd's checks: `linearizable_read`,
         `serializable_read` or `data_corruption`. Probes ignore unknown parameters.
       parameters:

@@ -123,6 +123,21 @@ struct WatchEngineTests {
         #expect(shapes == (isAllowed ? [[2, 1], [1, 0]] : [[3, 0]]))
     }
 
+    @Test("a small fragment of one watch does not reach a watch that takes none")
+    func fragmentOfOtherWatch() throws {
+        let large = String(repeating: "x", count: 1 << 20)
+        for (key, value) in [("a", "x"), ("b", large)] { http.ask("PUT", "/kv/\(key)", value) }
+        let streams = try [true, false].map { isAllowed in
+            let stream = http.call("Watch/Watch")
+            _ = try http.send([creation("a", "c", previous: true, fragments: isAllowed)], on: stream)
+            return stream
+        }
+        let steps = #"{"put":{"key":"a","value":""}},{"put":{"key":"b","value":"\#(large)"}}"#
+        #expect(http.ask("POST", "/txn", #"{"then":[\#(steps)]}"#).status == 200)
+        let shapes = try streams.map { try http.send([], on: $0).map { $0.events.count } }
+        #expect(shapes == [[1, 1], [2]])
+    }
+
     @Test("a long past comes with one line a revision in JSON, and progress only after it")
     func pastInJSON() throws {
         for _ in 0..<400 { _ = http.client.call("KV/Put", .put("a")) }

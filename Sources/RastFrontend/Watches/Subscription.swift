@@ -37,9 +37,10 @@ final class EventDelivery {
             switch grouping {
             case .any: 0
             case .single: 1
-            case .revisions(let areJoined, _): areJoined ? 2 : 3
+            case .revisions(let areJoined, Int.max): areJoined ? 2 : 3
+            case .revisions(let areJoined, _): areJoined ? 4 : 5
             }
-        form = 8 * coding.number + 2 * kind + (needsPrevious ? 1 : 0)
+        form = 16 * coding.number + 2 * kind + (needsPrevious ? 1 : 0)
     }
 }
 

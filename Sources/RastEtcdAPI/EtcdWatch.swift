@@ -43,6 +43,9 @@ public struct EtcdWatch: Sendable {
 
     public func isAllowed(for token: AccessToken?) -> Bool { token?.has(permission) != false }
 
+    /// Whether its client has named no revision to start at.
+    public var startsNow: Bool { start == 0 }
+
     public var hasEmptyRange: Bool {
         guard case .range(let range) = keys, let end = range.end else { return false }
         return !range.start.lexicographicallyPrecedes(end)
@@ -51,7 +54,7 @@ public struct EtcdWatch: Sendable {
     /// The revision after which its events begin, in a store with this revision and this floor of the
     /// history.
     public func lastOmitted(at revision: Revision, floor: Revision, isCompacted: Bool) -> Revision {
-        if start == 0 { return revision }
+        if startsNow { return revision }
         // The first revision has no events. A negative one is before any history.
         var last = start > 0 ? max(Revision(clamping: start - 1), .empty) : Revision(0)
         if start == 1, isCompacted { last = Revision(0) }

@@ -163,6 +163,19 @@ struct WatchEngineTests {
         #expect(stream["grpc-message"] == "etcdserver: server stopped")
     }
 
+    @Test("a stopping node gives its progress to each watch that Go would resume before the history")
+    func progressAtStop() throws {
+        for key in ["past", "a", "a"] { put([key]) }
+        let stream = http.call("Watch/Watch")
+        // Go would resume them at 4 and at 3, though the last header of both has the revision 4.
+        _ = try http.send([creation("quiet"), creation("past", from: 2)], on: stream)
+        put(["a"])
+        http.call("KV/Compact", .compaction(revision: 5))
+        http.node.frontend.phase.isStopping = true
+        http.node.frontend.phase.lastStreamedRevision = Revision(5)
+        #expect(try http.send([], on: stream).map { [$0.watchID, $0.revision] } == [[0, 5], [1, 5]])
+    }
+
     @Test("an observer gets each value of the leader, and then the next leader")
     func observer() throws {
         let stream = http.call("/v3electionpb.Election/Observe", .observe(election: "e"))

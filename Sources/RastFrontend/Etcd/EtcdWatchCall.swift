@@ -72,8 +72,10 @@ final class EtcdWatchCall: CallHandler {
             // Go resumes a quiet watch after its last message, which the history of other nodes may not
             // reach.
             let middle = (call.service.historyFloor.rawValue + call.service.revision.rawValue) / 2
-            guard call.isDuplex, call.service.historyFloor > .empty else { return }
-            for watch in orderedWatches where watch.reported.rawValue < middle { watch.sendProgress(call) }
+            guard call.isDuplex, call.service.historyFloor > .empty || call.service.isCompacted else {
+                return
+            }
+            for watch in orderedWatches where watch.resumesAt.rawValue <= middle { watch.sendProgress(call) }
         }
     }
 
@@ -195,8 +197,8 @@ private final class EtcdWatcher: EventReceiver {
     let request: EtcdWatch
     /// The subscription has this watcher until it ends.
     @safe @exclusivity(unchecked) private(set) var subscription: Subscription?
-    /// The revision after which its client would resume it.
-    @safe @exclusivity(unchecked) private(set) var reported: Revision
+    /// The revision at which Go would resume it: after its last event, or at the header of a later message.
+    @safe @exclusivity(unchecked) private(set) var resumesAt: Revision
     /// The store's revision when it was created.
     private let createdAt: Revision
     /// Its subscriptions end before it does.
@@ -208,8 +210,9 @@ private final class EtcdWatcher: EventReceiver {
         self.request = request
         self.stream = stream
         createdAt = call.service.revision
-        reported = request.lastOmitted(
+        let omitted = request.lastOmitted(
             at: createdAt, floor: call.service.historyFloor, isCompacted: call.service.isCompacted)
+        resumesAt = request.startsNow ? createdAt : omitted.next
         // Over gRPC, the revisions that wait for it share a message, as for a watcher of etcd that is behind.
         let grouping = EventGrouping.revisions(
             areJoined: call.isDuplex,
@@ -220,13 +223,14 @@ private final class EtcdWatcher: EventReceiver {
             grouping: grouping, omitsPuts: request.omitsPuts, omitsDeletes: request.omitsDeletes,
             // Before format 3, no event has its previous record.
             needsPrevious: request.hasPrevious && (call.isDuplex || call.service.previousFloor != nil))
-        subscription = call.subscribe(to: request.keys, after: .end(of: reported), delivery)
+        subscription = call.subscribe(to: request.keys, after: .end(of: omitted), delivery)
     }
 
     func send(_ portion: EventPortion, through position: EventID, _ call: borrowing CallContext) {
         // Clients resume after a header's revision, so only the last past event may have a later one.
         let isLastPast = portion.revision < createdAt && subscription?.backlog.isEmpty == true
-        reported = isLastPast ? min(position.completeRevision, createdAt) : portion.revision
+        let reported = isLastPast ? min(position.completeRevision, createdAt) : portion.revision
+        resumesAt = portion.revision.next
         let stream = stream
         stream.envelope.enclose(
             .events(watch: id, isFragment: !portion.endsRevision), bytes: portion.bytes.count,
@@ -238,8 +242,8 @@ private final class EtcdWatcher: EventReceiver {
         guard let subscription, let position = call.position(of: subscription), position.isEnd,
             position.revision <= call.service.revision
         else { return }
-        reported = position.revision
-        call.send(call.header(at: reported).progress(id))
+        resumesAt = position.revision
+        call.send(call.header(at: position.revision).progress(id))
     }
 
     func fellBehind(after position: EventID, _ call: borrowing CallContext) {

@@ -100,7 +100,8 @@ final class GoWatches {
             return false
         }
         if response.number(3) == 1 {
-            if next[id] == 0 { next[id] = response.revision + 1 }
+            // Go resumes at this revision, and not after it.
+            if next[id] == 0 { next[id] = response.revision }
             if id == next.count - 1 { createdAt = site.now }
             return true
         }
@@ -128,7 +129,7 @@ final class GoWatches {
         {
             site.fail("streams: Go gives up at \(name) after \(stream.fields)")
         } else if text == "etcdserver: server stopped", isLive, let seen,
-            seen.generation == channel.generation,
+            seen.generation == channel.generation, seen.historyFloor > .empty,
             next.contains(where: { $0 <= seen.historyFloor.rawValue })
         {
             site.fail("streams: \(name) stops, and leaves a watch behind the history")

@@ -195,6 +195,20 @@ struct GRPCTests {
         #expect(try lonely.send([.createWatch("a")], on: stream).count == 1)
     }
 
+    @Test("a stream that needs a leader outlasts three election timeouts without one")
+    func slowElection() throws {
+        var settings = FrontendSettings(node: NodeID(1))
+        settings.electionTimeout = .milliseconds(2_000)
+        let lonely = LocalHTTP2(try LocalNode(settings, of: 3))
+        let stream = lonely.call("Watch/Watch", nil, [("hasleader", "true")])
+        lonely.node.wait(for: .milliseconds(5_500))
+        lonely.run()
+        #expect(!stream.isOver)
+        lonely.node.wait(for: .milliseconds(1_000))
+        lonely.run()
+        #expect(stream["grpc-message"] == "etcdserver: no leader")
+    }
+
     @Test("without a leader, a stream that needs one ends though its last messages are unread")
     func unreadWithoutLeader() throws {
         let slow = LocalHTTP2(http.node, window: 4)

@@ -1,4 +1,5 @@
 // Decides when a stream may begin, and when it must end (rules 37, 42 and 43).
+internal import RaftCore
 internal import RastAPI
 internal import RastKeyValue
 internal import RastService
@@ -22,17 +23,18 @@ struct StreamHealth {
     /// A leader has come, for which streams may have waited.
     fileprivate var hasNewLeader = false
 
-    /// etcd waits for three election timeouts of 1 s.
-    private static let patience: UInt64 = 3_000_000_000
+    /// Nanoseconds. etcd waits for three election timeouts, which are 3 s by its default.
+    private var patience: UInt64 = 0
 
-    var wakeAt: UInt64 { isLeaderlessForLong ? .max : leaderlessSince.map { $0 + Self.patience } ?? .max }
+    var wakeAt: UInt64 { isLeaderlessForLong ? .max : leaderlessSince.map { $0 + patience } ?? .max }
 
     mutating func noteNewWaiter() { if reason != nil { needsReview = true } }
 
-    mutating func follow(_ service: ServiceState, at now: UInt64) {
+    mutating func follow(_ service: ServiceState, at now: UInt64, electionTimeout: Interval) {
+        patience = 3 * max(electionTimeout.nanoseconds, 1_000_000_000)
         if service.hasLeader, leaderlessSince != nil { hasNewLeader = true }
         leaderlessSince = service.hasLeader ? nil : leaderlessSince ?? now
-        let isLong = now >= (leaderlessSince ?? now) + Self.patience
+        let isLong = now >= (leaderlessSince ?? now) + patience
         if isLong != isLeaderlessForLong || service.endOfStreams?.reason != reason { needsReview = true }
         (isLeaderlessForLong, reason) = (isLong, service.endOfStreams?.reason)
     }
@@ -44,7 +46,7 @@ extension WatchHub {
         if calls.phase.isStopping { return .failure(.refused(.shuttingDown)) }
         // A long poll may have its result at once.
         if terms == nil { return nil }
-        health.follow(calls.service, at: calls.now)
+        health.follow(calls.service, at: calls.now, electionTimeout: calls.settings.electionTimeout)
         return end(of: terms, calls.service.endOfStreams, calls)
     }
 

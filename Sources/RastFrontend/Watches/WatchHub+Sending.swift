@@ -15,7 +15,7 @@ extension WatchHub {
 
     /// Sends the new events, and ends the streams that must end. It is called once in each iteration.
     func serve(_ calls: inout CallTable) {
-        health.follow(calls.service, at: calls.now)
+        health.follow(calls.service, at: calls.now, electionTimeout: calls.settings.electionTimeout)
         guard waiterCount > 0 || feed.hasTurns || !expiring.isEmpty else { return }
         endUnserved(&calls)
         feed.match(index)

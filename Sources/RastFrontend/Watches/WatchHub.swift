@@ -20,8 +20,8 @@ final class WatchHub {
     var expiring: Deque<(subscription: Subscription, at: UInt64)> = []
     /// The waiters with unflushed events of the present slice.
     @safe @exclusivity(unchecked) var unflushed: [Waiter] = []
-    /// The last small portion, whose slice keeps its whole backlog alive. The next subscriber mostly needs the
-    /// same.
+    /// The last small portion, whose slice keeps its whole backlog alive. The next subscriber mostly needs
+    /// the same.
     @safe @exclusivity(unchecked) var lastPortion: EventPortion?
     @safe @exclusivity(unchecked) var lastBacklog: BacklogKey?
     var health = StreamHealth()

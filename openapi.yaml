@@ -1452,7 +1452,8 @@ paths:
       security: []
       tags: [etcd]
       operationId: etcdHealth
-      summary: The result of /readyz and the alarms, in etcd's form
+      summary: The result of /readyz in etcd's form
+      description: With one of the parameters, it also fails for alarms.
       parameters:
         - { name: serializable, in: query, description: 'With `true`, only alarms count.', schema: { type: string } }
         - { name: exclude, in: query, description: 'An alarm to ignore: `NOSPACE` or `CORRUPT`.', schema: { type: string } }

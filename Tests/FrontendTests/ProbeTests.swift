@@ -59,7 +59,10 @@ struct ProbeTests {
         cluster.run(milliseconds: 1_500)
         let (client, id) = (LocalClient(follower), leader.service.replica.raft.id)
         #expect(try client.ask("GET /health?serializable=true").text.contains("ALARM NOSPACE"))
+        #expect(try client.ask("GET /health?serializable=false").status == 503)
         #expect(try client.ask("GET /health?exclude=NOSPACE").status == 200)
+        #expect(try client.ask("GET /health").status == 200)
+        #expect(try client.ask("GET /health?verbose=x").status == 200)
         #expect(try client.ask("GET /readyz").status == 200)
         let status = try client.ask("POST /v3/maintenance/status", "{}")
         #expect(status.text.contains("memberID:\(id) alarm:NOSPACE"))
@@ -67,7 +70,7 @@ struct ProbeTests {
         #expect(alarms.map { [$0.number(1), $0.number(2)] } == [[id.rawValue, 1]])
         #expect(try write("DELETE /kv?all=true", "") == 200)
         cluster.run(milliseconds: 1_500)
-        #expect(try client.ask("GET /health").status == 200)
+        #expect(try client.ask("GET /health?serializable=false").status == 200)
     }
 
     @Test("a metric has the next end of a token that is still valid")

@@ -20,7 +20,8 @@ public struct Probe: Sendable, Equatable {
     }
 
     public private(set) var isVerbose = false
-    private var isSerializable = false
+    /// Nil without the parameter.
+    private var isSerializable: Bool?
     /// The names of checks, or for `/health` of alarms.
     private var excluded: [String] = []
     /// The check that the path names.
@@ -31,6 +32,7 @@ public struct Probe: Sendable, Equatable {
     /// Unknown parameters and names are ignored, as in etcd: a refusal would have the node restarted.
     init(_ head: borrowing RequestHead, in bytes: Span<UInt8>) throws(Refusal) {
         only = Self.check(in: bytes.extracting(head.path))
+        let isHealth = bytes.extracting(head.path).equals("/health")
         var parameters = Parameters(head.query)
         while let parameter = parameters.next(in: bytes) {
             var value: [UInt8] = []
@@ -39,7 +41,7 @@ public struct Probe: Sendable, Equatable {
                 excluded.append(String(decoding: value, as: UTF8.self))
             } else if parameter.isNamed("serializable", in: bytes) {
                 isSerializable = value.elementsEqual("true".utf8)
-            } else if parameter.isNamed("verbose", in: bytes) {
+            } else if parameter.isNamed("verbose", in: bytes), !isHealth {
                 isVerbose = try Request.flag(value.span, named: "verbose")
             }
         }
@@ -77,11 +79,14 @@ public struct Probe: Sendable, Equatable {
     }
 
     /// The reason why `/health` fails; nil if it succeeds.
+    ///
+    /// Without parameters it equals `/readyz`, as released: load balancers must keep a full store reachable.
     public func healthProblem(_ checks: [Readiness.Check]) -> String? {
-        if let alarm = checks.compactMap(\.alarm).first(where: { !excluded.contains($0.rawValue) }) {
+        let alarms: [Alarm] = isSerializable == nil && excluded.isEmpty ? [] : checks.compactMap(\.alarm)
+        if let alarm = alarms.first(where: { !excluded.contains($0.rawValue) }) {
             return "ALARM \(alarm.rawValue)"
         }
-        guard !isSerializable, let failed = checks.first(where: { !$0.isOK }) else { return nil }
+        guard isSerializable != true, let failed = checks.first(where: { !$0.isOK }) else { return nil }
         return failed.name == "leader" ? "RAFT NO LEADER" : failed.detail
     }
 }

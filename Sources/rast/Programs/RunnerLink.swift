@@ -30,8 +30,9 @@ struct RunnerLink: SignalReporter {
         descriptor = -1
     }
 
-    /// Never waits. The message is lost if the other process has not read hundreds of earlier ones.
-    func send(_ message: LinkMessage) {
+    /// If the other process has not read hundreds of earlier messages, this one is lost unless it `waits`.
+    /// The runner never waits, because the supervisor may be stopped.
+    func send(_ message: LinkMessage, waits: Bool = false) {
         let words: [Int32] =
             switch message {
             case .flush: [0, 0]
@@ -40,7 +41,8 @@ struct RunnerLink: SignalReporter {
             case .resume: [3, 0]
             case .end(let signal): [4, signal]
             }
-        _ = Glibc.send(descriptor, words, 8, Int32(MSG_NOSIGNAL | MSG_DONTWAIT))
+        let flags = waits ? Int32(MSG_NOSIGNAL) : Int32(MSG_NOSIGNAL | MSG_DONTWAIT)
+        _ = Glibc.send(descriptor, words, 8, flags)
     }
 
     func requestFlush() { send(.flush) }

@@ -1,7 +1,7 @@
 // Finds out for each signal whether it was sent to `rast` alone, or to the command as well.
 //
 // The kernel does not tell a process whether a signal was meant for its whole group. The witness shows it:
-// it is in that group, and nobody sends a signal to its process id.
+// it is in that group, so such a signal reaches both it and the supervisor.
 internal import Glibc
 internal import RastNetwork
 
@@ -111,8 +111,19 @@ struct SignalCollector: Sendable {
     mutating func take() -> [SignalArrival] {
         // A signal for the group can fall between the two answers. So ask until neither has anything new.
         for _ in 0..<Self.flushesMax { guard flush() else { break } }
-        defer { (arrivals, dueAt) = ([], nil) }
-        return arrivals.filter { $0.atSupervisor + $0.atRunner > 0 }
+        var taken = arrivals.filter { $0.atSupervisor + $0.atRunner > 0 }
+        dueAt = nil
+        guard unansweredFlushes[0] == 0 else {
+            // A stopped supervisor reports a signal for the group only when it continues.
+            arrivals.removeAll { $0.atSupervisor + $0.atRunner > 0 }
+            return taken
+        }
+        arrivals = []
+        // `pkill -P` signals the runner and the witness, but not the command. kill(-1) leaves out process 1.
+        for index in taken.indices where taken[index].atSupervisor == 0 && !isSupervisorProcessOne {
+            taken[index].witnessCount = 0
+        }
+        return taken
     }
 
     /// Has both processes report their pending signals. Returns whether there were any.

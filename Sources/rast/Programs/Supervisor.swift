@@ -62,8 +62,8 @@ struct Supervisor {
     private mutating func report() -> [RunnerLink.LinkMessage] {
         waitForInput(on: [signals.descriptor, link.descriptor])
         let messages = link.receive()
-        for signal in signals.take(exceptFrom: runner) { link.send(.received(signal)) }
-        for message in messages where message == .flush { link.send(.flush) }
+        for signal in signals.take(exceptFrom: runner) { link.send(.received(signal), waits: true) }
+        for message in messages where message == .flush { link.send(.flush, waits: true) }
         return messages
     }
 

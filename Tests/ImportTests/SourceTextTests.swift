@@ -175,11 +175,13 @@ struct SourceTextTests {
         #expect(try pairs(text, name: "dir/.env.local") == [#"A=x\:y"#])
         #expect(try pairs([0x61, 0x3D, 0xE9], name: "a.properties") == ["a=é"])
         #expect(try pairs("a='x\nb\\:c'".utf8) == ["a=x\nb\\:c"])
+        #expect(try pairs("A='x=\\'\\''\nB='y'".utf8, name: ".env") == ["A=x=''", "B=y"])
         #expect(try pairs("{a: {b: c}}".utf8, name: "a.YML") == ["a/b=c"])
         #expect(try pairs("a.b=${c.d}\ne.f: 1".utf8) == ["a.b=${c.d}", "e.f=1"])
         for (text, name, words) in [
             ("a = 1", "a.toml", "TOML"), ("a.b=1 # c", "f", "--format properties"), ("A=a$$", "f", "$$"),
             ("A=“x”", "f", "typographic"), (#"A="\`""#, "f", "backslash"), (#"a=b\:c"#, "f", ".properties"),
+            ("A= # optional", ".env", "the value is empty"),
         ] {
             let warnings = try SourceText(Array(text.utf8), name: name).contents(as: nil).warnings
             #expect(warnings.count == 1 && warnings.allSatisfy { $0.contains(words) }, "\(text): \(warnings)")

@@ -68,8 +68,11 @@ struct EnvFile {
         }
         var value = text[..<(comment ?? text.endIndex)].drop(while: \.isBlank)
         while value.last?.isBlank == true { value.removeLast() }
-        if value.isEmpty, let comment, text[comment...].dropFirst().first?.isWordCharacter == true {
-            throw error("# may begin the value or a comment: put the value in quotes")
+        if value.isEmpty, let comment {
+            if text[comment...].dropFirst().first?.isWordCharacter == true {
+                throw error("# may begin the value or a comment: put the value in quotes")
+            }
+            warn("the value is empty, while docker compose takes the comment for it: write '' before #")
         }
         if value.contains("\r") {
             throw error("the value may continue on another line: put it in single quotes")
@@ -85,7 +88,7 @@ struct EnvFile {
     private mutating func quotedValue() throws(EntryError) -> [UInt8] {
         _ = rest.take(while: \.isBlank)
         let start = rest
-        let value = if let value = singleQuotedWithEscapes() { value } else { try adjacentParts() }
+        let value = try quotedParts()
         // Where CR LF ends the assignment, it also ends the lines of the value. Otherwise the CR is data.
         let text = start[..<rest.startIndex]
         let endsWithLF = text.last == "\n" && text.dropLast().last != "\r"
@@ -93,14 +96,27 @@ struct EnvFile {
         return value.replacing([0x0D, 0x0A], with: [0x0A])
     }
 
+    /// `\'\''` is read as by a shell, unless a shell could not read the value.
+    private mutating func quotedParts() throws(EntryError) -> [UInt8] {
+        let start = rest
+        if let value = singleQuotedWithEscapes(mayBeForShell: true) { return value }
+        do throws(EntryError) {
+            return try adjacentParts()
+        } catch {
+            rest = start
+            guard let value = singleQuotedWithEscapes(mayBeForShell: false) else { throw error }
+            return value
+        }
+    }
+
     /// Reads `'it\'s'`. Nil if there is no such escape, or if the text is meant for a shell, where a
     /// backslash does not escape a single quote: `'C:\'` and `'a\'\''b'`.
-    private mutating func singleQuotedWithEscapes() -> [UInt8]? {
+    private mutating func singleQuotedWithEscapes(mayBeForShell: Bool) -> [UInt8]? {
         var (text, value) = (rest, Scalars())
         guard text.skip("'") else { return nil }
         var hasEscape = false
         while !text.skip("'") {
-            if text.starts(with: #"\'\''"#.unicodeScalars) { return nil }
+            if mayBeForShell, text.starts(with: #"\'\''"#.unicodeScalars) { return nil }
             if text.skip(#"\'"#) {
                 hasEscape = true
                 value.append("'")

@@ -5,7 +5,7 @@ extension ProtobufMessage.Value {
     static func text(_ text: String) -> Self { .bytes(Array(text.utf8)) }
 }
 
-// Requests ---------------------------------------------------------------------------------------------------
+// Requests --------------------------------------------------------------------------------------------------
 
 extension ProtobufMessage {
     static var empty: Self { [:] }
@@ -62,7 +62,7 @@ enum EtcdFilter {
     static var packedNoPut: ProtobufMessage.Value { .bytes([0]) }
 }
 
-// Responses --------------------------------------------------------------------------------------------------
+// Responses -------------------------------------------------------------------------------------------------
 
 extension ProtobufMessage {
     // KeyValue.

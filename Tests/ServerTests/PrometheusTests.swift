@@ -40,6 +40,7 @@ private struct Family: Decodable {
         "rast_watchers": "gauge", "rast_disk_free_bytes": "gauge", "rast_disk_log_bytes": "gauge",
         "rast_disk_reserve_bytes": "gauge", "rast_last_backup_timestamp_seconds": "gauge",
         "rast_certificate_expiry_timestamp_seconds": "gauge",
+        "rast_token_expiry_timestamp_seconds": "gauge",
         "rast_tokens_required": "gauge", "rast_tokens": "gauge", "rast_tokens_file_info": "gauge",
         "rast_tokens_file_reload_failed": "gauge", "rast_tokens_files_differ": "gauge",
         "rast_members_less_protected": "gauge",

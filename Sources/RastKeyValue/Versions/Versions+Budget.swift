@@ -65,16 +65,15 @@ extension Versions {
             let folders: [[UInt8]] = rest.map { folder(of: self[$0].entries[0].key, depthMax: depth) }
             var sizes: [[UInt8]: Int] = [:]
             for (slot, prefix) in zip(rest, folders) { sizes[prefix, default: 0] += self[slot].storedBytes }
+            let lists = zip(rest, folders).map { (folder: sizes[$1, default: 0], own: self[$0].storedBytes) }
             // Folders of equal size are spared together, so their order does not matter.
-            var sums: [Int: Int] = [:]
-            for size in sizes.values { sums[size, default: 0] += size }
-            var sparedSize = 0
-            for (size, sum) in sums.sorted(by: { $0.key < $1.key }) {
-                guard sum <= spareBytes else { break }
-                spareBytes -= sum
-                sparedSize = size
+            var (sum, limit) = (0, Int.max)
+            for list in lists.sorted(by: { $0.folder < $1.folder }) where limit == .max {
+                sum += list.own
+                if sum > spareBytes { limit = list.folder }
             }
-            let large: [Int] = rest.indices.filter { sizes[folders[$0], default: 0] > sparedSize }
+            for list in lists where list.folder < limit { spareBytes -= list.own }
+            let large = rest.indices.filter { lists[$0].folder >= limit }
             rest = large.map { rest[$0] }
             if folders == outer { break }
             outer = large.map { folders[$0] }

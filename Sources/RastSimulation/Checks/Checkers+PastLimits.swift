@@ -6,8 +6,8 @@ internal import RastWire
 
 extension Checkers {
     private static let smallDiskBytes = 32 << 20
-    /// The measurements, one a second, after which a leader knows the limits of all voters.
-    private static let measurementsMax = 5
+    /// A leader knows the limits of all voters after this time: it asks and reviews once a second.
+    private static let learningTime = 4_000 * millisecond
 
     /// In every fourth run, about half of the nodes have a disk that is too small for the default limits.
     private func hasSmallDisk(_ node: SimulatedNode) -> Bool {
@@ -19,11 +19,12 @@ extension Checkers {
         guard let process = node.process else { return }
         if hasSmallDisk(node) { process.replica.diskCapacity(UInt64(Self.smallDiskBytes)) }
         guard !hasFaults, process.leads, let problem = problem(withPastLimitsOf: process) else {
-            process.wrongPastLimitCount = 0
+            process.wrongPastLimitsSince = nil
             return
         }
-        process.wrongPastLimitCount += 1
-        guard process.wrongPastLimitCount >= Self.measurementsMax else { return }
+        let since = process.wrongPastLimitsSince ?? now
+        process.wrongPastLimitsSince = since
+        guard now - since >= Self.learningTime else { return }
         throw Violation("past limits: leader \(node.id) \(problem)")
     }
 

@@ -3,8 +3,8 @@ internal import RastKeyValue
 
 /// One entry that has displaced versions. It sums all lists anew, and uses none of the store's sums.
 struct DisplacementCheck {
-    /// By key: no list was larger during the entry.
-    private var bytesMax: [[UInt8]: Int] = [:]
+    /// The parts of one key add up: its list was not larger during the entry.
+    private var bytesMax: [(key: [UInt8], bytes: Int)] = []
     /// By key: the older lists that are left.
     private var keptBytes: [(key: [UInt8], bytes: Int)] = []
     /// The keys that have lost their lists. The last change is not among them, because it may be too large.
@@ -17,12 +17,12 @@ struct DisplacementCheck {
             guard record.withKey({ store.record($0) })?.revision != record.revision else { return true }
             changed.insert(record.key)
             // The old value, two marks, and the record that finds the list.
-            bytesMax[record.key] = record.value.count + 4 * record.key.count + 1_024
+            bytesMax.append((record.key, record.value.count + 4 * record.key.count + 1_024))
             return true
         }
         before.versions.forEachList(in: .all) {
             lists.append($0)
-            bytesMax[$0.entries[0].key, default: 0] += $0.storedBytes
+            bytesMax.append(($0.entries[0].key, $0.storedBytes))
             return true
         }
         store.versions.forEachList(in: .all) {
@@ -37,20 +37,20 @@ struct DisplacementCheck {
 
     /// A folder must lose nothing while a large one beside it keeps more older versions.
     var problem: String? {
-        let smallBytesMax = bytesMax.values.reduce(0, +) / 16
+        let smallBytesMax = bytesMax.reduce(0) { $0 + $1.bytes } / 16
         for key in displaced {
             for end in 0..<key.count where end == 0 || key[end - 1] == UInt8(ascii: "/") {
                 let own = Self.subfolder(of: key, in: key[..<end])
-                let ownBytes = bytesMax.filter { Self.subfolder(of: $0.key, in: key[..<end]) == own }.values
+                let ownBytes = bytesMax.filter { Self.subfolder(of: $0.key, in: key[..<end]) == own }
+                    .reduce(0) { $0 + $1.bytes }
                 var others: [ArraySlice<UInt8>: Int] = [:]
+                var most = 0
                 for (other, bytes) in keptBytes {
-                    if let folder = Self.subfolder(of: other, in: key[..<end]) {
-                        others[folder, default: 0] += bytes
-                    }
+                    guard let folder = Self.subfolder(of: other, in: key[..<end]) else { continue }
+                    others[folder, default: 0] += bytes
+                    most = max(most, others[folder, default: 0])
                 }
-                guard let most = others.values.max(), most > max(ownBytes.reduce(0, +), smallBytesMax) else {
-                    continue
-                }
+                guard most > max(ownBytes, smallBytesMax) else { continue }
                 return "displacement: \(String(decoding: key, as: UTF8.self)) loses its versions, although "
                     + "a larger folder keeps \(most) bytes of older ones"
             }

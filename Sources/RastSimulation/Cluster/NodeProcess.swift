@@ -26,8 +26,8 @@ final class NodeProcess {
     var iterationBeganAt = Instant(nanoseconds: 0)
     /// By node: when its last message arrived, by this node's clock.
     var heardAt = [Instant?](repeating: nil, count: 9)
-    /// The measurements of the disk in a row at which it led with wrong limits of the past.
-    var wrongPastLimitCount = 0
+    /// Since when it leads with wrong limits of the past.
+    var wrongPastLimitsSince: UInt64?
     /// The end of the log when its proposals last got their times.
     private var timedThrough = LogIndex.zero
 

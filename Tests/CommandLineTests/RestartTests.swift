@@ -81,15 +81,18 @@ extension CLI {
             }
         }
 
-        @Test("an instance takes its turn at another member when its only endpoint is gone")
+        @Test("an instance takes and ends its turn at other members when its only endpoint is gone")
         func turnAtOtherMember() throws {
             try withProgramShell(nodes: 3) { shell, cluster in
                 try shell.run("put e/A 1; \(Self.server)")
+                // A follower would redirect it, and so show it another node.
+                let leader = try cluster.newLeader()
                 try shell.start(
-                    "rast exec e/ --restart --one-at-a-time --settle 0s --endpoints \(cluster[1].url) "
-                        + "--timeout 2s -- sh server", until: "ready")
-                cluster.kill(1)
-                #expect(try shell.run("put e/A 2; await grep 2 starts; cat starts") == "1\n2\n")
+                    "rast exec e/ --restart --one-at-a-time --settle 0s --min-uptime 100ms --timeout 2s "
+                        + "--endpoints \(cluster[leader].url) -- sh server", until: "ready")
+                cluster.kill(leader)
+                let changes = "for a in 2 3; do put e/A $a; await grep $a starts; done; cat starts"
+                #expect(try shell.run(changes) == "1\n2\n3\n")
             }
         }
 

@@ -79,7 +79,7 @@ struct LockCommand: ParsableCommand {
             var holder = LockHolder(client, name: name, lease, hold: held)
             defer { holder.release() }
             // Without --wait, wrong endpoints are reported, and not tried forever.
-            holder.waitsForFirstAnswer = wait != nil
+            if wait == nil { holder.outlastedOutages = .afterFirstAnswer }
             holder.reportsOutages = !quietIfHeld
             if let revision = try holder.acquire(within: timeout, check: runner.checkStop) {
                 return try holder.run(runner, revision: revision)

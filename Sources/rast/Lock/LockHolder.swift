@@ -16,8 +16,7 @@ struct LockHolder {
     let term: LeaseTerm
     /// Nanoseconds for which the lock is kept in any case.
     private let hold: UInt64
-    /// Whether the wait also outlasts an outage before any node has answered.
-    var waitsForFirstAnswer = true
+    var outlastedOutages = Outages.all
     var reportsOutages = true
     private var outage = OutageReport()
     /// The revision of this client's key in the queue, while it waits.
@@ -42,6 +41,9 @@ struct LockHolder {
         self.term = term
         self.hold = hold
     }
+
+    /// The outages that a wait for the lock outlasts.
+    enum Outages { case all, afterFirstAnswer, never }
 
     /// The lease has ended on the server.
     struct LeaseEnded: Error {}
@@ -79,9 +81,9 @@ struct LockHolder {
             } catch is LeaseEnded {
                 (lease, queueRevision) = (nil, nil)
             } catch let error as ClientError {
-                guard waitsForFirstAnswer || leaseValidUntil > 0, bootNanoseconds() < deadline else {
-                    throw error
-                }
+                let isOutlasted =
+                    outlastedOutages == .all || outlastedOutages == .afterFirstAnswer && leaseValidUntil > 0
+                guard isOutlasted, bootNanoseconds() < deadline else { throw error }
                 if reportsOutages { outage.failed("the cluster is away, and rast keeps waiting: \(error)") }
                 usleep(100_000)
             }

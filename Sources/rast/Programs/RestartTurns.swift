@@ -47,6 +47,8 @@ final class RestartTurns {
     /// Takes a turn for a change of the keys. If it returns without one, the caller calls again.
     func restart(_ service: RestartedCommand) throws {
         var holder = LockHolder(client, name: lock, Self.term)
+        // The next attempt may have other endpoints.
+        holder.outlastedOutages = .never
         defer { holder.release() }
         let trial: RestartTrial
         do {
@@ -55,14 +57,19 @@ final class RestartTurns {
         } catch {
             if !(error is TurnCancelled) {
                 outage.failed("\(service.runner.name) cannot take its turn, and rast keeps trying: \(error)")
-                try? service.follower.refresh()
-                client.endpoints = service.follower.endpoints
+                findEndpoints(by: service.follower)
             }
             holder.release()
             service.runner.wait(until: bootNanoseconds() + Self.retryNanoseconds)
             return
         }
         try takeTurn(service, &holder, first: trial)
+    }
+
+    /// Turns to other members if the endpoints have failed.
+    private func findEndpoints(by follower: KeyFollower) {
+        try? follower.refresh()
+        client.endpoints = follower.endpoints
     }
 
     /// Gets the lock, and records the trial.
@@ -113,6 +120,7 @@ final class RestartTurns {
                     != false
                 {
                     isRecorded = isRecorded || (try? write(trial)) != nil
+                    if !isRecorded { findEndpoints(by: service.follower) }
                     try runner.checkStop()
                     wait(until: service.follower.settlesAt)
                 }
@@ -120,7 +128,10 @@ final class RestartTurns {
                 try? write(trial)
             }
         }
-        while (try? removeTrial()) == nil, runner.commandEnd == nil, !runner.isStopping { wait() }
+        while (try? removeTrial()) == nil, runner.commandEnd == nil, !runner.isStopping {
+            findEndpoints(by: service.follower)
+            wait()
+        }
     }
 
     /// Starts the command. Returns a sentence if it does not stay up.

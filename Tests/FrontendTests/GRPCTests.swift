@@ -198,13 +198,13 @@ struct GRPCTests {
     @Test("a stream that needs a leader outlasts three election timeouts without one")
     func slowElection() throws {
         var settings = FrontendSettings(node: NodeID(1))
-        settings.electionTimeout = .milliseconds(2_000)
+        settings.electionTimeout = .milliseconds(1_500)
         let lonely = LocalHTTP2(try LocalNode(settings, of: 3))
         let stream = lonely.call("Watch/Watch", nil, [("hasleader", "true")])
-        lonely.node.wait(for: .milliseconds(5_500))
+        lonely.node.wait(for: .milliseconds(4_300))
         lonely.run()
         #expect(!stream.isOver)
-        lonely.node.wait(for: .milliseconds(1_000))
+        lonely.node.wait(for: .milliseconds(400))
         lonely.run()
         #expect(stream["grpc-message"] == "etcdserver: no leader")
     }

@@ -2090,7 +2090,7 @@ components:
         detail: { type: string, description: The same for people. }
     RepeatedTimes:
       type: array
-      description: The periods whose times name no state, because a leader's clock went back or 0.3.0 wrote them.
+      description: The periods whose times name no state, because a leader's clock went back or 0.3.0 was ahead.
       items:
         type: object
         required: [from, to, detail]

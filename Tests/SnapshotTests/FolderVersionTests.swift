@@ -263,9 +263,20 @@ struct FolderVersionTests {
         }
     }
 
-    @Test(
-        "times that 0.3.0 stamped too late are refused after the upgrade", arguments: [10, 100] as [UInt64])
-    func lateTimes(upgradeSecond: UInt64) throws {
+    @Test("times that 0.3.0 wrote name their states after the upgrade")
+    func oldTimes() throws {
+        var model = Modelled(events: 1, budget: 1 << 20, format: 4)
+        for value in ["good", "bad"] {
+            model.put("a", value)
+            model.now += 4_000
+        }
+        model.apply { $1 += "{\"at\":\($0.milliseconds),\"members\":{\"format\":5}}".utf8 }
+        try model.reload()
+        #expect(model.plan("a", to: .time(seconds: 1_800_000_002)) == [1, 0])
+    }
+
+    @Test("times of 0.3.0 are refused if its last write is still ahead of the clock at the upgrade")
+    func lateTimes() throws {
         var model = Modelled(events: 1, budget: 1 << 20, format: 4)
         let start: UInt64 = 1_800_000_000
         model.put("a", "old")
@@ -275,15 +286,14 @@ struct FolderVersionTests {
             model.put("a", value)
             model.now += 4_000
         }
-        model.now += (upgradeSecond - 9) * 1_000
+        model.now += 1_000
         model.apply { $1 += "{\"at\":\($0.milliseconds),\"members\":{\"format\":5}}".utf8 }
         model.put("a", "new")
         try model.reload()
         #expect(model.plan("a", to: .time(seconds: Int(start) + 3)) == nil)
         #expect(model.plan("a", to: .revision(Revision(3))) == [1, 0])
         #expect(
-            model.store.record(Array("a".utf8).span)?.stamp.milliseconds == (start + upgradeSecond) * 1_000)
-        if upgradeSecond > 61 { #expect(model.plan("a", to: .time(seconds: Int(start) + 61)) == [1, 0]) }
+            model.store.record(Array("a".utf8).span)?.stamp.milliseconds == (start + 10) * 1_000)
     }
 
     @Test("a snapshot has the name of each writer once")

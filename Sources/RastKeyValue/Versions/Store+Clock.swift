@@ -91,14 +91,14 @@ extension Store {
 
     /// Applies the rules of format 5 from now on.
     ///
-    /// After a change of the leader, 0.3.0 could give writes a time that is days too late, without a trace
-    /// of that. So no time up to the last write of format 4 names a state.
+    /// After a change of the leader, 0.3.0 could give writes a time that is days too late. If the last one is
+    /// still ahead of the clock, the first wrong one is not known. So no time up to it names a state.
     mutating func beginFolderVersions(at: ClusterTime) {
         let last = lastWriteMilliseconds
         versions.isPerFolder = true
         guard let summary = versions.summary else { return }
-        if revision > summary.start.revision { versions.repeatTimes(from: 0, through: last) }
         let floor = versions.timeFloor(after: last, at: max(clusterTime, at).milliseconds + summary.epoch)
+        if floor < last { versions.repeatTimes(from: 0, through: last) }
         versions.summary?.timeFloor = floor
     }
 

@@ -15,7 +15,7 @@ struct WriteTimeModel {
     private var repeated: [Range<UInt64>] = []
     /// In format 4, a leader's clock was far behind this time of the log, so earlier ones may be refused.
     private var aheadOfClock: UInt64 = 0
-    /// The time of the last write of format 4, once format 5 is active. 0.3.0 may have stamped it too late.
+    /// The time of the last write of format 4, if that was ahead of the clock when format 5 began.
     private var lastOfFormat4: UInt64 = 0
 
     /// A leader writes its clock again when it differs by 50 ms.
@@ -35,11 +35,9 @@ struct WriteTimeModel {
         let clock = epoch.map { store.clusterTime.milliseconds + $0 } ?? 0
         let isExact = store.versions.isPerFolder
         if !isExact, clock + 4_000 < latest { aheadOfClock = latest }
-        if isExact, !before.versions.isPerFolder, epoch != nil {
-            lastOfFormat4 = times[times.count - 1]
-            if lastOfFormat4 > 0 || clock + Self.heldMax < latest {
-                repeated.append(0..<Self.end(ofSecond: max(latest, clock)))
-            }
+        if isExact, !before.versions.isPerFolder, epoch != nil, clock + Self.heldMax < latest {
+            repeated.append(0..<Self.end(ofSecond: latest))
+            if clock + Self.heldMax < times[times.count - 1] { lastOfFormat4 = times[times.count - 1] }
         }
         if isExact, newEpoch != nil, clock + Self.heldMax < latest {
             repeated.append(clock..<Self.end(ofSecond: latest))

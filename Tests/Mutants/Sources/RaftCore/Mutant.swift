@@ -294,7 +294,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     case writerNotNamed
     /// The oldest versions are displaced, whatever the size of their folder (rule 40).
     case smallFolderDisplaced
-    /// The times of format 4 name states in format 5 (rule 40).
+    /// Times of format 4 name states, although its last write is ahead of the clock (rule 40).
     case upgradeTrustsOldTimes
     /// A listed time is refused as a future one after a clock went back (rule 40).
     case repeatedTimeInFuture

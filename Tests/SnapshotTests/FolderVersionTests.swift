@@ -88,6 +88,34 @@ struct FolderVersionTests {
         #expect(model.plan(folder, to: good) == [1, 0])
     }
 
+    @Test(
+        "deletes of many folders, of which none is large, spare a tiny one beside them",
+        arguments: ["", "tenants/"])
+    func manyFolders(parent: String) throws {
+        var (model, good) = broken(parent + "app/")
+        for folder in 0..<120 {
+            for key in 0..<3 { model.put("\(parent)t\(folder)/\(key)", String(repeating: "x", count: 3_500)) }
+            model.delete(prefix: "\(parent)t\(folder)/")
+            if folder % 25 == 24 { try model.reload() }
+        }
+        #expect(model.values(of: "\(parent)t0/0").isEmpty)
+        #expect(model.plan(parent + "app/", to: good) == [1, 1])
+    }
+
+    @Test("a copy from a snapshot spares the same ones among many uneven folders", arguments: 0..<2)
+    func unevenFolders(seed: Int) throws {
+        var random = SplitMix64(seed: UInt64(seed))
+        var model = Modelled(events: 1, budget: 200_000)
+        for step in 0..<1_000 {
+            let (parent, folder) = (step % 500 < 250 ? "" : "t/", random.below(150))
+            let key = "\(parent)\(folder)/\(random.below(folder % 4 == 0 ? 1 : 9))"
+            for _ in 0..<2 { model.put(key, String(repeating: "x", count: folder % 4 == 0 ? 1 : 900)) }
+            if random.below(40) == 0 { model.delete(prefix: "\(parent)\(folder / 10)") }
+            if step % 100 == 99 { try model.reload() }
+        }
+        #expect(model.twin.versions.displacedCount > 100)
+    }
+
     @Test("a folder is large whatever the size of its first keys")
     func unevenFolder() {
         var (model, good) = broken("app/", budget: 400_000)

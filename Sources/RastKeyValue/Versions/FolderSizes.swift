@@ -143,6 +143,28 @@ struct FolderSizes: Sendable {
         return folder.contains(key) && !(group.isFlat && folder.subfolderCount(of: key) != nil)
     }
 
+    /// A group of many small subfolders spares those with an eighth of their mean size, or less. Nil for a
+    /// group without subfolders.
+    func sparedBytesMax(in group: Group) -> Int? {
+        if group.isFlat { return nil }
+        let folder = divided[group.folder]
+        var count = undivided.count(in: KeyRange(prefix: folder.prefix)) + (folder.flatBytes > 0 ? 1 : 0)
+        for other in divided where other.depth == folder.depth + 1 && other.prefix.starts(with: folder.prefix)
+        {
+            count += (other.bytes > 0 ? 1 : 0) - undivided.count(in: KeyRange(prefix: other.prefix))
+        }
+        return folder.bytes / count / 8
+    }
+
+    /// The memory of the group's subfolder that has a key. The keys beside the subfolders count as one.
+    func subfolderBytes(of key: Span<UInt8>, in group: Group) -> Int {
+        let folder = divided[group.folder]
+        guard let count = folder.subfolderCount(of: key) else { return folder.flatBytes }
+        if let record = undivided.record(key.extracting(first: count)) { return Int(record.version) }
+        for other in divided where other.prefix.count == count && other.contains(key) { return other.bytes }
+        return 0
+    }
+
     /// The last slot that the search for a group's oldest list has passed.
     subscript(cursorOf group: Group) -> Int? {
         get { group.isFlat ? divided[group.folder].cursors.flat : divided[group.folder].cursors.whole }

@@ -123,22 +123,40 @@ extension Versions {
         var visits = 0
         while bytes > bytesMax - slackBytes, olderSizes.bytes > 0 {
             if olderSizes.isDivisionDue { visits += divideLargeFolders() }
-            let group = olderSizes.largestGroup
-            var last: Revision?
-            while let slot = olderOrder.slot(after: olderSizes[cursorOf: group]),
-                self[slot].lastChange == last ?? self[slot].lastChange
-            {
-                if self[slot].entries[0].withKey({ olderSizes.contains($0, in: group) }) {
-                    last = self[slot].lastChange
-                    evict(slot, beside: tree)
-                } else {
-                    olderSizes[cursorOf: group] = slot
-                    visits += 1
-                }
-            }
-            precondition(last != nil, "the largest folder has no older list")
+            let oldest = oldestLists(in: olderSizes.largestGroup, visits: &visits)
+            precondition(!oldest.isEmpty, "the largest folder has no older list")
+            for slot in oldest { evict(slot, beside: tree) }
         }
         return visits / 8
+    }
+
+    /// The next lists that a group loses, in whole revisions. It spares its smallest subfolders.
+    private mutating func oldestLists(in group: FolderSizes.Group, visits: inout Int) -> [Int] {
+        let sparedBytesMax = olderSizes.sparedBytesMax(in: group)
+        // Each search passes the spared lists again, so it takes more than one revision.
+        var wanted =
+            sparedBytesMax == nil ? 1 : min(bytes - (bytesMax - slackBytes), olderSizes.bytes / 16 + 1)
+        var (found, last) = ([Int](), Revision?.none)
+        var position = olderSizes[cursorOf: group]
+        var isAtCursor = true
+        while let slot = olderOrder.slot(after: position), wanted > 0 || self[slot].lastChange == last {
+            position = slot
+            visits += 1
+            let name = self[slot].entries[0]
+            guard name.withKey({ olderSizes.contains($0, in: group) }) else {
+                if isAtCursor { olderSizes[cursorOf: group] = slot }
+                continue
+            }
+            isAtCursor = false
+            if let sparedBytesMax,
+                name.withKey({ olderSizes.subfolderBytes(of: $0, in: group) }) <= sparedBytesMax
+            {
+                continue
+            }
+            found.append(slot)
+            (wanted, last) = (wanted - self[slot].storedBytes, self[slot].lastChange)
+        }
+        return found
     }
 
     private mutating func divideLargeFolders() -> Int {

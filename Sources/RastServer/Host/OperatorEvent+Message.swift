@@ -119,8 +119,8 @@ extension OperatorEvent {
         switch self {
         case .otherCluster(let node, let id):
             """
-            node \(node) holds data of another cluster, \(id): correct --peers. If both are meant to be \
-            one cluster, first find out which has the right data: it may not be this node
+            node \(node) holds data of another cluster, \(id): correct --peers or --join. If both are \
+            meant to be one cluster, first find out which has the right data: it may not be this node
             """
         case .conflictingClusters(let nodes):
             """

@@ -80,6 +80,7 @@ extension ResponseWriter {
     ///   - head: the request.
     ///   - bytes: the bytes that contain the head. Path and query are returned as received.
     ///   - out: receives the response.
+    /// - Returns: the status.
     @discardableResult
     public func appendRedirect(
         leader: UInt64, url: Span<UInt8>, head: borrowing RequestHead, in bytes: Span<UInt8>,
@@ -155,6 +156,7 @@ extension ResponseWriter {
     ///   - bytes: the memory that the store takes.
     ///   - bytesMax: the maximum memory of the store.
     ///   - out: receives the response.
+    /// - Returns: the status.
     @discardableResult
     public func appendStoreFull(bytes: UInt64, bytesMax: UInt64, to out: inout [UInt8]) -> Int {
         let detail = """

@@ -25,6 +25,7 @@ extension ResponseWriter {
     ///   - storeRevision: the revision of the store.
     ///   - staleness: for a local read, how current it is; nil for a linearizable one.
     ///   - out: receives the response.
+    /// - Returns: the status.
     @discardableResult
     public func appendRead(
         _ record: Record?, for request: borrowing Request, storeRevision: Revision,

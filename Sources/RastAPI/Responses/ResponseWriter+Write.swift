@@ -13,6 +13,7 @@ extension ResponseWriter {
     ///   - revision: the revision of the store after the write.
     ///   - isKeyed: whether the request had an idempotency key.
     ///   - out: receives the response.
+    /// - Returns: the status.
     @discardableResult
     public func appendReply(
         _ reply: Reply, key: Span<UInt8>, route: Route = .key, storeRevision revision: Revision,

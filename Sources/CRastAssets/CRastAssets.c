@@ -42,7 +42,7 @@ static const unsigned char openapi[] = {
 // `Tests/Acceptance/check-page --policy` updates the hashes of the page's script and style.
 static const char policy[] =
     "default-src 'none'; connect-src 'self'; img-src data:; "
-    "script-src 'sha256-O0nqZYJUZgPT2QN4mP68beTVNQlHt2ymDFvot9YFXOk='; "
+    "script-src 'sha256-zug4U81VIwLWIlwdEIRi2q6CRBS/39NzwsVRPC0EmT4='; "
     "style-src 'sha256-rgWa7ITwzYDjszbx2BY5FXrLqg55w+EHU2fLqDwPlfo='; "
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 

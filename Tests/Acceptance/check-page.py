@@ -72,13 +72,17 @@ def members(visitor, leader, follower):
 
 
 def answers(visitor, node):
-    """The banner explains a start, a proxy without a node, and members whose progress is unknown."""
+    """The banner explains a start, lost data, a proxy without a node, and members whose progress is unknown."""
     page = visitor.visit(node, address="#/cluster")
     state = status(node)
+    wiped = state | {"node": state["node"] | {"condition": "wiped"}}
+    behind = {"code": "behind", "member": node, "message": "It is behind its leader."}
     cases = [
         (503, {"status": 503, "code": "not_ready", "detail": "41 % of the data is read."}, "Starting", "41 %"),
         (403, {"code": "client_certificate_required", "detail": "No certificate."}, "No access", "No certificate."),
         (200, state | {"store": state["store"] | {"memoryBytes": 99, "maxBytes": 100}}, "Degraded", "nearly full"),
+        (200, wiped, "Degraded", "This node lost its data"),
+        (200, wiped | {"warnings": [behind]}, "Behind", "It is behind its leader. This node lost its data"),
         (502, None, "Unreachable", "The proxy in front of this node gets no response"),
         (200, state | {"cluster": {"id": "another", "term": 1}}, "No leader", "A leader is being elected"),
     ]
@@ -114,7 +118,7 @@ def dead_leader(visitor, page, follower, leader):
 
 def lost_data(visitor, pages, node, leader_url):
     """All pages show that a node has lost its data and has a full disk."""
-    # More than fits into the first log file, so that the node cannot catch up.
+    # More than fits into the first log file. The node catches up only as far as its snapshots free the log.
     for number in range(12):
         check(ask(f"{leader_url}/kv/large/{number}", "PUT", bytes(300_000))[0] == 201, "a write was refused")
     shutil.rmtree(pathlib.Path(data.name, str(node)))
@@ -128,7 +132,7 @@ def lost_data(visitor, pages, node, leader_url):
             expect(page.locator("#health-text")).to_contain_text(f"Node {node} is out of disk space.")
         own = visitor.visit(node, address="#/cluster")
         expect(own.locator("#role")).to_have_text("learner")
-        expect(own.locator("#health-text")).to_contain_text("This node lost its data")
+        expect(own.locator("#health-text")).to_contain_text(re.compile("This node( lost its data|’s disk is full)"))
         visitor.take_picture(own, "lost-data")
         own.context.close()
     finally:

@@ -94,7 +94,8 @@ function health() {
   const isOwn = ({ code, member }) => code === 'writes_stalled' || (member === node.id && code in unreadyHeads);
   const cause = (status.warnings || []).find(isOwn);
   if (cause && (cause.code !== 'other_cluster' || node.condition === cause.code)) {
-    return { kind: 'bad', head: unreadyHeads[cause.code], text: cause.message };
+    const why = cause.code === 'behind' && conditions[node.condition] ? ` ${reasons[node.condition]}` : '';
+    return { kind: 'bad', head: unreadyHeads[cause.code], text: cause.message + why };
   }
   if (!cluster.leader) {
     const isShort = !absence || ['election', 'starting'].includes(absence.reason);

@@ -193,10 +193,12 @@ extension Workloads {
         }
     }
 
-    /// A stream with `hasleader` must end 3 s after its node has lost the leader.
+    /// A stream with `hasleader` must end 3 s after its node has lost the leader. Its status follows the
+    /// events that were written, so the time counts only while the client's window is open.
     private func checkLeader(of session: GRPCSession, on connection: SimulatedConnection) throws(Violation) {
         guard let process = nodes[connection.node].process, !connection.pipe.hasNodeEnded,
-            let watch = session.watch, watch.status != nil, !watch.isOver, !process.service.state.hasLeader
+            let watch = session.watch, watch.status != nil, !watch.isOver, watch.window > 0,
+            !process.service.state.hasLeader
         else {
             session.leaderless = nil
             return

@@ -21,9 +21,11 @@ enum EtcdAPI {
             // The service explains why, and the call waits if a leader is about to be elected.
             return call.ask(.requireFormat(.first))
         }
-        if let obstacle = call.service.otherCluster, !call.isDuplex { return call.fail(.noLeader(obstacle)) }
         do throws(EtcdError) {
             guard let request = try parse(procedure, call) else { return }
+            if let obstacle = call.service.otherCluster, !call.isDuplex {
+                return call.fail(.noLeader(obstacle))
+            }
             switch request {
             case .watch(let commands): start(EtcdWatchCall(commands), call)
             case .keepAlive(let leases): start(EtcdKeepAliveCall(leases, in: call.body), call)

@@ -41,6 +41,35 @@ struct SlowClientTests {
         #expect(try caller.response().status == 201)
     }
 
+    @Test(
+        "a queue of streams that nobody reads keeps no other client out for longer than one of them would",
+        arguments: ["", "Accept: application/x-ndjson\r\n"])
+    func queue(fields: String) throws {
+        var settings = FrontendSettings(node: NodeID(1))
+        (settings.connectionBytesMax, settings.valueBytesMax) = (4 << 20, 128 << 10)
+        let node = try LocalNode.leader(settings)
+        let value = String(repeating: "a", count: settings.valueBytesMax)
+        try LocalClient(node).ask("PUT /kv/big", value)
+        // All are admitted in one iteration, before the first has a chunk.
+        let stalled = (0..<500).map { _ in MemoryPipe() }
+        for pipe in stalled {
+            pipe.capacity = 1_024
+            pipe.unread += "GET /kv?prefix=b HTTP/1.1\r\nHost: a\r\nAccept: application/x-ndjson\r\n\r\n".utf8
+            node.notify(of: pipe)
+        }
+        node.wait(for: .milliseconds(2_200))
+        for _ in 0..<10 {
+            let response = try LocalClient(node).ask("GET /kv?prefix=b", fields: fields)
+            try #require(response.status == 200)
+            #expect(response.text.utf8.count > value.utf8.count)
+            node.wait(for: .milliseconds(500))
+        }
+        #expect(stalled.contains { !$0.hasNodeEnded })
+        // The queue moves on.
+        node.wait(for: .milliseconds(70_000), step: .milliseconds(200))
+        #expect(stalled.count { !$0.hasNodeEnded } < 32)
+    }
+
     @Test("idle timeouts and short limits do not end a watch; a progress event comes every 15 seconds")
     func idle() throws {
         let node = try leader(headTime: 500, idleTime: 500)

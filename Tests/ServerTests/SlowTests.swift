@@ -75,7 +75,9 @@ import Testing
             usleep(50_000)
             answer = try reader.ask("GET", "/kv/big")
         }
-        #expect(answer.content == big)
+        try #require(answer.status == 200)
+        // On a failure, `==` would compute the difference of a megabyte.
+        #expect(answer.content.elementsEqual(big))
         withExtendedLifetime(slow) {}
     }
 }

@@ -16,6 +16,8 @@ struct CallMemory {
     var lastingBytes = 0
     /// It is in ``ConnectionMemory/starved``, and waits for this much memory; nil: it does not.
     var bytesAwaited: Int?
+    /// It has been in ``ConnectionMemory/starved`` since it last got memory.
+    var hasWaited = false
 
     var requestBytes: Int { inputBytes + parsedBytes }
 }
@@ -26,6 +28,9 @@ struct ConnectionMemory {
     var pool: BufferPool
     /// Streams that wait for memory for their next chunk.
     fileprivate var starved: [CallID] = []
+    /// The memory that they leave to new requests. A long queue would take all that slow clients lose. It is
+    /// at most what stalled clients hold, so it never keeps the queue waiting for ever.
+    fileprivate var spareBytes = 0
     /// The part of ``bytesHeld`` that is taken by events which watchers share.
     fileprivate var eventBytes = 0
     /// ``FrontendGroup/revocations`` when revoked pins were last looked for.
@@ -216,7 +221,10 @@ extension CallTable {
     /// Whether there is memory for the next part of a stream. If not, the stream continues when there is.
     mutating func reserveForStream(_ count: Int, for id: CallID) -> Bool {
         let count = shares.required(for: count)
-        if isNextForPeer(id), reserve(count, for: id) { return true }
+        let spare = calls[id].memory.hasWaited ? memory.spareBytes : 0
+        let isGranted = isNextForPeer(id) && reserve(count + spare, for: id)
+        calls[id].memory.hasWaited = !isGranted
+        if isGranted { return true }
         if exchange(&calls[id].memory.bytesAwaited, with: count) == nil { memory.starved.append(id) }
         return false
     }
@@ -240,8 +248,8 @@ extension CallTable {
             return
         }
         // For the one that has waited for the longest time.
-        _ = reserve(calls[first].memory.bytesAwaited ?? 0, for: first)
-        var free = settings.connectionBytesMax - memory.bytesHeld
+        _ = reserve((calls[first].memory.bytesAwaited ?? 0) + memory.spareBytes, for: first)
+        var free = settings.connectionBytesMax - memory.bytesHeld - memory.spareBytes
         for id in exchange(&memory.starved, with: []) where isOpen(id) {
             // A stream that needs more than there is waits on. It would keep the loop busy otherwise.
             let bytes = calls[id].memory.bytesAwaited ?? 0
@@ -294,10 +302,12 @@ extension CallTable {
     /// Closes slow calls and connections, the slowest first, until all together hold at most `bytesMax`.
     private mutating func closeSlow(except one: SlotToken?, downTo bytesMax: Int) {
         var slow: [(isWatcher: Bool, since: UInt64, id: SlotToken, connection: HTTP2Connection?)] = []
+        var stalledBytes = 0
         for id in ids where id != one {
             guard calls[id].memory.bytesCounted > 0 || !calls[id].sink.largePortions.isEmpty,
                 let since = calls[id].stalledSince
             else { continue }
+            stalledBytes += calls[id].memory.bytesCounted
             let lastProgress = calls[id].sink.progress.at
             if calls[id].hasOpenStream, calls[id].sink.blockedSince != nil,
                 lastProgress + ConnectionMemory.slowWatcherNanoseconds <= now
@@ -307,6 +317,7 @@ extension CallTable {
                 slow.append((false, since, id, nil))
             }
         }
+        memory.spareBytes = min(stalledBytes, shares.spareBytesMax)
         // A stream would end with its connection.
         let own = one.flatMap { isOpen($0) ? calls[$0].stream?.connection.name : $0 }
         for connection in multiplexed.all where connection.name != own && connection.bytesCounted > 0 {
@@ -316,7 +327,7 @@ extension CallTable {
         }
         slow.sort { $0.isWatcher == $1.isWatcher ? $0.since < $1.since : $0.isWatcher }
         // A little more than needed, or the next request would look for slow calls again.
-        let goal = bytesMax - settings.connectionBytesMax / 8
+        let goal = bytesMax - shares.spareBytesMax
         var count = 0
         for (isWatcher, _, id, connection) in slow where memory.bytesHeld > goal {
             if let connection {

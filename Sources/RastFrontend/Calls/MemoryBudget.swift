@@ -12,6 +12,9 @@ struct MemoryBudget {
     /// The most that requests hold together while they wait for changes.
     var lastingBytesMax: Int { bytesMax / 4 }
 
+    /// The memory that is kept free for new requests, at the expense of clients that do not read.
+    var spareBytesMax: Int { bytesMax / 8 }
+
     /// Beyond this size, new events that wait for live watchers are left to the history, which shares them.
     var queuedEventBytesMax: Int { max(bytesMax / 4, 16 << 20) }
 

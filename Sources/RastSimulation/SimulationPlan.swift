@@ -69,3 +69,15 @@ public struct SimulationPlan: Hashable, Sendable {
         return words.joined(separator: " ")
     }
 }
+
+/// The kinds of runs that a seed selects.
+extension SimulationPlan {
+    var hasMemberChanges: Bool { faults.contains(.membersChanged) && (changesMembers || seed % 8 == 3) }
+    /// Whether all nodes begin with 0.1.0.
+    var mixesVersions: Bool { faults.contains(.versionChanged) && (seed % 8 == 4 || seed % 32 == 3) }
+    /// Whether the first node is a cluster of its own before the others are configured.
+    var startsWithOneNode: Bool { nodes >= 3 && seed % 8 == 2 && !changesMembers }
+    /// In these runs, nodes have `--tokens`. In further ones, the cluster gets its first token while it runs.
+    var hasTokensFile: Bool { seed % 5 == 1 }
+    var sendsTokens: Bool { hasTokensFile || seed % 10 == 2 }
+}

@@ -12,9 +12,9 @@ extension Checkers {
     /// The run does not depend on it.
     func checkCorruptedCopy(of node: SimulatedNode, _ read: RecoveryResult) throws(Violation) {
         guard node.health == .healthy, node.generation % 8 == 2, read.recovered.last.index > .zero,
-            cluster.bug == nil
+            plan.bug == nil
         else { return }
-        var random = Random(seed: plan.seed &* 31 &+ now)
+        var random = Random(seed: plan.seed &* 31 &+ world.now)
         var copy = RestartedDisk(disk: node.disk, node: node.id, namesPeers: true)
         guard let started = try? copy.start(), started.log.corruption == nil else { return }
         let expected = copy.contents

@@ -18,13 +18,13 @@ extension Checkers {
     func measureDisk(of node: SimulatedNode) throws(Violation) {
         guard let process = node.process else { return }
         if hasSmallDisk(node) { process.replica.diskCapacity(UInt64(Self.smallDiskBytes)) }
-        guard !hasFaults, process.leads, let problem = problem(withPastLimitsOf: process) else {
+        guard !world.hasFaults, process.leads, let problem = problem(withPastLimitsOf: process) else {
             process.wrongPastLimitsSince = nil
             return
         }
-        let since = process.wrongPastLimitsSince ?? now
+        let since = process.wrongPastLimitsSince ?? world.now
         process.wrongPastLimitsSince = since
-        guard now - since >= Self.learningTime else { return }
+        guard world.now - since >= Self.learningTime else { return }
         throw Violation("past limits: leader \(node.id) \(problem)")
     }
 

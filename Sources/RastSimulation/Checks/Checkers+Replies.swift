@@ -11,7 +11,7 @@ extension Checkers {
         case .written(let reply, let revision):
             guard let entry = node.process?.proposals.removeValue(forKey: ticket) else { return }
             try checkReply(reply, revision, for: entry, by: node)
-            faults.noteWritten(entry)
+            availability.noteWritten(entry, at: world.now)
         case .failed(let failure):
             guard let entry = node.process?.proposals.removeValue(forKey: ticket),
                 case .timedOut(.notApplied) = failure
@@ -26,7 +26,7 @@ extension Checkers {
     private func noteKeepAlives(for ticket: SlotToken, by node: SimulatedNode, where isAlive: (Int) -> Bool) {
         guard let process = node.process, let (leases, since) = process.keepAlives[ticket] else { return }
         for (index, lease) in leases.enumerated() where isAlive(index) {
-            model.leases.note(
+            oracle.model.leases.note(
                 keepAliveOf: lease, since: since, applied: process.replica.applied,
                 in: process.replica.raft.term)
         }
@@ -34,8 +34,8 @@ extension Checkers {
 
     /// The term of the entry that is committed at `index`, if any is.
     private func committedTerm(at index: LogIndex) -> UInt64? {
-        guard index > .zero, Int(index.rawValue) <= table.committed.count else { return nil }
-        return table.committed[Int(index.rawValue) - 1].record.term
+        guard index > .zero, Int(index.rawValue) <= oracle.table.committed.count else { return nil }
+        return oracle.table.committed[Int(index.rawValue) - 1].record.term
     }
 
     /// The reply must belong to the client's own entry, and must be the one that the log defines.
@@ -47,8 +47,8 @@ extension Checkers {
                 "reply: node \(node.id) replies for \(entry), which is not committed"
             )
         }
-        model.advance(through: table)
-        guard let due = model.reply(at: entry.index) else { return }
+        oracle.model.advance(through: oracle.table)
+        guard let due = oracle.model.reply(at: entry.index) else { return }
         guard due.reply == reply, due.revision == revision else {
             throw Violation(
                 "reply: node \(node.id) replies for \(entry) with \(reply) at revision \(revision), "
@@ -67,7 +67,7 @@ extension Checkers {
 
     /// The limit of nodes that start while faults are injected; nil in most runs.
     var storeBytesMax: Int? {
-        plan.seed % 9 == 4 && faults.lastingFault == nil ? 600 + Int(plan.seed % 23) * 100 : nil
+        plan.seed % 9 == 4 && availability.lastingFault == nil ? 600 + Int(plan.seed % 23) * 100 : nil
     }
 
     /// Until a leader has applied an entry of its own, it can only estimate the growth by earlier ones.
@@ -75,6 +75,6 @@ extension Checkers {
         guard let process = node.process, process.replica.settings.storeBytesMax == storeBytesMax,
             process.leaderProgress.hasBegun
         else { return }
-        model.storeLimits[entry] = storeBytesMax
+        oracle.model.storeLimits[entry] = storeBytesMax
     }
 }

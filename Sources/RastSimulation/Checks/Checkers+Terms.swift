@@ -44,13 +44,13 @@ extension Checkers {
             case .lostData(until: let index?) = process.replica.raft.votingStatus
         else { return }
         let (at, term) = (Int(index.rawValue) - 1, process.replica.raft.term)
-        guard table.committed.indices.contains(at) else {
+        guard oracle.table.committed.indices.contains(at) else {
             throw Violation("readmission: node \(node.id) is admitted by \(index), which is not committed")
         }
-        guard table.committed[at].record.term <= term.rawValue else {
+        guard oracle.table.committed[at].record.term <= term.rawValue else {
             throw Violation(
                 "readmission: node \(node.id) stays in term \(term), and is admitted by an entry of term "
-                    + "\(table.committed[at].record.term)")
+                    + "\(oracle.table.committed[at].record.term)")
         }
     }
 
@@ -64,7 +64,7 @@ extension Checkers {
         }
         guard let process = node.process, process.replica.raft.term < message.term else { return }
         let view = process.replica.view
-        guard view.isRunning, message.to == node.id, view.cluster == cluster.clusterID else { return }
+        guard view.isRunning, message.to == node.id, view.cluster == oracle.clusterID else { return }
         throw Violation(
             "term: node \(node.id) receives term \(message.term), and stays in \(view.term)")
     }
@@ -113,14 +113,14 @@ extension Checkers {
 
     /// Rule 31: a leader reports its commit index as current only while no successor can have been elected.
     func checkUnopposed(_ node: SimulatedNode) {
-        guard let process = node.process, !faults.changesMembers, !cluster.startsWithOneNode else { return }
+        guard let process = node.process, !plan.hasMemberChanges, !plan.startsWithOneNode else { return }
         let clock = process.iterationBeganAt
         let isUnopposed = process.replica.raft.membership.isQuorum { id in
             let heard = process.heardAt[Int(id.rawValue) - 1]
             return id == node.id || heard.map { $0 + .milliseconds(400) >= clock } ?? false
         }
         if isUnopposed { return }
-        cluster.pendingViolation = Violation("staleness: node \(node.id) vouches for its commit index alone")
+        oracle.pendingViolation = Violation("staleness: node \(node.id) vouches for its commit index alone")
     }
 
     /// Entries that RaftCore counts as durable are on the disk.
@@ -137,8 +137,8 @@ extension Checkers {
     /// it (rule 11).
     func checkStated(_ commit: Int, by node: SimulatedNode) throws(Violation) {
         guard commit > 0 else { return }
-        guard commit <= node.durable.log.count, commit <= table.committed.count,
-            table.committed[commit - 1].record == node.durable.log[commit - 1]
+        guard commit <= node.durable.log.count, commit <= oracle.table.committed.count,
+            oracle.table.committed[commit - 1].record == node.durable.log[commit - 1]
         else {
             throw Violation(
                 "stated commit: node \(node.id) writes that \(commit) is committed, and a start would not "
@@ -161,7 +161,7 @@ extension Checkers {
             return
         }
         guard time <= since.time + (clock - since.clock).nanoseconds / millisecond + 1 else {
-            cluster.pendingViolation = Violation(
+            oracle.pendingViolation = Violation(
                 "time: node \(node.id) leads since cluster time \(since.time), and has advanced it to "
                     + "\(time) in \(clock - since.clock)")
             return

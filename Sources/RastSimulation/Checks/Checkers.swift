@@ -5,17 +5,26 @@ internal import RastKeyValue
 internal import RastReplica
 internal import RastWire
 
-/// The checks of Raft's safety, of durability, and of the recovery at the end of a run.
-final class Checkers: SimulationPart {
-    /// Keys for which the search for an order of their calls was given up. Their revisions still have an
-    /// order.
-    var undecided = 0
-    var recoveryStart: UInt64 = 0
-    var nextEndCheck: UInt64 = 0
-    var hasEnded = false
+/// The checks of Raft's safety and of durability.
+final class Checkers {
+    let plan: SimulationPlan
+    let nodes: [SimulatedNode]
+    let world: SimulatedWorld
+    let oracle: Oracle
+    let availability: Availability
+    unowned let processes: any NodeProcesses
 
-    /// The cluster must recover within this time after the last fault.
-    static let recoveryMax: UInt64 = 20_000 * millisecond
+    init(
+        _ plan: SimulationPlan, _ nodes: [SimulatedNode], _ world: SimulatedWorld, _ oracle: Oracle,
+        _ availability: Availability, _ processes: any NodeProcesses
+    ) {
+        self.plan = plan
+        self.nodes = nodes
+        self.world = world
+        self.oracle = oracle
+        self.availability = availability
+        self.processes = processes
+    }
 
     /// Runs after each iteration of a node.
     func check(_ node: SimulatedNode) throws(Violation) {
@@ -38,18 +47,20 @@ final class Checkers: SimulationPart {
             committed += 1
         }
         for index in stride(from: node.checkedIndex + 1, through: committed, by: 1) {
-            try table.applied(
+            try oracle.table.applied(
                 node.log[index - 1], at: index, on: node.index, in: term.rawValue,
                 under: process.replica.raft.configurations.map(\.membership))
         }
         if node.checkedIndex < through {
             node.checkedIndex = through
-            model.advance(through: table)
-            if let problem = model.problem ?? model.leases.problem(in: table) { throw Violation(problem) }
+            oracle.model.advance(through: oracle.table)
+            if let problem = oracle.model.problem ?? oracle.model.leases.problem(in: oracle.table) {
+                throw Violation(problem)
+            }
             try checkState(node, at: through)
         }
         if node.process?.leads == true {
-            if try table.becameLeader(node.index, in: term.rawValue, with: node.log) {
+            if try oracle.table.becameLeader(node.index, in: term.rawValue, with: node.log) {
                 try checkElection(of: node, in: term)
             }
             try checkCommitment(node, in: term)
@@ -59,7 +70,7 @@ final class Checkers: SimulationPart {
     /// State machine safety (§5.4.3): stores at equal indexes are equal. After a fault has changed a node's
     /// state, only the end of the run is checked.
     func checkState(_ node: SimulatedNode, at index: Int) throws(Violation) {
-        guard !cluster.stateWasChanged, let process = node.process else { return }
+        guard !oracle.stateWasChanged, let process = node.process else { return }
         // Retained events and kept versions are part of the state (rules 24, 40).
         let history = process.replica.store.history
         var hash = process.replica.store.hash
@@ -69,7 +80,7 @@ final class Checkers: SimulationPart {
             hash = mix(hash, number)
         }
         hash = mix(hash, process.replica.store.versionsHash(isThorough: index % 8 == 0))
-        try table.applied(hash: hash, through: index, on: node.index)
+        try oracle.table.applied(hash: hash, through: index, on: node.index)
     }
 
     /// §5.4.2: a leader commits only entries of its own term by counting replicas.
@@ -90,8 +101,8 @@ final class Checkers: SimulationPart {
     /// The node reports that its corruption is repaired. It must again hold all committed entries that its
     /// disk once held.
     func checkRepaired(_ node: SimulatedNode) throws(Violation) {
-        for (at, record) in node.logBeforeCorruption.enumerated() where at < table.committed.count {
-            guard table.committed[at].record == record else { break }
+        for (at, record) in node.logBeforeCorruption.enumerated() where at < oracle.table.committed.count {
+            guard oracle.table.committed[at].record == record else { break }
             guard at < node.durable.log.count, node.durable.log[at] == record else {
                 throw Violation(
                     "repair: node \(node.id) reports that it is repaired, and lacks \(record.term).\(at + 1)"
@@ -126,7 +137,7 @@ final class Checkers: SimulationPart {
             throw Violation(
                 "recovery: node \(node.id) reports \(recovered.last) and returns \(read.log.count) entries")
         }
-        let isExact = node.possibleStates(table).contains { isEqual(read, $0) }
+        let isExact = node.possibleStates(oracle.table).contains { isEqual(read, $0) }
         // The record that restores the node's vote may not have reached the disk.
         if node.health == .lostData { node.wasReadmitted = false }
         switch node.health {
@@ -137,7 +148,7 @@ final class Checkers: SimulationPart {
         case .corrupted:
             if recovered.hasLostData {
                 node.health = .lostData
-                node.committedAtLoss = table.committed.count
+                node.committedAtLoss = oracle.table.committed.count
             } else if recovered.corruption == nil {
                 guard isExact || isWithoutSnapshot(read, node) else {
                     throw Violation(" recovery: corruption is not detected: \(difference(node, read))")
@@ -146,7 +157,7 @@ final class Checkers: SimulationPart {
                     node.durable.fallBack(to: read.snapshot?.id)
                     node.unconfirmed?.fallBack(to: read.snapshot?.id)
                     if let last = read.log.last {
-                        try table.observe(last, at: read.log.count, on: node.index)
+                        try oracle.table.observe(last, at: read.log.count, on: node.index)
                     }
                 }
                 // No corruption is left to find if the snapshot that covered it is lost.
@@ -157,7 +168,9 @@ final class Checkers: SimulationPart {
                 }
                 // Recovery may find an older log, whose entries were replaced later. It must not find entries
                 // that never existed.
-                if let last = read.log.last { try table.observe(last, at: read.log.count, on: node.index) }
+                if let last = read.log.last {
+                    try oracle.table.observe(last, at: read.log.count, on: node.index)
+                }
                 guard
                     isVoteKept(read, node.durable) || node.unconfirmed.map({ isVoteKept(read, $0) }) ?? false
                 else {
@@ -216,18 +229,18 @@ final class Checkers: SimulationPart {
         node.newSegmentBase = nil
         node.isRegainingVote = false
         for (at, record) in node.log.enumerated() {
-            try table.becameDurable(record, at: at + 1, on: node.index)
+            try oracle.table.becameDurable(record, at: at + 1, on: node.index)
         }
     }
 
     private func checkSurvival(of state: DurableState, on node: SimulatedNode) throws(Violation) {
         let read: RecoveryResult
         do throws(RecoveryError) {
-            read = try cluster.recover(node, from: StartingDisk(node.disk.afterWorstLoss), applies: false)
+            read = try processes.inspect(node, on: StartingDisk(node.disk.afterWorstLoss))
         } catch {
             throw Violation("start: node \(node.id) cannot start a second time: \(error)")
         }
-        guard isEqual(read, state) || cluster.bug == .forgetTail || cluster.bug == .forgetVote else {
+        guard isEqual(read, state) || plan.bug == .forgetTail || plan.bug == .forgetVote else {
             throw Violation("start: not all of \(state) would survive: \(difference(node, read))")
         }
     }
@@ -344,14 +357,14 @@ final class Checkers: SimulationPart {
     }
 
     private func checkCommit(_ commit: LogIndex, of node: SimulatedNode) throws(Violation) {
-        guard Int(commit.rawValue) <= table.committed.count else {
+        guard Int(commit.rawValue) <= oracle.table.committed.count else {
             throw Violation("commit: node \(node.id) sends commit index \(commit), which is not committed")
         }
     }
 
     /// A node sends the cluster's id only once it is durable, and all nodes have the same id.
     func check(_ hello: Hello, leaving node: SimulatedNode) throws(Violation) {
-        guard let id = hello.cluster, cluster.bug != .skipFolderSync else { return }
+        guard let id = hello.cluster, plan.bug != .skipFolderSync else { return }
         if node.announcedCluster?.generation == node.generation, node.announcedCluster?.id == id {
             return
         }
@@ -362,10 +375,10 @@ final class Checkers: SimulationPart {
             throw Violation("durability: node \(node.id) sends a cluster id that is not on its disk")
         }
         node.announcedCluster = (node.generation, id)
-        if let known = cluster.clusterID, known != id {
+        if let known = oracle.clusterID, known != id {
             throw Violation("first start: two clusters, \(known) and \(id)")
         }
-        cluster.clusterID = id
+        oracle.clusterID = id
     }
 }
 

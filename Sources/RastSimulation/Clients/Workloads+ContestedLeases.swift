@@ -46,6 +46,6 @@ extension Workloads {
     func noteLeader(_ node: SimulatedNode) {
         guard let process = node.process, process.leads else { return }
         let (term, moment, hasBegun) = process.leaderProgress
-        model.leases.note(moment, in: term, hasBegun: hasBegun)
+        oracle.model.leases.note(moment, in: term, hasBegun: hasBegun)
     }
 }

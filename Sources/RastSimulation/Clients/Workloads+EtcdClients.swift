@@ -41,13 +41,13 @@ extension Workloads {
     /// Adds three clients to every fourth run.
     func drawEtcdClients() {
         guard plan.seed >> 2 & 3 == 1 else { return }
-        etcdClients = (0..<3).map { EtcdClient(index: $0, random: random.fork()) }
+        etcdClients = (0..<3).map { EtcdClient(index: $0, random: world.random.fork()) }
     }
 
     func step(_ client: EtcdClient) {
-        guard now < cluster.runEnd else { return }
+        guard world.now < world.runEnd else { return }
         let (name, key) = (Self.base64(Self.lockName), Self.base64(Array("~own/\(client.index)".utf8)))
-        if case .grant = client.step { client.node = faults.anyNode(&client.random) }
+        if case .grant = client.step { client.node = availability.anyNode(&client.random) }
         let (path, body) =
             switch client.step {
             case .grant: ("lease/grant", #"{"TTL":2}"#)
@@ -57,7 +57,9 @@ extension Workloads {
             case .revoke(let lease): ("lease/revoke", #"{"ID":\#(lease)}"#)
             }
         client.revisionAtStart = highestReceived
-        if trace.isEnabled { cluster.line(nodes[client.node], "gets \(path) of etcd client \(client.index)") }
+        if world.trace.isEnabled {
+            world.line(nodes[client.node], "gets \(path) of etcd client \(client.index)")
+        }
         network.send(
             network.request("POST /v3/\(path)", body: Array(body.utf8)), on: &client.connection,
             to: client.node,
@@ -66,7 +68,7 @@ extension Workloads {
 
     func take(_ end: RequestEnd, for client: EtcdClient) throws(Violation) {
         var pause = client.random.draw(100...1_500)
-        defer { queue.add(.etcdStep(client.index), at: after(pause * millisecond)) }
+        defer { world.queue.add(.etcdStep(client.index), at: world.after(pause * millisecond)) }
         let step = exchange(&client.step, with: .grant)
         guard case .response(let response) = end, response.status == 200 else { return }
         let members = JSONMembers(response.body)
@@ -96,9 +98,9 @@ extension Workloads {
 
     /// The holder's key must be the oldest of the lock, in a state that is current.
     private func checkLock(_ key: [UInt8]?, at revision: Revision, for client: EtcdClient) throws(Violation) {
-        counts.count(.lockAcquired)
-        model.advance(through: table)
-        let candidates = model.records(in: .prefix(Self.lockName), at: revision)
+        world.counts.count(.lockAcquired)
+        oracle.model.advance(through: oracle.table)
+        let candidates = oracle.model.records(in: .prefix(Self.lockName), at: revision)
         let oldest = candidates.min { $0.createdRevision < $1.createdRevision }
         guard let key, oldest?.key == key, revision >= client.revisionAtStart else {
             throw Violation(

@@ -37,9 +37,10 @@ extension Workloads {
     /// Adds such a watcher to every second run.
     func drawGRPCWatcher() {
         guard plan.seed >> 4 & 1 == 0 else { return }
-        let keys: WatchedKeys = random.happens(500_000) ? .prefix([]) : .prefix(Array("b/".utf8))
+        let keys: WatchedKeys = world.random.happens(500_000) ? .prefix([]) : .prefix(Array("b/".utf8))
         let watcher = SimulatedWatcher(
-            index: watchers.count, keys: keys, node: random.index(plan.nodes), random: random.fork())
+            index: watchers.count, keys: keys, node: world.random.index(plan.nodes),
+            random: world.random.fork())
         watcher.speaksGRPC = true
         watchers.append(watcher)
     }
@@ -48,14 +49,14 @@ extension Workloads {
     func step(grpc watcher: SimulatedWatcher) throws(Violation) {
         if watcher.connection == nil { connect(grpc: watcher) }
         guard let connection = watcher.connection, let session = watcher.session else { return }
-        model.advance(through: table)
+        oracle.model.advance(through: oracle.table)
         session.client.receive(exchange(&connection.pipe.written, with: []))
         if let problem = session.client.problem { throw Violation("http2: the node sends \(problem)") }
         try takeResponses(session, watcher)
         try takeEvents(session, watcher)
         try checkLeader(of: session, on: connection)
         let isGivenUp = connection.generation == nil && watcher.random.happens(300_000)
-        let isLost = hasFaults && watcher.random.happens(20_000)
+        let isLost = world.hasFaults && watcher.random.happens(20_000)
         if isLost || isGivenUp || connection.pipe.hasNodeEnded || session.watch?.isOver == true {
             network.close(connection)
             watcher.connection = nil
@@ -69,13 +70,15 @@ extension Workloads {
 
     // Requests --------------------------------------------------------------------------------------------
 
-    private var metadata: [(String, String)] { network.sendsTokens ? [("token", "app")] : [] }
+    private var metadata: [(String, String)] { plan.sendsTokens ? [("token", "app")] : [] }
 
     private func connect(grpc watcher: SimulatedWatcher) {
-        let isSlow = hasFaults && watcher.random.happens(500_000)
+        let isSlow = world.hasFaults && watcher.random.happens(500_000)
         let session = GRPCSession(window: isSlow ? 100 + watcher.random.index(3_000) : 1 << 20)
         (watcher.connection, watcher.session) = (SimulatedConnection(.watcher, to: watcher.node), session)
-        if trace.isEnabled { cluster.line(nodes[watcher.node], "gets gRPC of watcher \(watcher.index + 1)") }
+        if world.trace.isEnabled {
+            world.line(nodes[watcher.node], "gets gRPC of watcher \(watcher.index + 1)")
+        }
         // This stream is never read, which must not delay the others.
         let unread = session.client.call("Watch/Watch", nil, metadata)
         session.client.send(Self.creation(of: .prefix([]), from: 0).framed, on: unread, isLast: false)
@@ -100,7 +103,7 @@ extension Workloads {
             session.calls.append((stream, .range(keys, revision: highestReceived, fillsCache: fillsCache)))
         }
         if let watch = session.watch {
-            client.widen(watch, by: max(0, (hasFaults ? session.window : 1 << 20) - watch.window))
+            client.widen(watch, by: max(0, (world.hasFaults ? session.window : 1 << 20) - watch.window))
             if watcher.random.happens(200_000) {
                 client.send(Self.progressRequest.framed, on: watch, isLast: false)
             }
@@ -112,9 +115,9 @@ extension Workloads {
         } else if !session.isFillingCache {
             read(watcher.keys, fillsCache: true)
         }
-        guard now < cluster.runEnd, hasFaults, session.calls.count < 4 else { return }
+        guard world.now < world.runEnd, world.hasFaults, session.calls.count < 4 else { return }
         if watcher.random.happens(100_000) {
-            let value = Array("\(now)".utf8)
+            let value = Array("\(world.now)".utf8)
             let stream = client.call("KV/Put", [1: .bytes(Self.grpcKey), 2: .bytes(value)], metadata)
             session.calls.append((stream, .put(value: value)))
         }
@@ -141,17 +144,18 @@ extension Workloads {
                 if case .range(_, _, fillsCache: true) = request { session.watch = stream }
                 continue
             }
-            counts.count(.grpcAnswered)
+            world.counts.count(.grpcAnswered)
             let revision = Revision(response.revision)
             switch request {
             case .put(let value):
-                guard let record = model.record(of: Self.grpcKey, at: revision) ?? nil, record.value == value,
+                guard let record = oracle.model.record(of: Self.grpcKey, at: revision) ?? nil,
+                    record.value == value,
                     record.revision == revision
                 else {
                     throw Violation("grpc: a put is acknowledged with revision \(revision) of another write")
                 }
             case .range(let keys, let earlier, let fillsCache):
-                let due = model.records(in: keys, at: revision)
+                let due = oracle.model.records(in: keys, at: revision)
                 guard revision >= earlier,
                     response.messages(2).map(KeyValuePair.init) == due.map(KeyValuePair.init),
                     response.number(4) == due.count
@@ -183,11 +187,11 @@ extension Workloads {
                     throw Violation(
                         "watch: progress leads watcher \(watcher.index + 1) back to \(response.revision)")
                 }
-                try model.pass(watcher, through: Int(response.revision))
+                try oracle.model.pass(watcher, through: Int(response.revision))
             }
             while let revision = events.first?.message(2)?.number(3) {
                 let same = events.prefix { $0.message(2)?.number(3) == revision }
-                try model.take(events: Array(same), at: Revision(revision), by: watcher)
+                try oracle.model.take(events: Array(same), at: Revision(revision), by: watcher)
                 events = events.dropFirst(same.count)
             }
         }

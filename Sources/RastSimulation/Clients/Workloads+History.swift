@@ -84,9 +84,9 @@ extension Workloads {
     func check(
         _ response: ReceivedResponse, to request: HistoryRequest, of client: WorkloadClient
     ) throws(Violation) {
-        model.advance(through: table)
+        oracle.model.advance(through: oracle.table)
         let (body, target, start) = (JSONMembers(response.body), request.target, client.revisionAtStart)
-        let versions = model.versions
+        let versions = oracle.model.versions
         client.knownPoint = nil
         switch (request.action, response.status < 300 ? nil : body.text("code") ?? "") {
         case (.put, nil): try checkOrder(of: body.revision(), seenBy: client, isChange: true)

@@ -43,11 +43,11 @@ extension Workloads {
 
     /// Watchers and readers of the past are checked against the model, which has the key as a change.
     func check(_ sent: SimulatedImport, at revision: Revision) throws(Violation) {
-        model.advance(through: table)
+        oracle.model.advance(through: oracle.table)
         guard revision > sent.after else {
             throw Violation("import: the store continues at \(revision), not after \(sent.after)")
         }
-        let found = model.record(of: Array(sent.key.utf8), at: revision)?.map {
+        let found = oracle.model.record(of: Array(sent.key.utf8), at: revision)?.map {
             KeyImport.SourceNumbers(
                 createdRevision: $0.createdRevision, revision: $0.revision, version: $0.version)
         }

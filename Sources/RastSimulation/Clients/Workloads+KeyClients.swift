@@ -52,11 +52,11 @@ extension Workloads {
     private static let callPause: UInt64 = 34 * millisecond
 
     func drawClients() {
-        clients = (0..<8 + random.index(9)).map {
-            KeyClient(index: $0, node: random.index(plan.nodes), random: random.fork())
+        clients = (0..<8 + world.random.index(9)).map {
+            KeyClient(index: $0, node: world.random.index(plan.nodes), random: world.random.fork())
         }
-        workloadClients = (0..<random.index(8)).map {
-            WorkloadClient(index: $0, node: random.index(plan.nodes), random: random.fork())
+        workloadClients = (0..<world.random.index(8)).map {
+            WorkloadClient(index: $0, node: world.random.index(plan.nodes), random: world.random.fork())
         }
         drawWatchers()
         drawLeaseContenders()
@@ -69,20 +69,21 @@ extension Workloads {
 
     /// Starts one or several calls at once, by idle clients, and schedules the next ones.
     func beginCalls() {
-        let count = 1 + random.index(Int(profile.burstMax))
+        let count = 1 + world.random.index(Int(world.profile.burstMax))
         for _ in 0..<count {
-            let start = random.index(clients.count)
+            let start = world.random.index(clients.count)
             for index in clients.indices {
                 let client = clients[(start + index) % clients.count]
-                guard client.call == nil, now < cluster.runEnd || client.callsSinceFaults < 2 else {
+                guard client.call == nil, world.now < world.runEnd || client.callsSinceFaults < 2 else {
                     continue
                 }
                 begin(client)
                 break
             }
         }
-        if network.hasTokensFile, random.happens(100_000) { network.intrude() }
-        queue.add(.startCalls, at: after(random.draw(1...2 * Self.callPause * UInt64(count))))
+        if plan.hasTokensFile, world.random.happens(100_000) { network.intrude() }
+        world.queue.add(
+            .startCalls, at: world.after(world.random.draw(1...2 * Self.callPause * UInt64(count))))
     }
 
     private func begin(_ client: KeyClient) {
@@ -91,8 +92,8 @@ extension Workloads {
         var action = CallAction.read
         var condition = CallCondition.none
         let draw = client.random.index(100)
-        let readsMax = faults.availability.isActive && faults.availability.isReadMostly ? 98 : 45
-        if hasFaults || client.callsSinceFaults > 1 ? draw >= readsMax : client.callsSinceFaults == 0 {
+        let readsMax = availability.isActive && availability.isReadMostly ? 98 : 45
+        if world.hasFaults || client.callsSinceFaults > 1 ? draw >= readsMax : client.callsSinceFaults == 0 {
             action = draw >= 93 ? .delete : .put(value: UInt64(number))
             if draw % 4 == 1 { condition = .isAbsent }
             if draw % 4 == 2, let seen = client.seen[key] {
@@ -110,34 +111,28 @@ extension Workloads {
         client.tries = 0
         client.hasIdempotencyKey = action != .read && client.random.happens(300_000) && !awaitsFirstToken
         client.mayBeApplied = false
-        if client.random.happens(150_000) { client.node = faults.anyNode(&client.random) }
-        if faults.availability.isActive { faults.availability.calls.append((number, now)) }
+        if client.random.happens(150_000) { client.node = availability.anyNode(&client.random) }
+        if availability.isActive { availability.calls.append((number, world.now)) }
         attempt(client)
     }
 
     func attempt(_ client: KeyClient) {
         guard let call = client.call else { return }
         client.tries += 1
-        trace.begin(now)
-        trace.text("client ", UInt64(client.index) + 1)
-        trace.text(" calls ", UInt64(client.node) + 1)
-        trace.text("  call ", UInt64(call))
-        trace.call(history.calls[call])
-        trace.end()
+        world.trace.begin(world.now)
+        world.trace.text("client ", UInt64(client.index) + 1)
+        world.trace.text(" calls ", UInt64(client.node) + 1)
+        world.trace.text("  call ", UInt64(call))
+        world.trace.call(history.calls[call])
+        world.trace.end()
         let patience = client.random.draw(800 * millisecond...4_000 * millisecond)
         let request = request(for: history.calls[call], number: call, client)
         network.send(
             request, on: &client.connection, to: client.node, for: .keyClient(client.index),
             patience: patience)
-        if cluster.bug == .writeTwice, history.calls[call].action != .read, !client.hasIdempotencyKey {
+        if plan.bug == .writeTwice, history.calls[call].action != .read, !client.hasIdempotencyKey {
             network.send(request, on: SimulatedConnection(.watcher, to: client.node))
         }
-    }
-
-    var isClientMessageLost: Bool {
-        guard hasFaults, random.happens(profile.clientLoss) else { return false }
-        counts.count(.clientMessageLost)
-        return true
     }
 
     static let paths = ["a", "b/1", "b/2", "key%20%22quoted%22%0A", "%D0%BA%D0%BB%D1%8E%D1%87"]
@@ -155,7 +150,7 @@ extension Workloads {
         switch call.action {
         case .read:
             return network.request(
-                "GET \(target)" + (cluster.bug == .readWithoutRound ? "&consistency=local" : ""))
+                "GET \(target)" + (plan.bug == .readWithoutRound ? "&consistency=local" : ""))
         case .put(let value):
             return network.request(
                 "PUT \(target)", fields + "Content-Type: text/plain\r\n", body: Self.bytes(of: value))
@@ -197,7 +192,7 @@ extension Workloads {
         guard let call = client.call else { return }
         switch end {
         case .lost: unknown(client)
-        case .unreachable: retry(client, at: faults.anyNode(&client.random))
+        case .unreachable: retry(client, at: availability.anyNode(&client.random))
         case .response(let response) where [307, 429, 503, 504, 507].contains(response.status):
             failed(client, response)
         case .response(let response):
@@ -206,10 +201,10 @@ extension Workloads {
                     "reply: call \(call) is answered with \(response.status) \(response.text.prefix(200))")
             }
             if case .read(let found, _) = outcome { client.seen[history.calls[call].key] = found }
-            if response.field("idempotency-replayed") != nil { counts.count(.writeReplayed) }
+            if response.field("idempotency-replayed") != nil { world.counts.count(.writeReplayed) }
             finish(client, outcome)
         }
-        if let pendingViolation = cluster.pendingViolation { throw pendingViolation }
+        if let violation = oracle.pendingViolation { throw violation }
     }
 
     static func outcome(of action: CallAction, _ response: ReceivedResponse) -> CallOutcome? {
@@ -250,39 +245,39 @@ extension Workloads {
 
     private func failed(_ client: KeyClient, _ response: ReceivedResponse) {
         if let leader = redirect(in: response) { return retry(client, at: leader) }
-        guard response.status == 504 else { return retry(client, at: faults.anyNode(&client.random)) }
-        if cluster.bug == .claimApplied { return claimApplied(client) }
+        guard response.status == 504 else { return retry(client, at: availability.anyNode(&client.random)) }
+        if plan.bug == .claimApplied { return claimApplied(client) }
         guard JSONMembers(response.body).text("outcome") == "unknown" else {
             return finish(client, client.mayBeApplied ? .unknown : .refused)
         }
-        if cluster.bug == .claimNotApplied { finish(client, .refused) } else { unknown(client) }
+        if plan.bug == .claimNotApplied { finish(client, .refused) } else { unknown(client) }
     }
 
     /// The outcome is unknown. A call with an idempotency key is repeated, and takes effect once.
     private func unknown(_ client: KeyClient) {
         guard client.hasIdempotencyKey, client.tries < 12 else { return finish(client, .unknown) }
         client.mayBeApplied = true
-        retry(client, at: faults.anyNode(&client.random))
+        retry(client, at: availability.anyNode(&client.random))
     }
 
     private func claimApplied(_ client: KeyClient) {
         guard let call = client.call, case .put = history.calls[call].action else {
             return finish(client, .refused)
         }
-        let revision = Revision(UInt64(table.committed.count) + 2)
+        let revision = Revision(UInt64(oracle.table.committed.count) + 2)
         finish(client, .written(created: true, revision: revision, createdRevision: revision, version: 1))
     }
 
     /// The request was certainly not applied. Repeats it on another node, up to a limit.
     private func retry(_ client: KeyClient, at node: Int) {
-        guard client.tries < (hasFaults ? 12 : 200) else {
+        guard client.tries < (world.hasFaults ? 12 : 200) else {
             return finish(client, client.mayBeApplied ? .unknown : .refused)
         }
         client.node = node
         let time =
             client.tries < 2
-            ? profile.messageTime : client.random.draw(20 * millisecond...400 * millisecond)
-        queue.add(.repeatCall(client.index), at: after(time))
+            ? world.profile.messageTime : client.random.draw(20 * millisecond...400 * millisecond)
+        world.queue.add(.repeatCall(client.index), at: world.after(time))
     }
 
     private func finish(_ client: KeyClient, _ outcome: CallOutcome) {
@@ -293,7 +288,7 @@ extension Workloads {
             if position.revision < client.revisionAtStart
                 || position.isChange && position.revision == client.revisionAtStart
             {
-                cluster.pendingViolation = Violation(
+                oracle.pendingViolation = Violation(
                     "linearizability: call \(call) is answered at revision \(position.revision), and began "
                         + "when a client had already received \(client.revisionAtStart)")
             }
@@ -301,11 +296,11 @@ extension Workloads {
         logicalTime += 1
         history.calls[call].outcome = outcome
         if outcome != .unknown { history.calls[call].returned = logicalTime }
-        trace.begin(now)
-        trace.text("client ", UInt64(client.index) + 1)
-        trace.text("  call ", UInt64(call))
-        trace.outcome(outcome)
-        trace.end()
-        if !hasFaults, outcome != .unknown, outcome != .refused { client.callsSinceFaults += 1 }
+        world.trace.begin(world.now)
+        world.trace.text("client ", UInt64(client.index) + 1)
+        world.trace.text("  call ", UInt64(call))
+        world.trace.outcome(outcome)
+        world.trace.end()
+        if !world.hasFaults, outcome != .unknown, outcome != .refused { client.callsSinceFaults += 1 }
     }
 }

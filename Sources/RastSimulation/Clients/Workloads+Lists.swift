@@ -38,8 +38,8 @@ extension Workloads {
     }
 
     private func listKeys(at revision: Revision) throws(Violation) -> [[UInt8]] {
-        model.advance(through: table)
-        guard let listKeys = model.listKeys(at: revision) else {
+        oracle.model.advance(through: oracle.table)
+        guard let listKeys = oracle.model.listKeys(at: revision) else {
             throw Violation("list: revision \(revision) is returned, and does not exist yet")
         }
         return listKeys

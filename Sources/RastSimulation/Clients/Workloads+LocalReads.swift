@@ -27,8 +27,8 @@ extension Workloads {
         else {
             throw Violation("workload: a response to another request")
         }
-        model.advance(through: table)
-        guard revision >= least, let record = model.record(of: Self.keys[key], at: revision) else {
+        oracle.model.advance(through: oracle.table)
+        guard revision >= least, let record = oracle.model.record(of: Self.keys[key], at: revision) else {
             throw Violation("local read: revision \(revision) is returned, and \(least) was requested")
         }
         let due = record.map(ObservedRecord.init)

@@ -36,10 +36,12 @@ extension Workloads {
     func check(addition body: JSONMembers, of money: Int64, between accounts: [Int]) throws(Violation) {
         let (results, before) = (body["results"].elements, Revision(body.revision().rawValue - 1))
         let differences = zip(results, accounts).compactMap { result, account -> Int64? in
-            let old = model.record(of: Self.accountKeys[account], at: before)??.withValue { counterValue($0) }
+            let old = oracle.model.record(of: Self.accountKeys[account], at: before)??.withValue {
+                counterValue($0)
+            }
             return result["add"].text("value").flatMap { Int64($0) }.map { $0 - (old ?? 0) }
         }
-        let note = model.record(of: Array("~audit/last".utf8), at: before)??.revision
+        let note = oracle.model.record(of: Array("~audit/last".utf8), at: before)??.revision
         guard differences == [-money, money], results.count == 4,
             results[2]["put"]["previous"].number("revision") == note?.rawValue,
             results[3]["count"].number("count") == UInt64(Self.accountsCount)
@@ -47,7 +49,7 @@ extension Workloads {
     }
 
     func check(audit body: JSONMembers, at past: Revision) throws(Violation) {
-        let expected = Self.accountKeys.compactMap { model.record(of: $0, at: past).flatMap(\.self) }
+        let expected = Self.accountKeys.compactMap { oracle.model.record(of: $0, at: past).flatMap(\.self) }
         let found = body["responses"].elements.first?["response_range"]["kvs"].elements ?? []
         guard found.map({ $0.decoded(base64: "value") }) == expected.map(\.value),
             found.map({ $0.revision("mod_revision") }) == expected.map(\.revision)

@@ -36,18 +36,18 @@ extension Workloads {
     /// Half of the runs with a tokens file get further tokens. Runs that begin open import the clients'
     /// token.
     func drawTokenClients() {
-        guard network.sendsTokens, plan.seed % 10 != 6 else { return }
-        tokenClients = (0..<4).map { TokenClient(index: $0, random: random.fork()) }
-        tokenPlan.step = network.hasTokensFile ? .importLeaver : .importFirst
+        guard plan.sendsTokens, plan.seed % 10 != 6 else { return }
+        tokenClients = (0..<4).map { TokenClient(index: $0, random: world.random.fork()) }
+        tokenPlan.step = plan.hasTokensFile ? .importLeaver : .importFirst
     }
 
     /// Idempotency keys belong to a token, so a write must not be repeated across the cluster's first one.
     var awaitsFirstToken: Bool { tokenPlan.step == .importFirst }
 
     func step(_ client: TokenClient) {
-        guard now < cluster.runEnd else { return }
+        guard world.now < world.runEnd else { return }
         let isMoving = client.connection == nil || client.random.happens(400_000)
-        let node = isMoving ? faults.anyNode(&client.random) : client.connection?.node ?? 0
+        let node = isMoving ? availability.anyNode(&client.random) : client.connection?.node ?? 0
         client.isNodeInformed = nodes[node].process?.service.state.tokens != nil
         network.send(
             client.index == 0 ? adminRequest(client) : holderRequest(client), on: &client.connection,
@@ -88,13 +88,13 @@ extension Workloads {
 
     func take(_ end: RequestEnd, for client: TokenClient) throws(Violation) {
         var pause = client.random.draw(0...400)
-        defer { queue.add(.tokenStep(client.index), at: after(pause * millisecond)) }
+        defer { world.queue.add(.tokenStep(client.index), at: world.after(pause * millisecond)) }
         guard case .response(let response) = end, response.status < 429, let token = client.token else {
             return
         }
         guard client.index == 0 else {
-            model.advance(through: table)
-            if response.status == 401, client.isNodeInformed, model.revocations[token.name] == nil {
+            oracle.model.advance(through: oracle.table)
+            if response.status == 401, client.isNodeInformed, oracle.model.revocations[token.name] == nil {
                 throw Violation("access: the valid token \(token.name) gets \(response.text)")
             }
             return try check(Revision(response.number("rast-revision") ?? 0), seenWith: token)
@@ -103,7 +103,7 @@ extension Workloads {
         let lacksFile = client.connection.map(network.lacksTokensFile) == true
         switch (tokenPlan.step, response.status) {
         case (.importFirst, 201), (.revoke, 200), (.revoke, 404):
-            if tokenPlan.step == .revoke { counts.count(.tokenRevoked) }
+            if tokenPlan.step == .revoke { world.counts.count(.tokenRevoked) }
             tokenPlan.step = .create
         case (.create, 201), (.importLeaver, 201):
             tokenPlan.issued.append(
@@ -118,7 +118,7 @@ extension Workloads {
 
     /// A token must get nothing that was written after its revocation.
     func check(_ revision: Revision, seenWith token: SimulatedToken) throws(Violation) {
-        guard let last = model.revocations[token.name], revision > last else { return }
+        guard let last = oracle.model.revocations[token.name], revision > last else { return }
         throw Violation(
             "access: the token \(token.name) sees revision \(revision), and was revoked at \(last)")
     }

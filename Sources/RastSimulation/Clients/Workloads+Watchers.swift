@@ -8,14 +8,15 @@ extension Workloads {
     /// Adds one to three watchers, and chooses the limits of the event history. Most runs use the same limits
     /// on all nodes; in the others, each new leader changes them.
     func drawWatchers() {
-        for index in 0..<1 + random.index(3) {
+        for index in 0..<1 + world.random.index(3) {
             let draws: [WatchedKeys] = [.prefix([]), .prefix(Array("b/".utf8)), .key(Self.keys[0])]
             watchers.append(
                 SimulatedWatcher(
-                    index: index, keys: draws[random.index(draws.count)], node: random.index(plan.nodes),
-                    random: random.fork()))
+                    index: index, keys: draws[world.random.index(draws.count)],
+                    node: world.random.index(plan.nodes),
+                    random: world.random.fork()))
         }
-        if !random.happens(150_000) { limits = Self.drawLimits(&random) }
+        if !world.random.happens(150_000) { limits = Self.drawLimits(&world.random) }
     }
 
     static func drawLimits(_ random: inout Random) -> Store.HistoryLimits {
@@ -28,20 +29,22 @@ extension Workloads {
 
     /// The watcher reads what its node has sent, or connects.
     func take(_ watcher: SimulatedWatcher) throws(Violation) {
-        queue.add(
+        world.queue.add(
             .watcherStep(watcher.index),
-            at: after(watcher.random.draw(millisecond...(hasFaults ? 300 : 60) * millisecond)))
+            at: world.after(watcher.random.draw(millisecond...(world.hasFaults ? 300 : 60) * millisecond)))
         if watcher.speaksGRPC { return try step(grpc: watcher) }
         guard let connection = watcher.connection else { return connect(watcher) }
         let pipe = connection.pipe
-        let isLost = hasFaults && watcher.random.happens(60_000)
+        let isLost = world.hasFaults && watcher.random.happens(60_000)
         let wasFull = pipe.written.count >= pipe.capacity
         // If the connection is lost, only some of the bytes arrive.
         connection.reader.bytes += pipe.written.prefix(
             isLost ? watcher.random.index(pipe.written.count + 1) : .max)
         pipe.written = []
-        if !hasFaults { pipe.capacity = .max }
-        if wasFull { queue.add(.toNode(connection, bytes: 0), at: after(profile.messageTime)) }
+        if !world.hasFaults { pipe.capacity = .max }
+        if wasFull {
+            world.queue.add(.toNode(connection, bytes: 0), at: world.after(world.profile.messageTime))
+        }
         let refusal = try network.nextResponse(on: connection)
         while connection.reader.partial?.status == 200,
             let end = connection.reader.partial?.body.firstIndex(of: 0x0A)
@@ -75,16 +78,16 @@ extension Workloads {
         } else {
             target += "&since=\(watcher.id.text)"
         }
-        if trace.isEnabled {
-            cluster.line(nodes[watcher.node], "gets \(target) of watcher \(watcher.index + 1)")
+        if world.trace.isEnabled {
+            world.line(nodes[watcher.node], "gets \(target) of watcher \(watcher.index + 1)")
         }
         let connection = SimulatedConnection(.watcher, to: watcher.node)
         // A slow reader falls behind, and continues from the history.
-        if hasFaults, watcher.random.happens(500_000) {
+        if world.hasFaults, watcher.random.happens(500_000) {
             connection.pipe.capacity = 200 + watcher.random.index(3_000)
         }
         watcher.connection = connection
-        watcher.token = hasFaults && watcher.index == 0 ? anyToken(&watcher.random) : nil
+        watcher.token = world.hasFaults && watcher.index == 0 ? anyToken(&watcher.random) : nil
         network.send(network.request(target, fields, as: watcher.token?.secret ?? "app"), on: connection)
     }
 
@@ -107,13 +110,13 @@ extension Workloads {
         switch (event.kind, watcher.currentKeys) {
         case ("lagging", _): return
         case ("progress", let keys?):
-            try model.take(currentKeys: keys, at: event.id.revision, by: watcher)
+            try oracle.model.take(currentKeys: keys, at: event.id.revision, by: watcher)
             watcher.currentKeys = nil
         case ("progress", nil):
             guard event.id.completeRevision >= watcher.id.revision else { return }
-            try model.pass(watcher, through: Int(event.id.completeRevision.rawValue))
+            try oracle.model.pass(watcher, through: Int(event.id.completeRevision.rawValue))
         case (_, .some): watcher.currentKeys?.append(event)
-        case (_, nil): try model.take(event, by: watcher)
+        case (_, nil): try oracle.model.take(event, by: watcher)
         }
     }
 }

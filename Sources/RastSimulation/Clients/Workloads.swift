@@ -3,7 +3,14 @@ internal import RaftCore
 internal import RastKeyValue
 
 /// All clients of a run.
-final class Workloads: SimulationPart {
+final class Workloads: RequestOwner {
+    let plan: SimulationPlan
+    let nodes: [SimulatedNode]
+    let world: SimulatedWorld
+    let oracle: Oracle
+    let availability: Availability
+    let network: SimulatedNetwork
+
     var clients: [KeyClient] = []
     var etcdClients: [EtcdClient] = []
     var tokenClients: [TokenClient] = []
@@ -25,9 +32,31 @@ final class Workloads: SimulationPart {
     static let accountKeys = accounts.map { Array("~bank/\($0)".utf8) }
     private static let moneyAtFirst = 100
 
+    init(
+        _ plan: SimulationPlan, _ nodes: [SimulatedNode], _ world: SimulatedWorld, _ oracle: Oracle,
+        _ availability: Availability, _ network: SimulatedNetwork
+    ) {
+        self.plan = plan
+        self.nodes = nodes
+        self.world = world
+        self.oracle = oracle
+        self.availability = availability
+        self.network = network
+    }
+
+    func take(_ end: RequestEnd, for client: SimulatedConnection.ConnectionOwner) throws(Violation) {
+        switch client {
+        case .keyClient(let index): try take(end, for: clients[index])
+        case .etcdClient(let index): try take(end, for: etcdClients[index])
+        case .workloadClient(let index): try take(end, for: workloadClients[index])
+        case .tokenClient(let index): try take(end, for: tokenClients[index])
+        case .watcher, .intruder, .peer: preconditionFailure("no client waits for its response")
+        }
+    }
+
     /// Sends the client's next request, or repeats the last one.
     func workloadStep(_ client: WorkloadClient) {
-        guard client.connection?.isWaiting != true, now < cluster.runEnd else { return }
+        guard client.connection?.isWaiting != true, world.now < world.runEnd else { return }
         if client.request == nil {
             client.request = nextRequest(client)
             client.requestNumber += 1
@@ -94,7 +123,7 @@ final class Workloads: SimulationPart {
         case .revoke:
             return write(
                 "DELETE /leases/\(lease)?",
-                as: client.index % 2 == 1 && network.hasTokensFile ? "tenant" : "app")
+                as: client.index % 2 == 1 && plan.hasTokensFile ? "tenant" : "app")
         case .keepAlive: return read("POST /leases/\(lease)/keepalive?", "")
         case .localRead(let key, let least, let age):
             let limit = age.map { "max-staleness=\($0.milliseconds)ms&" } ?? ""
@@ -164,7 +193,7 @@ final class Workloads: SimulationPart {
             if [307, 429, 503, 504, 507].contains(response.status) {
                 return retry(client, at: redirect(in: response))
             }
-            if response.field("idempotency-replayed") != nil { counts.count(.writeReplayed) }
+            if response.field("idempotency-replayed") != nil { world.counts.count(.writeReplayed) }
             if body.text("code") != "format_not_active" { try complete(client, request, response, body) }
             scheduleNextRequest(client)
         }
@@ -202,12 +231,12 @@ final class Workloads: SimulationPart {
 
     /// In every sixth run, clients begin no request in the last 3 s of each 10 s. In milliseconds.
     private var restOfQuietPeriod: UInt64 {
-        let rest = 10_000 - now / millisecond % 10_000
-        return plan.seed % 6 == 5 && hasFaults && !faults.availability.isActive && rest <= 3_000 ? rest : 0
+        let rest = 10_000 - world.now / millisecond % 10_000
+        return plan.seed % 6 == 5 && world.hasFaults && !availability.isActive && rest <= 3_000 ? rest : 0
     }
 
     private func scheduleStep(_ client: WorkloadClient, after milliseconds: UInt64) {
-        queue.add(.workloadStep(client.index), at: self.after(milliseconds * millisecond))
+        world.queue.add(.workloadStep(client.index), at: world.after(milliseconds * millisecond))
     }
 
     private func forgetLease(_ client: WorkloadClient) {
@@ -293,10 +322,10 @@ final class Workloads: SimulationPart {
                 "linearizability: workload client \(client.index) is answered at revision \(revision), and "
                     + "began when a client had already received \(client.revisionAtStart)")
         }
-        trace.begin(now)
-        trace.text("workload client ", UInt64(client.index))
-        trace.text("  receives revision ", revision.rawValue)
-        trace.end()
+        world.trace.begin(world.now)
+        world.trace.text("workload client ", UInt64(client.index))
+        world.trace.text("  receives revision ", revision.rawValue)
+        world.trace.end()
         highestReceived = max(highestReceived, revision)
     }
 }

@@ -15,13 +15,13 @@ extension SimulatedCluster {
         }
         guard !node.isDiskBusy, let operation = node.operations.first else { return }
         node.isDiskBusy = true
-        var time = node.random.longTailed(profile.diskTime)
+        var time = node.random.longTailed(world.profile.diskTime)
         if case .rename = operation.action { time /= 4 }
-        if hasFaults, node.random.happens(profile.slowSync) {
-            counts.count(.syncSlow)
+        if world.hasFaults, node.random.happens(world.profile.slowSync) {
+            world.counts.count(.syncSlow)
             time = node.random.draw(20 * millisecond...1_500 * millisecond)
         }
-        if node.diskStalledUntil > now { time += node.diskStalledUntil - now }
+        if node.diskStalledUntil > world.now { time += node.diskStalledUntil - world.now }
         schedule(.disk, on: node, after: time)
         if node.crashesInOperation {
             node.crashesInOperation = false
@@ -38,14 +38,14 @@ extension SimulatedCluster {
         if let failure {
             fail(operation, by: failure, node)
         } else {
-            node.disk.perform(operation.action, bug)
+            node.disk.perform(operation.action, plan.bug)
             try recordDurable(operation.action, node)
         }
-        trace.begin(now)
-        trace.node(node.index)
-        trace.text(failure == nil ? "did " : "failed to ")
-        trace.operation(operation.action)
-        trace.end()
+        world.trace.begin(world.now)
+        world.trace.node(node.index)
+        world.trace.text(failure == nil ? "did " : "failed to ")
+        world.trace.operation(operation.action)
+        world.trace.end()
         updateClock(of: node)
         guard let process = node.process else { return }
         process.service.completed(operation.id, failure: failure)
@@ -60,18 +60,18 @@ extension SimulatedCluster {
     }
 
     private func drawFailure(_ node: SimulatedNode, _ operation: DiskOperation) -> DiskFailure? {
-        guard hasFaults else { return nil }
+        guard world.hasFaults else { return nil }
         switch operation.action {
-        case .write(.incoming, _, _, _) where node.random.happens(profile.full / 8):
-            counts.count(.diskFull)
+        case .write(.incoming, _, _, _) where node.random.happens(world.profile.full / 8):
+            world.counts.count(.diskFull)
             return Self.failure(.full)
         case .write:
-            guard node.isStarted, node.random.happens(profile.failSync) else { return nil }
-            counts.count(.syncFailed)
+            guard node.isStarted, node.random.happens(world.profile.failSync) else { return nil }
+            world.counts.count(.syncFailed)
             return Self.failure(.failed)
         case .prepare:
-            guard node.random.happens(profile.full) else { return nil }
-            counts.count(.diskFull)
+            guard node.random.happens(world.profile.full) else { return nil }
+            world.counts.count(.diskFull)
             return Self.failure(.full)
         case .rename(.segment, to: .spare):
             // The file has a hard link.
@@ -90,7 +90,7 @@ extension SimulatedCluster {
         case .write(let file, let offset, let slices, _):
             guard !node.hasDiskFailed else { return }
             node.hasDiskFailed = true
-            node.noteUnconfirmed(operation.action, table)
+            node.noteUnconfirmed(operation.action, oracle.table)
             node.disk.write(file, at: Int(offset), slices)
             node.disk.failSync(file)
         case .prepare, .rename, .remove, .keep, .syncFolder: return
@@ -104,17 +104,17 @@ extension SimulatedCluster {
         case .write(let file, _, _, true):
             guard node.disk.isNameSynced(file) else { return }
             let first = try node.durable.apply(action)
-            if let id = node.durable.snapshot { node.durable.useSnapshot(id, table) }
+            if let id = node.durable.snapshot { node.durable.useSnapshot(id, oracle.table) }
             if node.health == .healthy { try checkers.checkStated(node.durable.statedCommit, by: node) }
             guard let first else { return }
             for index in first...max(first, node.durable.log.count) where index <= node.durable.log.count {
-                try table.becameDurable(node.durable.log[index - 1], at: index, on: node.index)
+                try oracle.table.becameDurable(node.durable.log[index - 1], at: index, on: node.index)
             }
         case .rename(_, let other):
             node.noteRenamed(to: other)
             guard case .segment = other else { return }
             let bytes = node.disk.bytes(of: other)
-            if (try? SegmentHead(bytes.span, at: 0))?.isReused == true { counts.count(.segmentReused) }
+            if (try? SegmentHead(bytes.span, at: 0))?.isReused == true { world.counts.count(.segmentReused) }
         case .syncFolder(let folder): try recordDurableNames(in: folder, node)
         case .write, .prepare, .remove, .keep: return
         }
@@ -128,9 +128,9 @@ extension SimulatedCluster {
             let named = node.renamedSnapshots
             node.renamedSnapshots = []
             for id in named {
-                node.durable.useSnapshot(id, table)
+                node.durable.useSnapshot(id, oracle.table)
                 for index in 0..<Int(id.index.rawValue) {
-                    try table.becameDurable(node.durable.log[index], at: index + 1, on: node.index)
+                    try oracle.table.becameDurable(node.durable.log[index], at: index + 1, on: node.index)
                 }
             }
         case .log:

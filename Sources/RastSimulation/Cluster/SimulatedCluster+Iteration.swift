@@ -11,7 +11,7 @@ internal import RastWire
 extension SimulatedCluster {
     /// The node's timer has fired. A timer that was replaced by an earlier one does nothing.
     func tick(_ node: SimulatedNode) throws(Violation) {
-        guard node.isUp, !node.isPaused, node.nextTick == now else { return }
+        guard node.isUp, !node.isPaused, node.nextTick == world.now else { return }
         node.nextTick = .max
         updateClock(of: node)
         try endIteration(node)
@@ -19,28 +19,28 @@ extension SimulatedCluster {
 
     /// Sets the timer for the moment that the process asks for.
     private func tickLater(_ node: SimulatedNode) {
-        guard after(millisecond) < node.nextTick, let process = node.process else { return }
-        let (due, clock) = (process.wakeAt, node.clock(at: now))
+        guard world.after(millisecond) < node.nextTick, let process = node.process else { return }
+        let (due, clock) = (process.wakeAt, node.clock(at: world.now))
         let rest = (max(due, clock) - clock).nanoseconds * 1_000 / node.clockRate
-        let moment = after(max(rest, millisecond))
+        let moment = world.after(max(rest, millisecond))
         guard moment < node.nextTick else { return }
         node.nextTick = moment
-        queue.add(.tick(node.index), at: moment)
+        world.queue.add(.tick(node.index), at: moment)
     }
 
     func tickSoon(_ node: SimulatedNode, within time: UInt64) {
-        node.nextTick = after(node.random.next(below: time))
-        queue.add(.tick(node.index), at: node.nextTick)
+        node.nextTick = world.after(node.random.next(below: time))
+        world.queue.add(.tick(node.index), at: node.nextTick)
     }
 
     /// Updates the member's clock. Each iteration begins with this.
     func updateClock(of node: SimulatedNode) {
         workloads.noteLeader(node)
         guard let process = node.process else { return }
-        process.noteProposalTimes(in: &model.versions.times.ofProposals)
+        process.noteProposalTimes(in: &oracle.model.versions.times.ofProposals)
         // In the other runs, the wall clocks are minutes apart, and have all faults of the monotonic ones.
-        if plan.seed % 2 == 1 { process.host.trueTime = now }
-        process.beginIteration(at: node.clock(at: now))
+        if plan.seed % 2 == 1 { process.host.trueTime = world.now }
+        process.beginIteration(at: node.clock(at: world.now))
         if network.hasPeerConnections { process.exchanges.beginIteration(for: &process.service) }
         if !node.isIterationDue { process.iterationBeganAt = process.replica.time }
         workloads.noteLeader(node)
@@ -57,7 +57,7 @@ extension SimulatedCluster {
 
     func endIteration(_ node: SimulatedNode) throws(Violation) {
         node.isIterationDue = false
-        if let pendingViolation { throw pendingViolation }
+        if let violation = oracle.pendingViolation { throw violation }
         guard let process = node.process else { return }
         if network.hasPeerConnections { process.exchanges.describeNews(to: &process.service) }
         process.frontend.resume(with: exchange(&process.host.chunks, with: []))
@@ -72,12 +72,12 @@ extension SimulatedCluster {
         process.exchanges.expireTimers(for: &process.service)
         process.exchanges.reportLostRequests(to: &process.service)
         process.service.decide()
-        process.noteProposalTimes(in: &model.versions.times.ofProposals)
+        process.noteProposalTimes(in: &oracle.model.versions.times.ofProposals)
         for effect in process.service.effects { try observe(effect, node) }
         try checkers.check(node)
-        let hasty = bug == nil ? [] : process.service.effects
+        let hasty = plan.bug == nil ? [] : process.service.effects
         process.service.carryOutEffects()
-        for effect in hasty { bug?.anticipate(effect, in: &process.replica) }
+        for effect in hasty { plan.bug?.anticipate(effect, in: &process.replica) }
         try takeReplies(node)
         for task in exchange(&process.service.tasks, with: []) { try carryOut(task, node) }
         network.flushLinks(of: node)
@@ -119,11 +119,11 @@ extension SimulatedCluster {
     ) throws(Violation) {
         for slice in slices {
             try node.log.appendLines(slice.bytes.span, slice.range)
-            model.note(slice.bytes.span, slice.range)
+            oracle.model.note(slice.bytes.span, slice.range)
         }
         for index in Int(first.rawValue)...max(Int(first.rawValue), node.log.count) {
             guard index <= node.log.count else { continue }
-            try table.observe(node.log[index - 1], at: index, on: node.index)
+            try oracle.table.observe(node.log[index - 1], at: index, on: node.index)
         }
     }
 
@@ -141,7 +141,7 @@ extension SimulatedCluster {
         case .scrub(let event): try take(event, node)
         case .report(let event): note(event, node)
         case .forward(let request):
-            counts.count(.requestForwarded)
+            world.counts.count(.requestForwarded)
             process.exchanges.forward(request, for: &process.service)
         case .cancelForwarding(let leader, let ticket):
             process.exchanges.cancelForwarding(of: ticket, to: leader, for: &process.service)
@@ -152,30 +152,30 @@ extension SimulatedCluster {
 
     /// Schedules the end of a read from the node's disk, or of the worker's next operation.
     func scheduleAfterDiskTime(_ event: ProcessEvent, on node: SimulatedNode) {
-        schedule(event, on: node, after: node.random.longTailed(profile.diskTime))
+        schedule(event, on: node, after: node.random.longTailed(world.profile.diskTime))
     }
 
     /// Checks an event about the node's vote or state, and traces all events.
     private func note(_ event: OperatorEvent, _ node: SimulatedNode) {
         switch event {
-        case .became(.leader, _, _): if faults.availability.isActive { faults.availability.elections += 1 }
+        case .became(.leader, _, _): if availability.isActive { availability.elections += 1 }
         case .rejoined:
             node.isRegainingVote = true
             let count = node.durable.written.count
             if count <= node.committedAtLoss {
-                pendingViolation = Violation(
+                oracle.pendingViolation = Violation(
                     "readmission: node \(node.id) gets its vote back with \(count) entries, and "
                         + "\(node.committedAtLoss) were committed when it lost its disk")
             }
         case .divergedState:
             node.hasDivergedState = true
-            if !stateWasChanged {
-                pendingViolation = Violation("state: node \(node.id) differs without a fault")
+            if !oracle.stateWasChanged {
+                oracle.pendingViolation = Violation("state: node \(node.id) differs without a fault")
             }
         case .stateRepaired: node.hasDivergedState = false
         default: break
         }
-        line(node, event.traceText(on: node.id))
+        world.line(node, event.traceText(on: node.id))
     }
 
     /// Reads entries from the log for a peer that lacks them.
@@ -183,7 +183,7 @@ extension SimulatedCluster {
     {
         guard let process = node.process else { return }
         updateClock(of: node)
-        line(node, "reads for \(peer) after \(after)")
+        world.line(node, "reads for \(peer) after \(after)")
         do throws(LoadError) {
             var blocks: [EntryBlock] = []
             for extent in extents { blocks.append(try Journal.load(extent, from: node.disk)) }

@@ -34,7 +34,7 @@ extension SimulatedCluster {
     func execute(
         _ operation: ServiceOperation, for ticket: SlotToken, on node: SimulatedNode
     ) throws(Violation) {
-        let deadline = node.clock(at: now) + .milliseconds(node.random.draw(300...3_000))
+        let deadline = node.clock(at: world.now) + .milliseconds(node.random.draw(300...3_000))
         try execute(ServiceRequest(ticket: ticket, deadline: deadline, operation: operation), on: node)
     }
 

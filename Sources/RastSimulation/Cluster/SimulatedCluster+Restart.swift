@@ -21,10 +21,10 @@ extension SimulatedCluster {
     /// Ends the process at once. A power loss (`isPower`) also affects unsynced data.
     func crash(_ node: SimulatedNode, isPower: Bool) {
         guard node.isUp else { return }
-        line(node, isPower ? "loses power" : "is killed")
-        counts.count(isPower ? .powerLost : .processKilled)
+        world.line(node, isPower ? "loses power" : "is killed")
+        world.counts.count(isPower ? .powerLost : .processKilled)
         if node.isDiskBusy, let operation = node.operations.first, !node.hasDiskFailed {
-            counts.count(.crashedInOperation)
+            world.counts.count(.crashedInOperation)
             interrupt(operation.action, node, isPower: isPower)
         }
         if !node.hasDiskFailed { interruptSnapshot(node, isPower: isPower) }
@@ -33,7 +33,7 @@ extension SimulatedCluster {
             var loss = losses[node.random.index(losses.count)]
             if loss == .bySector, !plan.faults.contains(.sectorTorn) { loss = .everything }
             if loss == .everything, !plan.faults.contains(.sectorLost) { loss = .nothing }
-            node.disk.losePower(loss, &node.random, &counts)
+            node.disk.losePower(loss, &node.random, &world.counts)
         }
         faults.copyDisk(of: node)
         node.lastMemberships = node.memberships
@@ -50,23 +50,23 @@ extension SimulatedCluster {
         node.hasDiskFailed = false
         node.crashesInOperation = false
         node.isStarted = false
-        queue.add(
+        world.queue.add(
             .restart(node.index),
-            at: after(node.random.draw(10 * millisecond...2_000 * millisecond)))
+            at: world.after(node.random.draw(10 * millisecond...2_000 * millisecond)))
     }
 
     /// Schedules a crash, which is a power loss in six of ten cases.
     func scheduleCrash(of node: SimulatedNode, within time: UInt64) {
         let isPower = node.random.happens(600_000) && plan.faults.contains(.powerLost)
-        let moment = after(node.random.draw(0...time))
-        queue.add(.crash(node.index, generation: node.generation, isPower: isPower), at: moment)
+        let moment = world.after(node.random.draw(0...time))
+        world.queue.add(.crash(node.index, generation: node.generation, isPower: isPower), at: moment)
     }
 
     /// The crash interrupts the operation: part of it has reached the page cache.
     func interrupt(_ action: DiskAction, _ node: SimulatedNode, isPower: Bool) {
         switch action {
         case .write(let file, let offset, let slices, _):
-            if node.isStarted, file.folder != .snapshot { node.noteUnconfirmed(action, table) }
+            if node.isStarted, file.folder != .snapshot { node.noteUnconfirmed(action, oracle.table) }
             let total = slices.reduce(0) { $0 + $1.count }
             let limit = node.random.happens(600_000) ? total : node.random.index(total + 1)
             node.disk.write(file, at: Int(offset), slices, limit: limit)
@@ -93,7 +93,8 @@ extension SimulatedCluster {
         guard !node.isUp, node.health != .unusable else { return }
         try faults.checkMissingFolders(of: node)
         let read: RecoveryResult
-        let disk = StartingDisk(node.disk, failingAfter: hasFaults ? faults.readFaults.next() : nil, bug)
+        let disk = StartingDisk(
+            node.disk, failingAfter: world.hasFaults ? faults.readFaults.next() : nil, plan.bug)
         do throws(RecoveryError) {
             read = try recoverWithNewIncarnation(node, from: disk)
             node.loadsDifferentState = false
@@ -104,7 +105,7 @@ extension SimulatedCluster {
                 throw Violation("recovery: node \(node.id) does not start: \(error)")
             }
             node.health = .unusable
-            return line(node, "does not start: \(error)")
+            return world.line(node, "does not start: \(error)")
         }
         if read.recovered.cluster == nil, try faults.awaitsJoin(node) { return }
         try checkers.checkRecovered(node, read)
@@ -112,7 +113,7 @@ extension SimulatedCluster {
         // Rule 2: each start has a higher incarnation number than any earlier start that sent a message.
         guard
             read.recovered.incarnation > node.lastActiveIncarnation || node.health != .healthy
-                || bug == .keepIncarnation
+                || plan.bug == .keepIncarnation
         else {
             throw Violation(
                 "incarnation: node \(node.id) starts again as incarnation \(read.recovered.incarnation)")
@@ -134,12 +135,12 @@ extension SimulatedCluster {
             Service(
                 settings, replica, read.journal,
                 Scrubber(scrubSettings, replacing: read.recovered.unneededCorruption),
-                addresses: AnyAddress(), now: node.clock(at: now)), frontendSettings(node),
+                addresses: AnyAddress(), now: node.clock(at: world.now)), frontendSettings(node),
             node.installation.hasTokensFile ? SimulatedNetwork.credentials : AccessCredentials())
         node.process?.host.nanosecondsPerReading = node.random.happens(200_000) ? 400_000 : 0
         describePeers(to: node)
         let found = read.recovered
-        line(
+        world.line(
             node,
             "starts, incarnation \(found.incarnation) last \(found.last) commit \(found.commit)"
                 + (node.knowsCorruption ? " with a corrupted log" : "")
@@ -194,7 +195,9 @@ extension SimulatedCluster {
         settings.appendDelay = .milliseconds(10)
         settings.snapshotBytesPerSecond = 8 << 20
         settings.checkpointInterval = Self.checkpointInterval
-        if hasFaults, let storeBytesMax = checkers.storeBytesMax { settings.storeBytesMax = storeBytesMax }
+        if world.hasFaults, let storeBytesMax = checkers.storeBytesMax {
+            settings.storeBytesMax = storeBytesMax
+        }
         if plan.seed >> 9 & 1 == 0 {
             settings.versionBytesMax = 2_000 << ((plan.seed >> 10 & 3) + (node.id.rawValue & 1))
         }
@@ -205,7 +208,7 @@ extension SimulatedCluster {
     private func origin(_ node: SimulatedNode, _ read: RecoveryResult) -> Replica.RecoveredState {
         let recovered = read.recovered
         var incarnation = recovered.incarnation
-        if bug == .keepIncarnation {
+        if plan.bug == .keepIncarnation {
             incarnation = node.incarnationStep ?? incarnation
             node.incarnationStep = incarnation
         }
@@ -214,13 +217,17 @@ extension SimulatedCluster {
             snapshot: read.snapshot,
             base: recovered.base, runs: recovered.runs, commit: recovered.commit, tail: recovered.tail,
             replay: read.replay, isCorrupted: recovered.corruption != nil, hasLostData: recovered.hasLostData)
-        bug?.spoil(&origin, of: node.health, in: clusterID)
+        plan.bug?.spoil(&origin, of: node.health, in: oracle.clusterID)
         return origin
+    }
+
+    func inspect(_ node: SimulatedNode, on disk: StartingDisk) throws(RecoveryError) -> RecoveryResult {
+        try recover(node, from: disk, applies: false)
     }
 
     /// Recovers a node from a disk. With `applies` false, entries are read for comparison only, and not
     /// applied.
-    func recover(
+    private func recover(
         _ node: SimulatedNode, from disk: StartingDisk, incarnationStep: UInt64 = 1, applies: Bool = true
     ) throws(RecoveryError) -> RecoveryResult {
         var settings = JournalSettings()
@@ -243,8 +250,8 @@ extension SimulatedCluster {
             node.loadsDifferentState ? store.withOtherHash : store,
             in: snapshot?.configuration.membership.roster.format, checkpointsEvery: Self.checkpointInterval)
         // A snapshot covers committed entries only.
-        var log = table.records(upTo: snapshot?.id.index ?? .zero)
-        let skips = bug == .skipEntry
+        var log = oracle.table.records(upTo: snapshot?.id.index ?? .zero)
+        let skips = plan.bug == .skipEntry
         let (journal, recovered) = try Journal.recover(
             node: node.id, settings: settings, snapshot: snapshot?.id,
             corrupted: newest.corrupted.map(\.id), incarnationStep: Incarnation(incarnationStep), from: disk

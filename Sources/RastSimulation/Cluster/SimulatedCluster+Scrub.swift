@@ -28,10 +28,10 @@ extension SimulatedCluster {
             guard node.flipped.all.contains(finding.file) else {
                 throw Violation("scrub: node \(node.id) finds without a fault that \(finding)")
             }
-            line(node, "finds that \(finding)")
+            world.line(node, "finds that \(finding)")
         case .repaired(let file):
-            counts.count(.fileRepaired)
-            line(node, "has replaced \(file)")
+            world.counts.count(.fileRepaired)
+            world.line(node, "has replaced \(file)")
         case .passCompleted: try checkScrubbed(node)
         case .replaceSnapshot, .replaceLog: return
         }

@@ -11,7 +11,7 @@ extension SimulatedCluster {
     /// The worker writes a snapshot, one file operation at a time.
     func take(_ metadata: SnapshotMetadata, of store: Store, on node: SimulatedNode) {
         node.snapshotTask = SnapshotWriter(metadata, of: store)
-        counts.count(.snapshotTaken)
+        world.counts.count(.snapshotTaken)
         scheduleAfterDiskTime(.work, on: node)
         crashSoon(node, within: 8)
     }
@@ -19,7 +19,7 @@ extension SimulatedCluster {
     /// Schedules a crash with a higher probability: snapshots are short, and random crashes would rarely hit
     /// them.
     private func crashSoon(_ node: SimulatedNode, within milliseconds: UInt64) {
-        guard hasFaults, node.random.happens(profile.crashInSnapshot) else { return }
+        guard world.hasFaults, node.random.happens(world.profile.crashInSnapshot) else { return }
         scheduleCrash(of: node, within: milliseconds * millisecond)
     }
 
@@ -30,18 +30,18 @@ extension SimulatedCluster {
         let action = snapshotTask.next()
         node.snapshotTask = snapshotTask
         guard let action else { return try finishTaking(snapshotTask, node) }
-        if hasFaults, case .write = action, node.random.happens(profile.full / 8) {
-            counts.count(.diskFull)
+        if world.hasFaults, case .write = action, node.random.happens(world.profile.full / 8) {
+            world.counts.count(.diskFull)
             node.snapshotTask = nil
             interrupt(action, node, isPower: false)
             return try complete(.snapshotFailed(snapshotTask.id, reason: "a fault"), node)
         }
-        trace.begin(now)
-        trace.node(node.index)
-        trace.text("worker did ")
-        trace.operation(action)
-        trace.end()
-        node.disk.perform(action, bug)
+        world.trace.begin(world.now)
+        world.trace.node(node.index)
+        world.trace.text("worker did ")
+        world.trace.operation(action)
+        world.trace.end()
+        node.disk.perform(action, plan.bug)
         try recordDurable(action, node)
         scheduleAfterDiskTime(.work, on: node)
     }
@@ -79,20 +79,21 @@ extension SimulatedCluster {
         guard var snapshotTask = node.snapshotTask else { return }
         if snapshotTask.isWritten { _ = try? snapshotTask.verify(node.disk) }
         guard let action = snapshotTask.next() else { return }
-        counts.count(.crashedInSnapshot)
+        world.counts.count(.crashedInSnapshot)
         interrupt(action, node, isPower: isPower)
     }
 
     /// The member has installed a snapshot, which now replaces the beginning of its log.
     func installed(_ id: EntryID, on node: SimulatedNode, discardsLog: Bool) throws(Violation) {
-        counts.count(.snapshotInstalled)
+        world.counts.count(.snapshotInstalled)
         crashSoon(node, within: 12)
         let index = Int(id.index.rawValue)
-        guard index <= table.committed.count, table.committed[index - 1].record.term == id.term.rawValue
+        guard index <= oracle.table.committed.count,
+            oracle.table.committed[index - 1].record.term == id.term.rawValue
         else {
             throw Violation("snapshot: node \(node.id) installs \(id), which is not committed")
         }
-        node.log.install(id, table, discardsLog: discardsLog)
+        node.log.install(id, oracle.table, discardsLog: discardsLog)
         node.checkedIndex = max(node.checkedIndex, index)
         try checkers.checkState(node, at: index)
     }

@@ -10,58 +10,32 @@ internal import RastWire
 /// thread.
 ///
 /// Create one for each run, and call ``run()`` once.
-final class SimulatedCluster {
+final class SimulatedCluster: NodeProcesses {
     let plan: SimulationPlan
-    var now: UInt64 = 0
-    var queue = EventQueue<SimulationEvent>()
-    var random: Random
-    var profile: FaultProfile
-    var counts = FaultCounts()
-    var trace: Trace
     let nodes: [SimulatedNode]
-    var table = EntryTable()
-    var bug: InjectedBug? { plan.bug }
+    let world: SimulatedWorld
+    let oracle = Oracle()
+    let availability: Availability
+    private(set) lazy var checkers = Checkers(plan, nodes, world, oracle, availability, self)
+    private(set) lazy var network = SimulatedNetwork(plan, nodes, world, oracle, availability, self, checkers)
+    private(set) lazy var workloads = Workloads(plan, nodes, world, oracle, availability, network)
+    private(set) lazy var faults = FaultInjector(
+        plan, nodes, world, oracle, availability, self, network, workloads)
+    private(set) lazy var endChecks = EndChecks(nodes, world, oracle, self, checkers, workloads, faults)
 
-    /// The state that the committed entries define.
-    var model = ReferenceModel()
-    /// A violation found where the code could not throw it; the next step throws it.
-    var pendingViolation: Violation?
-
-    private(set) lazy var network = SimulatedNetwork(of: self)
-    private(set) lazy var faults = FaultInjector(of: self)
-    private(set) lazy var workloads = Workloads(of: self)
-    private(set) lazy var checkers = Checkers(of: self)
-
-    /// Whether a node was made to start with a different state. Snapshots may have spread that state since.
-    var stateWasChanged = false
-
-    /// Whether faults are still injected.
-    var hasFaults = true
-    var faultsEnd: UInt64
-    /// Clients make new calls until this time.
-    var runEnd: UInt64
-    var clusterID: ClusterID?
     /// Whether all nodes know each other. Before that, the first node is a cluster of its own (``grow()``).
     var isGrown: Bool
-    let startsWithOneNode: Bool
 
     init(_ plan: SimulationPlan, trace: Trace) {
         self.plan = plan
-        var random = Random(seed: plan.seed)
-        profile = FaultProfile.drawn(from: &random, only: plan.faults)
-        // The last tenth to quarter of the time is without faults.
-        faultsEnd = plan.milliseconds * random.draw(750...900) * (millisecond / 1_000)
-        runEnd = plan.milliseconds * millisecond
-        self.trace = trace
-        var nodes: [SimulatedNode] = []
-        for index in 0..<plan.nodes { nodes.append(SimulatedNode(index: index, random: random.fork())) }
-        self.nodes = nodes
-        startsWithOneNode = plan.nodes >= 3 && plan.seed % 8 == 2 && !plan.changesMembers
-        isGrown = !startsWithOneNode
-        self.random = random
+        world = SimulatedWorld(plan, trace: trace)
+        nodes = (0..<plan.nodes).map { [world] in SimulatedNode(index: $0, random: world.random.fork()) }
+        availability = Availability(nodeCount: plan.nodes)
+        isGrown = !plan.startsWithOneNode
+        network.clients = workloads
         workloads.drawClients()
-        faults.lastingFault = LastingFault.drawn(for: plan, from: &self.random)
-        if faults.lastingFault != nil { profile.disable() }
+        availability.lastingFault = LastingFault.drawn(for: plan, from: &world.random)
+        if availability.lastingFault != nil { world.profile.disable() }
     }
 
     /// Runs the plan until it ends or a check fails.
@@ -69,66 +43,59 @@ final class SimulatedCluster {
         var violation: Violation?
         do throws(Violation) {
             try begin()
-            while !checkers.hasEnded, let (time, event) = queue.next() {
-                now = time
+            while !endChecks.hasEnded, let (time, event) = world.queue.next() {
+                world.now = time
                 try handle(event)
-                if !hasFaults { try checkers.checkEnd() }
+                if !world.hasFaults { try endChecks.checkEnd() }
             }
-            try checkers.checkHistory()
+            try endChecks.checkHistory()
             try faults.checkAvailability()
         } catch {
             violation = error
-            violation?.time = now
+            violation?.time = world.now
         }
         return SimulationReport(
-            plan: plan, violation: violation, traceHash: trace.hash, events: trace.count,
-            lastLines: trace.last, faults: counts.counts, milliseconds: now / millisecond,
-            committed: table.committed.count, terms: UInt64(max(0, table.highestTerm - 1)),
+            plan: plan, violation: violation, traceHash: world.trace.hash, events: world.trace.count,
+            lastLines: world.trace.last, faults: world.counts.counts, milliseconds: world.now / millisecond,
+            committed: oracle.table.committed.count, terms: UInt64(max(0, oracle.table.highestTerm - 1)),
             calls: workloads.history.calls.count, answered: workloads.history.answeredCount,
             workloadRequests: workloads.workloadClients.reduce(0) { $0 + Int($1.requestNumber) },
-            watchedEvents: model.receivedEventCount,
-            isQuiet: faults.lastingFault != nil, hasGrown: isGrown && startsWithOneNode,
-            searches: violation == nil ? Workloads.keys.count : 0, undecided: checkers.undecided,
-            failovers: faults.availability.failovers)
+            watchedEvents: oracle.model.receivedEventCount,
+            isQuiet: availability.lastingFault != nil, hasGrown: isGrown && plan.startsWithOneNode,
+            searches: violation == nil ? Workloads.keys.count : 0, undecided: endChecks.undecided,
+            failovers: availability.failovers)
     }
 
     private func begin() throws(Violation) {
-        if faults.mixesVersions { for node in nodes { node.installation.format = .first } }
-        if faults.mixesVersions || faults.changesMembers { queue.add(.operatorStep, at: 1_000 * millisecond) }
+        if plan.mixesVersions { for node in nodes { node.installation.format = .first } }
+        if plan.mixesVersions || plan.hasMemberChanges {
+            world.queue.add(.operatorStep, at: 1_000 * millisecond)
+        }
         if isGrown {
-            for node in nodes { queue.add(.restart(node.index), at: random.draw(0...500 * millisecond)) }
+            for node in nodes {
+                world.queue.add(.restart(node.index), at: world.random.draw(0...500 * millisecond))
+            }
         } else {
             startWithOneNode()
         }
-        queue.add(.startCalls, at: random.draw(0...millisecond * 800))
+        world.queue.add(.startCalls, at: world.random.draw(0...millisecond * 800))
         for client in workloads.workloadClients {
-            queue.add(.workloadStep(client.index), at: random.draw(0...millisecond * 3_000))
+            world.queue.add(.workloadStep(client.index), at: world.random.draw(0...millisecond * 3_000))
         }
         for client in workloads.etcdClients {
-            queue.add(.etcdStep(client.index), at: random.draw(0...3_000_000_000))
+            world.queue.add(.etcdStep(client.index), at: world.random.draw(0...3_000_000_000))
         }
         for client in workloads.tokenClients {
-            queue.add(.tokenStep(client.index), at: random.draw(0...9_000_000_000))
+            world.queue.add(.tokenStep(client.index), at: world.random.draw(0...9_000_000_000))
         }
         for watcher in workloads.watchers {
-            queue.add(.watcherStep(watcher.index), at: random.draw(0...900_000_000))
+            world.queue.add(.watcherStep(watcher.index), at: world.random.draw(0...900_000_000))
         }
-        if faults.lastingFault == nil {
-            queue.add(.nodeFault, at: random.draw(0...profile.faultIntervalMax))
+        if availability.lastingFault == nil {
+            world.queue.add(.nodeFault, at: world.random.draw(0...world.profile.faultIntervalMax))
         } else {
-            queue.add(.stepLastingFault(0), at: faults.lastingFaultStart)
+            world.queue.add(.stepLastingFault(0), at: faults.lastingFaultStart)
         }
-    }
-
-    func after(_ time: UInt64) -> UInt64 { now + time }
-
-    /// Adds a line to the trace.
-    func line(_ node: SimulatedNode?, _ text: @autoclosure () -> String) {
-        guard trace.isEnabled else { return }
-        trace.begin(now)
-        if let node { trace.node(node.index) }
-        trace.text(text())
-        trace.end()
     }
 
     private func handle(_ event: SimulationEvent) throws(Violation) {
@@ -144,7 +111,7 @@ final class SimulatedCluster {
         case .crash(let index, let generation, let isPower):
             if nodes[index].generation == generation { crash(nodes[index], isPower: isPower) }
         case .restart(let index): try restart(nodes[index])
-        case .pause(let index): if hasFaults { faults.pause(nodes[index]) }
+        case .pause(let index): if world.hasFaults { faults.pause(nodes[index]) }
         case .wake(let index): try faults.wake(nodes[index])
         case .heal(let number): faults.heal(number)
         case .nodeFault: try faults.injectNodeFault()
@@ -179,7 +146,7 @@ final class SimulatedCluster {
         case .scrub(let read): try complete(.scrubbed(read.carryOut(on: node.disk)), node)
         case .leaderEnded:
             updateClock(of: node)
-            line(node, "concludes that its leader has ended")
+            world.line(node, "concludes that its leader has ended")
             node.process?.replica.leaderEnded()
             try endIterationSoon(node)
         }
@@ -193,7 +160,7 @@ final class SimulatedCluster {
     }
 
     func schedule(_ event: ProcessEvent, on node: SimulatedNode, after time: UInt64) {
-        queue.add(.process(node.index, generation: node.generation, event), at: after(time))
+        world.queue.add(.process(node.index, generation: node.generation, event), at: world.after(time))
     }
 
     /// Events for a paused process wait, as in the kernel's buffers.
@@ -208,8 +175,8 @@ final class SimulatedCluster {
     /// have no data.
     func startWithOneNode() {
         for node in nodes.dropFirst() { node.health = .lostData }
-        queue.add(.restart(0), at: random.draw(0...500 * millisecond))
-        queue.add(.grow, at: random.draw(1_000 * millisecond...3_000 * millisecond))
+        world.queue.add(.restart(0), at: world.random.draw(0...500 * millisecond))
+        world.queue.add(.grow, at: world.random.draw(1_000 * millisecond...3_000 * millisecond))
     }
 
     /// Restarts the first node with all nodes in its configuration, and starts the others. The leader admits
@@ -219,13 +186,13 @@ final class SimulatedCluster {
     func grow() {
         let isReady = plan.seed % 16 == 2 ? nodes[0].durable.log.count > 1 : nodes[0].durable.snapshot != nil
         guard nodes[0].isUp, isReady else {
-            return queue.add(.grow, at: after(100 * millisecond))
+            return world.queue.add(.grow, at: world.after(100 * millisecond))
         }
         isGrown = true
-        line(nil, "the other nodes are configured")
+        world.line(nil, "the other nodes are configured")
         crash(nodes[0], isPower: false)
         for node in nodes.dropFirst() {
-            queue.add(.restart(node.index), at: after(random.draw(0...3_000 * millisecond)))
+            world.queue.add(.restart(node.index), at: world.after(world.random.draw(0...3_000 * millisecond)))
         }
     }
 }

@@ -20,70 +20,42 @@ enum LastingFault: Int, CaseIterable {
     }
 }
 
-/// Measurements during and after a lasting fault.
-struct AvailabilityRecord {
-    /// Whether the fault is active.
-    var isActive = false
-    /// Nearly all calls are reads. An isolated node then stays up to date, and could win an election.
-    var isReadMostly = false
-    /// Nodes that clients call while the fault is active.
-    var reachable: [Int] = []
-    /// When a read error last kept a node from starting. The first election needs all nodes.
-    var refusedStartAt: UInt64 = 0
-    /// Elections won while the fault was active.
-    var elections = 0
-    /// Calls that began while the fault was active.
-    var calls: [(number: Int, time: UInt64)] = []
-    /// When the leader was killed, and its term.
-    var killed: (at: UInt64, term: Term)?
-    /// Time from each kill to the next acknowledged write, in milliseconds.
-    var failovers: [UInt64] = []
-    /// The last term with a leader at the end of the fault.
-    var termAtEnd: Int?
-}
-
 extension FaultInjector {
     static let electionsMax = 2
     static let servedMinPerCent = 95
-    /// After the leader is killed, a write is acknowledged within this time.
-    static let failoverMax: UInt64 = 4_000 * millisecond
 
-    var lastingFaultStart: UInt64 { cluster.runEnd / 10 }
-    private var lastingFaultEnd: UInt64 { cluster.runEnd / 4 * 3 }
-
-    func anyNode(_ random: inout Random) -> Int {
-        availability.reachable.isEmpty
-            ? random.index(nodes.count) : availability.reachable[random.index(availability.reachable.count)]
-    }
+    var lastingFaultStart: UInt64 { world.runEnd / 10 }
+    private var lastingFaultEnd: UInt64 { world.runEnd / 4 * 3 }
 
     func stepLastingFault(_ step: Int) throws(Violation) {
-        guard let lastingFault else { return }
-        guard now < lastingFaultEnd else { return try endLastingFault() }
+        guard let lastingFault = availability.lastingFault else { return }
+        guard world.now < lastingFaultEnd else { return try endLastingFault() }
         guard let leader = workingLeader else {
-            guard step > 0 || now < availability.refusedStartAt + 2 * lastingFaultStart else {
-                throw Violation("availability: no leader \(now / 1_000_000_000) s after the start")
+            guard step > 0 || world.now < availability.refusedStartAt + 2 * lastingFaultStart else {
+                throw Violation("availability: no leader \(world.now / 1_000_000_000) s after the start")
             }
-            return queue.add(.stepLastingFault(step), at: after(50 * millisecond))
+            return world.queue.add(.stepLastingFault(step), at: world.after(50 * millisecond))
         }
         if step == 0 {
             availability.isActive = true
-            availability.isReadMostly = random.happens(500_000) && lastingFault != .leaderKilled
+            availability.isReadMostly = world.random.happens(500_000) && lastingFault != .leaderKilled
         }
         if lastingFault == .leaderKilled {
             try noteFailover()
-            availability.killed = (now, leader.process?.replica.raft.term ?? .zero)
-            cluster.crash(leader, isPower: false)
-            queue.add(.stepLastingFault(step + 1), at: min(after(7_000 * millisecond), lastingFaultEnd))
+            availability.killed = (world.now, leader.process?.replica.raft.term ?? .zero)
+            processes.crash(leader, isPower: false)
+            world.queue.add(
+                .stepLastingFault(step + 1), at: min(world.after(7_000 * millisecond), lastingFaultEnd))
         } else {
             cutOff(lastingFault, leader)
-            queue.add(.stepLastingFault(1), at: lastingFaultEnd)
+            world.queue.add(.stepLastingFault(1), at: lastingFaultEnd)
         }
     }
 
     private func cutOff(_ lastingFault: LastingFault, _ leader: SimulatedNode) {
         let others = nodes.indices.filter { $0 != leader.index }
         // In half of the runs, the leader.
-        let one = random.happens(500_000) ? leader.index : others[random.index(others.count)]
+        let one = world.random.happens(500_000) ? leader.index : others[world.random.index(others.count)]
         var affected = [one]
         switch lastingFault {
         case .leaderKilled: affected = []
@@ -91,12 +63,12 @@ extension FaultInjector {
         case .outboundCut: cutLinks { from, _ in from == one }
         case .nodeIsolated: cutLinks { $0 == one || $1 == one }
         case .pairCut:
-            affected.append((one + 1 + random.index(nodes.count - 1)) % nodes.count)
+            affected.append((one + 1 + world.random.index(nodes.count - 1)) % nodes.count)
             cutLinks { affected.contains($0) && affected.contains($1) }
         }
         availability.reachable = nodes.indices.filter { !affected.contains($0) }
         for client in workloads.clients where !availability.reachable.contains(client.node) {
-            client.node = anyNode(&client.random)
+            client.node = availability.anyNode(&client.random)
         }
         traceCuts()
     }
@@ -107,27 +79,21 @@ extension FaultInjector {
         availability.reachable = []
         let isHealed = network.cutLinks.contains(true)
         endFaults()
-        if isHealed, workingLeader != nil { availability.termAtEnd = table.highestTerm }
-    }
-
-    /// Records the first write that a later leader acknowledges after a kill.
-    func noteWritten(_ entry: EntryID) {
-        guard let killed = availability.killed, entry.term > killed.term,
-            now - killed.at < Self.failoverMax
-        else { return }
-        availability.failovers.append((now - killed.at) / millisecond)
-        availability.killed = nil
+        if isHealed, workingLeader != nil { availability.termAtEnd = oracle.table.highestTerm }
     }
 
     private func noteFailover() throws(Violation) {
-        guard let killed = availability.killed, now - killed.at >= Self.failoverMax else { return }
+        guard let killed = availability.killed, world.now - killed.at >= Availability.failoverMax else {
+            return
+        }
         throw Violation(
-            "availability: no write in \(Self.failoverMax / 1_000_000) ms after the leader was killed")
+            "availability: no write in \(Availability.failoverMax / 1_000_000) ms after the leader was killed"
+        )
     }
 
     /// Checks the measurements at the end of the run.
     func checkAvailability() throws(Violation) {
-        guard let lastingFault else { return }
+        guard let lastingFault = availability.lastingFault else { return }
         guard lastingFault == .leaderKilled || availability.elections <= Self.electionsMax else {
             throw Violation("availability: \(availability.elections) leaders elected during \(lastingFault)")
         }
@@ -145,7 +111,7 @@ extension FaultInjector {
             throw Violation(
                 "availability: \(served.count) of \(calls.count) calls served during \(lastingFault)")
         }
-        if let term = availability.termAtEnd, table.highestTerm != term {
+        if let term = availability.termAtEnd, oracle.table.highestTerm != term {
             throw Violation("availability: a node that came back after \(lastingFault) changed the leader")
         }
     }

@@ -45,20 +45,16 @@ extension SimulatedNode {
 }
 
 extension FaultInjector {
-    var changesMembers: Bool {
-        plan.faults.contains(.membersChanged) && (plan.changesMembers || plan.seed % 8 == 3)
-    }
-
     /// Whether a request may still change the members.
     var hasMemberRequests: Bool {
         admin.requests.suffix(200).contains { !$0.isAnswered && nodes[$0.node].generation == $0.generation }
     }
 
     func operatorStep() throws(Violation) {
-        queue.add(.operatorStep, at: after(random.draw(millisecond...1_200 * millisecond)))
-        if mixesVersions { changeVersion() }
-        guard changesMembers, let members = admin.committed?.membership else { return }
-        guard hasFaults else {
+        world.queue.add(.operatorStep, at: world.after(world.random.draw(millisecond...1_200 * millisecond)))
+        if plan.mixesVersions { changeVersion() }
+        guard plan.hasMemberChanges, let members = admin.committed?.membership else { return }
+        guard world.hasFaults else {
             // All nodes return, so that the end of the run checks them too.
             for node in nodes where !members.contains(node.id) {
                 try submit(.add(node.id, node.urls, isVoter: false))
@@ -70,26 +66,30 @@ extension FaultInjector {
         guard nodes.allSatisfy({ $0.isHealthy || $0.health == .lostData || !members.contains($0.id) }) else {
             return
         }
-        let node = nodes[random.index(nodes.count)]
-        if random.happens(150_000) { return members.contains(node.id) ? move(node) : reinstall(node) }
-        for _ in 0...random.index(3) { try submit(drawRequest(members)) }
+        let node = nodes[world.random.index(nodes.count)]
+        if world.random.happens(150_000) { return members.contains(node.id) ? move(node) : reinstall(node) }
+        for _ in 0...world.random.index(3) { try submit(drawRequest(members)) }
     }
 
     /// A member that has lost its disk before its move was in the log is an empty node at another address. It
     /// is admitted only by a leader that still remembers the move (rule 1), or else after a request.
     private func isStranded(_ node: SimulatedNode, in members: Membership) -> Bool {
         guard node.health == .lostData, let record = members.roster[node.id] else { return false }
-        return record.urls != node.urls && now >= checkers.recoveryStart + 5_000 * millisecond
+        return record.urls != node.urls && world.now >= world.recoveryStart + 5_000 * millisecond
     }
 
     private func drawRequest(_ members: Membership) -> MemberRequest {
-        let node = nodes[random.index(nodes.count)]
-        let other = nodes[random.index(nodes.count)]
-        if members.isVoter(node.id) { return random.happens(600_000) ? .remove(node.id) : .demote(node.id) }
+        let node = nodes[world.random.index(nodes.count)]
+        let other = nodes[world.random.index(nodes.count)]
+        if members.isVoter(node.id) {
+            return world.random.happens(600_000) ? .remove(node.id) : .demote(node.id)
+        }
         guard node.health != .corrupted, node.health != .unusable else { return .remove(node.id) }
-        if random.happens(300_000) { return .replace(other.id, by: node.id, node.urls) }
-        if members.contains(node.id) { return random.happens(800_000) ? .promote(node.id) : .remove(node.id) }
-        return .add(node.id, node.urls, isVoter: random.happens(700_000))
+        if world.random.happens(300_000) { return .replace(other.id, by: node.id, node.urls) }
+        if members.contains(node.id) {
+            return world.random.happens(800_000) ? .promote(node.id) : .remove(node.id)
+        }
+        return .add(node.id, node.urls, isVoter: world.random.happens(700_000))
     }
 
     /// Sends the request to each node that takes itself for the leader.
@@ -101,12 +101,12 @@ extension FaultInjector {
             case .promote(let id): permit(id, joining: false, voting: true)
             case .replace, .demote, .remove, .join: break
             }
-            cluster.line(node, "is asked to \(request)")
+            world.line(node, "is asked to \(request)")
             let ticket = TicketOwner.admin.ticket(admin.requests.count)
             admin.requests.append(.init(request: request, node: node.index, generation: node.generation))
-            cluster.updateClock(of: node)
-            try cluster.execute(.changeMembers(request, isForced: false), for: ticket, on: node)
-            try cluster.endIterationSoon(node)
+            processes.updateClock(of: node)
+            try processes.execute(.changeMembers(request, isForced: false), for: ticket, on: node)
+            try processes.endIterationSoon(node)
         }
     }
 
@@ -123,20 +123,20 @@ extension FaultInjector {
                 $0.isHealthy && (!members.contains($0.id) || members.roster[$0.id]?.urls == $0.urls)
             })
         else { return }
-        counts.count(.memberMoved)
+        world.counts.count(.memberMoved)
 
-        cluster.crash(node, isPower: false)
+        processes.crash(node, isPower: false)
         node.installation.moves += 1
-        cluster.line(node, "moves to \(node.url)")
+        world.line(node, "moves to \(node.url)")
     }
 
     /// Deletes the data of a removed node. It returns with its old `--peers`, or with `--join`.
     private func reinstall(_ node: SimulatedNode) {
         guard isSettled, node.health != .unusable else { return }
-        cluster.crash(node, isPower: false)
+        processes.crash(node, isPower: false)
         becomeEmpty(node)
 
-        node.installation.isJoining = random.happens(600_000)
+        node.installation.isJoining = world.random.happens(600_000)
     }
 
     /// Whether all members durably have the last committed configuration, and no change is under way.
@@ -155,7 +155,7 @@ extension FaultInjector {
     func awaitsJoin(_ node: SimulatedNode) throws(Violation) -> Bool {
         guard node.installation.isJoining, node.installation.joined == nil else { return false }
         try submit(.join(JoinRequest(node: node.id, urls: node.urls, isVoter: false)))
-        queue.add(.restart(node.index), at: after(400 * millisecond))
+        world.queue.add(.restart(node.index), at: world.after(400 * millisecond))
         return true
     }
 
@@ -169,7 +169,7 @@ extension FaultInjector {
         guard !sent.isAnswered else { throw Violation("members: \(sent.request) is answered twice") }
         admin.requests[number].isAnswered = true
         guard let outcome, let raft = nodes[sent.node].process?.replica.raft else { return }
-        counts.count(.membersChanged)
+        world.counts.count(.membersChanged)
         let configuration = raft.configuration(at: raft.commit)
         let members = configuration.membership
         let isFulfilled: Bool
@@ -180,7 +180,7 @@ extension FaultInjector {
         case .remove(let id): isFulfilled = !members.contains(id)
         case .replace(let id, _, _): isFulfilled = members.contains(id) == (outcome == .replacing)
         case .join(let request):
-            guard let id = request.node, let cluster = cluster.clusterID else { return }
+            guard let id = request.node, let cluster = oracle.clusterID else { return }
             nodes[Int(id.rawValue) - 1].installation.joined = ReportedMembers(
                 cluster: cluster, configuration: configuration)
             isFulfilled = members.contains(id)
@@ -194,7 +194,7 @@ extension FaultInjector {
         let new = raft.configuration(at: raft.commit)
         guard new.index > admin.committed?.index ?? .zero else { return }
         defer { admin.committed = new }
-        guard let before = admin.committed?.membership, changesMembers else { return }
+        guard let before = admin.committed?.membership, plan.hasMemberChanges else { return }
         func votes(_ id: NodeID, _ members: Membership) -> Bool {
             members.isVoter(id) || members.rising.contains(id)
         }

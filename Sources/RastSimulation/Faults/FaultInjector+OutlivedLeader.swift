@@ -38,23 +38,24 @@ extension FaultInjector {
         guard outlivedLeader == nil, nodes.count >= 5, let leader = workingLeader,
             let term = leader.process?.replica.raft.term
         else { return }
-        let witness = (leader.index + 1 + random.index(nodes.count - 1)) % nodes.count
+        let witness = (leader.index + 1 + world.random.index(nodes.count - 1)) % nodes.count
         outlivedLeader = OutlivedLeader(
-            leader: leader.index, witness: witness, term: term, end: after(1_500 * millisecond))
-        cluster.line(leader, "continues to lead, and reaches only node \(witness + 1)")
-        leader.setClock(rate: random.draw(10...60), at: now)
+            leader: leader.index, witness: witness, term: term, end: world.after(1_500 * millisecond))
+        world.line(leader, "continues to lead, and reaches only node \(witness + 1)")
+        leader.setClock(rate: world.random.draw(10...60), at: world.now)
         connect { from, to in Self.isWithin([leader.index, witness], from, to) }
-        queue.add(.outlivedLeader, at: after(random.draw(50 * millisecond...500 * millisecond)))
+        world.queue.add(
+            .outlivedLeader, at: world.after(world.random.draw(50 * millisecond...500 * millisecond)))
     }
 
     /// Starts the next phase once its condition holds.
     func continueOutlivedLeader() {
-        guard let outlivedLeader, hasFaults else { return }
-        guard now < outlivedLeader.end, let raft = nodes[outlivedLeader.leader].process?.replica.raft,
+        guard let outlivedLeader, world.hasFaults else { return }
+        guard world.now < outlivedLeader.end, let raft = nodes[outlivedLeader.leader].process?.replica.raft,
             raft.role == .leader,
             raft.term == outlivedLeader.term
         else { return endOutlivedLeader() }
-        queue.add(.outlivedLeader, at: after(Self.phaseCheckInterval))
+        world.queue.add(.outlivedLeader, at: world.after(Self.phaseCheckInterval))
         let leader = nodes[outlivedLeader.leader]
         switch outlivedLeader.phase {
         case .withWitness:
@@ -62,8 +63,8 @@ extension FaultInjector {
             guard let replicated = witness?.match, replicated > raft.commit else { return }
             self.outlivedLeader?.replicated = replicated
             self.outlivedLeader?.phase = .alone
-            self.outlivedLeader?.end = after(8_000 * millisecond)
-            cluster.line(leader, "reaches no node; its witness has entries up to \(replicated)")
+            self.outlivedLeader?.end = world.after(8_000 * millisecond)
+            world.line(leader, "reaches no node; its witness has entries up to \(replicated)")
             connect { from, to in from != outlivedLeader.leader && to != outlivedLeader.leader }
         case .alone:
             guard let successor = nodes.first(where: { leads($0, after: outlivedLeader.term) }),
@@ -72,16 +73,16 @@ extension FaultInjector {
             let candidates = nodes.indices.filter {
                 ![outlivedLeader.leader, outlivedLeader.witness, successor.index].contains($0)
             }
-            let third = candidates[random.index(candidates.count)]
+            let third = candidates[world.random.index(candidates.count)]
             guard eraseData(nodes[third]) else { return }
             self.outlivedLeader?.phase = .thirdLostData(third)
         case .thirdLostData(let third):
             guard nodes[third].wasReadmitted else { return }
             self.outlivedLeader?.phase = .thirdReadmitted
             // A normal clock again: the old leader soon steps down, and must commit nothing before.
-            leader.setClock(rate: 1_000, at: now)
-            cluster.line(leader, "reaches only node \(third + 1)")
-            counts.count(.leaderOutlived)
+            leader.setClock(rate: 1_000, at: world.now)
+            world.line(leader, "reaches only node \(third + 1)")
+            world.counts.count(.leaderOutlived)
             connect { from, to in Self.isWithin([outlivedLeader.leader, third], from, to) }
         case .thirdReadmitted: return
         }
@@ -97,7 +98,7 @@ extension FaultInjector {
     private func endOutlivedLeader() {
         guard let leader = outlivedLeader?.leader else { return }
         outlivedLeader = nil
-        nodes[leader].setClock(rate: 1_000, at: now)
+        nodes[leader].setClock(rate: 1_000, at: world.now)
         heal(partitionCount)
     }
 

@@ -26,7 +26,7 @@ extension FaultInjector {
     /// Not before the cluster has grown: if no other node answered later, the node could not know that there
     /// are others. The same applies to runs that change the members.
     func copyDisk(of node: SimulatedNode) {
-        guard profile.mayRollBack, !changesMembers, node.health == .healthy, node.isStarted,
+        guard world.profile.mayRollBack, !plan.hasMemberChanges, node.health == .healthy, node.isStarted,
             node.durable.term > 0,
             node.memberships.allSatisfy({ 2 * $0.voters.count > nodes.count }),
             node.diskCopy == nil || node.random.happens(250_000)
@@ -37,17 +37,17 @@ extension FaultInjector {
     /// Restarts the node with an older disk. It has lost acknowledged entries and votes, and does not know.
     func rollBack(_ node: SimulatedNode) {
         guard let copy = node.diskCopy, mayLoseNewestData(node) else { return }
-        counts.count(.diskRolledBack)
-        cluster.crash(node, isPower: false)
+        world.counts.count(.diskRolledBack)
+        processes.crash(node, isPower: false)
         node.replaceDisk(by: copy)
-        node.committedAtRollback = table.committed.count
+        node.committedAtRollback = oracle.table.committed.count
         node.lastLed = (0, .zero)
         node.forgottenIncarnation = node.lastActiveIncarnation
         node.lastActiveIncarnation = Incarnation(0)
-        cluster.line(node, "gets an older copy of its disk")
+        world.line(node, "gets an older copy of its disk")
         // It has forgotten votes. A leader of a newer term corrects that, but without one, two nodes could
         // win the same term.
-        queue.add(.restart(node.index), at: after(millisecond))
+        world.queue.add(.restart(node.index), at: world.after(millisecond))
     }
 
     /// Whether no data depends on this node alone: all others hold its whole log durably, and one of them
@@ -66,7 +66,7 @@ extension FaultInjector {
                 let written = other.durable.written
                 let campaigns = other.process.map { $0.replica.raft.role != .follower && !$0.leads } ?? false
                 return other.isHealthy && !campaigns && other.durable.term == term
-                    && written.count >= table.committed.count
+                    && written.count >= oracle.table.committed.count
                     && written.count >= node.durable.log.count
                     && written[node.durable.log.count - 1] == last
             }

@@ -13,42 +13,40 @@ extension FaultInjector {
             isEmpty && node === nodes.last && nodes.count > 2
             && record?.protection.contains(.tokensFile) == true
         if forgets {
-            counts.count(.tokensFileForgotten)
+            world.counts.count(.tokensFileForgotten)
             node.installation.hasLackedTokensFile = true
         }
         let wasForgotten = node.installation.hasLackedTokensFile && !node.installation.hasTokensFile
-        node.installation.hasTokensFile = network.hasTokensFile && !(hasFaults && (forgets || wasForgotten))
-    }
-
-    /// Whether all nodes begin with 0.1.0.
-    var mixesVersions: Bool {
-        plan.faults.contains(.versionChanged) && (plan.seed % 8 == 4 || plan.seed % 32 == 3)
+        node.installation.hasTokensFile =
+            plan.hasTokensFile && !(world.hasFaults && (forgets || wasForgotten))
     }
 
     /// Upgrades or downgrades one node. After the faults, the upgrade is completed.
     func changeVersion() {
-        let chosen = nodes[random.index(nodes.count)]
-        for node in hasFaults ? [chosen] : nodes {
+        let chosen = nodes[world.random.index(nodes.count)]
+        for node in world.hasFaults ? [chosen] : nodes {
             let isOld = node.installation.format < .newest
             // Restarts all the time would leave no time for a leader of mixed versions.
-            if hasFaults, random.happens(600_000) { continue }
-            guard isOld || hasFaults && random.happens(200_000) && node.disk.format == .first else {
+            if world.hasFaults, world.random.happens(600_000) { continue }
+            guard isOld || world.hasFaults && world.random.happens(200_000) && node.disk.format == .first
+            else {
                 continue
             }
-            counts.count(.versionChanged)
-            cluster.crash(node, isPower: false)
+            world.counts.count(.versionChanged)
+            processes.crash(node, isPower: false)
             // Some upgrades stop at a release in between.
             let between: FormatVersion = plan.seed % 16 == 4 ? .memberRecords : .versions
-            let upgraded = hasFaults && plan.seed % 8 == 4 && node.disk.format == .first ? between : .newest
+            let upgraded =
+                world.hasFaults && plan.seed % 8 == 4 && node.disk.format == .first ? between : .newest
             node.installation.format = isOld ? upgraded : .first
-            cluster.line(node, isOld ? "is upgraded" : "is downgraded")
+            world.line(node, isOld ? "is upgraded" : "is downgraded")
         }
     }
 
     /// The newest format of the version that starts. An older one would refuse a marked directory.
     func startingFormat(of node: SimulatedNode) -> FormatVersion {
         if node.installation.isJoining { node.installation.format = .newest }
-        if mixesVersions { node.installation.format = max(node.installation.format, node.disk.format) }
+        if plan.mixesVersions { node.installation.format = max(node.installation.format, node.disk.format) }
         node.installation.highestFormat = max(node.installation.highestFormat, node.installation.format)
         return node.installation.format
     }
@@ -60,7 +58,7 @@ extension FaultInjector {
             throw Violation("format: node \(node.id) has an entry of format \(format), which it cannot read")
         }
         // Dead members can be removed without them, and added ones may be of any version.
-        guard mixesVersions, !changesMembers else { return }
+        guard plan.mixesVersions, !plan.hasMemberChanges else { return }
         for other in nodes where other.installation.highestFormat < format {
             throw Violation("format: \(format) is written, although node \(other.id) never could read it")
         }
@@ -68,7 +66,8 @@ extension FaultInjector {
 
     /// The log's files get the bytes of format 2 only when a crash would leave the directory marked.
     func checkMark(before action: DiskAction, on node: SimulatedNode) throws(Violation) {
-        guard mixesVersions, node.health == .healthy, case .write(.segment, _, let slices, _) = action else {
+        guard plan.mixesVersions, node.health == .healthy, case .write(.segment, _, let slices, _) = action
+        else {
             return
         }
         let bytes = DurableState.bytes(of: slices)

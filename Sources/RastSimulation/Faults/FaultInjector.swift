@@ -5,50 +5,74 @@ internal import RastReplica
 internal import RastWire
 
 /// The faults of whole nodes, and the changes of members and versions.
-final class FaultInjector: SimulationPart {
+final class FaultInjector {
+    let plan: SimulationPlan
+    let nodes: [SimulatedNode]
+    let world: SimulatedWorld
+    let oracle: Oracle
+    let availability: Availability
+    unowned let processes: any NodeProcesses
+    let network: SimulatedNetwork
+    let workloads: Workloads
+
     lazy var readFaults = ReadFaults(seed: plan.seed, isWanted: plan.faults.contains(.readFailed))
     var partitionCount: UInt64 = 0
-    /// The only fault of an availability run (see ``LastingFault``); nil in runs with random faults.
-    var lastingFault: LastingFault?
-    var availability = AvailabilityRecord()
     var outlivedLeader: OutlivedLeader?
     var admin = MemberRequests()
 
+    init(
+        _ plan: SimulationPlan, _ nodes: [SimulatedNode], _ world: SimulatedWorld, _ oracle: Oracle,
+        _ availability: Availability, _ processes: any NodeProcesses, _ network: SimulatedNetwork,
+        _ workloads: Workloads
+    ) {
+        self.plan = plan
+        self.nodes = nodes
+        self.world = world
+        self.oracle = oracle
+        self.availability = availability
+        self.processes = processes
+        self.network = network
+        self.workloads = workloads
+    }
+
     func injectNodeFault() throws(Violation) {
-        guard now < cluster.faultsEnd else { return endFaults() }
-        let rest = random.draw(
-            min(50 * millisecond, profile.faultIntervalMax)...profile.faultIntervalMax)
-        queue.add(.nodeFault, at: min(after(rest), max(cluster.faultsEnd, now + 1)))
+        guard world.now < world.faultsEnd else { return endFaults() }
+        let rest = world.random.draw(
+            min(50 * millisecond, world.profile.faultIntervalMax)...world.profile.faultIntervalMax)
+        world.queue.add(.nodeFault, at: min(world.after(rest), max(world.faultsEnd, world.now + 1)))
         // Other faults are rare during a scripted one, because they usually end it early.
-        guard outlivedLeader == nil || random.happens(200_000), let fault = profile.nodeFault(&random) else {
+        guard outlivedLeader == nil || world.random.happens(200_000),
+            let fault = world.profile.nodeFault(&world.random)
+        else {
             return
         }
         let node = victim()
         switch fault {
         case .processKilled, .powerLost:
-            if random.happens(660_000), plan.faults.contains(.crashedInOperation) {
+            if world.random.happens(660_000), plan.faults.contains(.crashedInOperation) {
                 node.crashesInOperation = true
             } else {
-                cluster.crash(node, isPower: fault == .powerLost)
+                processes.crash(node, isPower: fault == .powerLost)
             }
         case .allPowerLost:
-            counts.count(.allPowerLost)
-            for node in nodes { cluster.crash(node, isPower: true) }
+            world.counts.count(.allPowerLost)
+            for node in nodes { processes.crash(node, isPower: true) }
         case .paused:
             // Half of the pauses wait for a round of heartbeats. The responses then arrive while the node is
             // paused, and must not confirm a read that begins after it continues.
-            if random.happens(500_000) { node.pausesInRound = true } else { pause(node) }
+            if world.random.happens(500_000) { node.pausesInRound = true } else { pause(node) }
         case .diskStalled: stall(node)
         case .partitioned: partition()
         case .partitionedOneWay: partitionOneWay()
         case .clockChanged:
-            counts.count(.clockChanged)
+            world.counts.count(.clockChanged)
             // The clock changes its rate, returns to the normal one, or jumps forward as after a suspended
             // machine.
-            if random.happens(300_000) {
-                node.advanceClock(by: random.draw(0...10_000 * millisecond))
+            if world.random.happens(300_000) {
+                node.advanceClock(by: world.random.draw(0...10_000 * millisecond))
             } else {
-                node.setClock(rate: node.clockRate == 1_000 ? random.draw(400...2_500) : 1_000, at: now)
+                node.setClock(
+                    rate: node.clockRate == 1_000 ? world.random.draw(400...2_500) : 1_000, at: world.now)
             }
         case .bitRotted, .bitRottedWhileRunning: corrupt(node, stops: fault == .bitRotted)
         case .diskWiped: eraseData(node)
@@ -59,32 +83,32 @@ final class FaultInjector: SimulationPart {
         case .leadershipTransferred: transfer()
         default: preconditionFailure("only faults of whole nodes are drawn")
         }
-        if plan.faults.contains(.leaderSuspected), random.happens(200_000) { suspectLeader() }
+        if plan.faults.contains(.leaderSuspected), world.random.happens(200_000) { suspectLeader() }
     }
 
     /// Most nodes conclude within moments that their leader has ended. No guarantee may depend on their being
     /// right (rule 44).
     private func suspectLeader() {
-        counts.count(.leaderSuspected)
-        let spread = random.longTailed(4 * millisecond)
-        for node in nodes where node.isUp && random.happens(800_000) {
-            cluster.schedule(.leaderEnded, on: node, after: random.draw(0...spread))
+        world.counts.count(.leaderSuspected)
+        let spread = world.random.longTailed(4 * millisecond)
+        for node in nodes where node.isUp && world.random.happens(800_000) {
+            processes.schedule(.leaderEnded, on: node, after: world.random.draw(0...spread))
         }
     }
 
     /// Ends all faults: links and clocks are repaired, and paused processes continue.
     func endFaults() {
-        cluster.hasFaults = false
-        checkers.recoveryStart = now
-        cluster.line(nil, "faults end")
-        cluster.profile.disable()
+        world.hasFaults = false
+        world.recoveryStart = world.now
+        world.line(nil, "faults end")
+        world.profile.disable()
         restoreLinks()
         for node in nodes {
             node.crashesInOperation = false
             node.pausesInRound = false
             node.diskStalledUntil = 0
-            node.setClock(rate: 1_000, at: now)
-            if node.isPaused { queue.add(.wake(node.index), at: after(millisecond)) }
+            node.setClock(rate: 1_000, at: world.now)
+            if node.isPaused { world.queue.add(.wake(node.index), at: world.after(millisecond)) }
         }
     }
 
@@ -92,26 +116,26 @@ final class FaultInjector: SimulationPart {
 
     /// Chooses a node. The leader is chosen most often.
     private func victim() -> SimulatedNode {
-        if let leader = workingLeader, random.happens(350_000) { return leader }
-        return nodes[random.index(nodes.count)]
+        if let leader = workingLeader, world.random.happens(350_000) { return leader }
+        return nodes[world.random.index(nodes.count)]
     }
 
     /// The node's disk stalls.
     private func stall(_ node: SimulatedNode) {
-        counts.count(.diskStalled)
-        node.diskStalledUntil = after(random.draw(50 * millisecond...3_000 * millisecond))
-        cluster.line(node, "has a stalled disk")
+        world.counts.count(.diskStalled)
+        node.diskStalledUntil = world.after(world.random.draw(50 * millisecond...3_000 * millisecond))
+        world.line(node, "has a stalled disk")
         // In four of ten cases, the node and its leader are also cut off from the others, for less time than
         // the stall.
         //
         // The others elect a new leader. It replaces entries that the stalled disk is still writing.
-        guard plan.faults.contains(.partitioned), random.happens(400_000),
+        guard plan.faults.contains(.partitioned), world.random.happens(400_000),
             let leader = workingLeader,
             nodes.count > (leader === node ? 2 : 3)
         else { return }
-        counts.count(.partitioned)
-        let stall = random.draw(2_000 * millisecond...5_000 * millisecond)
-        node.diskStalledUntil = after(stall)
+        world.counts.count(.partitioned)
+        let stall = world.random.draw(2_000 * millisecond...5_000 * millisecond)
+        node.diskStalledUntil = world.after(stall)
         let pair = [leader.index, node.index]
         cutLinks { pair.contains($0) != pair.contains($1) }
         healLater(after: 800 * millisecond...stall)
@@ -121,10 +145,11 @@ final class FaultInjector: SimulationPart {
     func pause(_ node: SimulatedNode) {
         node.pausesInRound = false
         guard node.isUp, !node.isPaused else { return }
-        counts.count(.paused)
+        world.counts.count(.paused)
         node.isPaused = true
-        cluster.line(node, "is paused")
-        queue.add(.wake(node.index), at: after(random.draw(20 * millisecond...3_000 * millisecond)))
+        world.line(node, "is paused")
+        world.queue.add(
+            .wake(node.index), at: world.after(world.random.draw(20 * millisecond...3_000 * millisecond)))
     }
 
     /// The process continues. Its clock has jumped. Messages that arrived meanwhile are delivered at once, or
@@ -132,7 +157,7 @@ final class FaultInjector: SimulationPart {
     func wake(_ node: SimulatedNode) throws(Violation) {
         guard node.isPaused, node.isUp else { return }
         node.isPaused = false
-        cluster.line(node, "continues")
+        world.line(node, "continues")
         let keepsMost = node.random.happens(700_000)
         for event in exchange(&node.heldEvents, with: []) {
             var isKept = keepsMost || node.random.happens(300_000)
@@ -145,9 +170,9 @@ final class FaultInjector: SimulationPart {
                 .operatorStep:
                 break
             }
-            if isKept { queue.add(event, at: after(node.random.next(below: millisecond))) }
+            if isKept { world.queue.add(event, at: world.after(node.random.next(below: millisecond))) }
         }
-        cluster.tickSoon(node, within: 2 * millisecond)
+        processes.tickSoon(node, within: 2 * millisecond)
     }
 
     // Partitions -------------------------------------------------------------------------------------------
@@ -165,24 +190,24 @@ final class FaultInjector: SimulationPart {
 
     private func partition() {
         guard nodes.count > 1 else { return }
-        counts.count(.partitioned)
-        var isInside = nodes.map { _ in random.happens(500_000) }
-        if random.happens(400_000) {
-            let alone = random.index(nodes.count)
+        world.counts.count(.partitioned)
+        var isInside = nodes.map { _ in world.random.happens(500_000) }
+        if world.random.happens(400_000) {
+            let alone = world.random.index(nodes.count)
             isInside = nodes.map { $0.index == alone }
         }
-        let isBridge = random.happens(300_000)
-        let bridge = random.index(nodes.count)
+        let isBridge = world.random.happens(300_000)
+        let bridge = world.random.index(nodes.count)
         cutLinks { isInside[$0] != isInside[$1] && !(isBridge && ($0 == bridge || $1 == bridge)) }
         healLater()
     }
 
     private func partitionOneWay() {
         guard nodes.count > 1 else { return }
-        counts.count(.partitionedOneWay)
-        let node = random.index(nodes.count)
-        let isDeaf = random.happens(500_000)
-        for other in nodes.indices where other != node && random.happens(800_000) {
+        world.counts.count(.partitionedOneWay)
+        let node = world.random.index(nodes.count)
+        let isDeaf = world.random.happens(500_000)
+        for other in nodes.indices where other != node && world.random.happens(800_000) {
             network.cutLinks[isDeaf ? other * nodes.count + node : node * nodes.count + other] = true
         }
         healLater()
@@ -191,24 +216,24 @@ final class FaultInjector: SimulationPart {
     private func healLater(after time: ClosedRange<UInt64> = 50 * millisecond...4_000 * millisecond) {
         partitionCount += 1
         traceCuts()
-        queue.add(.heal(partitionCount), at: after(random.draw(time)))
+        world.queue.add(.heal(partitionCount), at: world.after(world.random.draw(time)))
     }
 
     func traceCuts() {
-        trace.begin(now)
-        trace.text("cut:")
+        world.trace.begin(world.now)
+        world.trace.text("cut:")
         for from in nodes.indices {
             for to in nodes.indices where network.isCut(from, to) {
-                trace.text(" ", UInt64(from) + 1)
-                trace.text("→", UInt64(to) + 1)
+                world.trace.text(" ", UInt64(from) + 1)
+                world.trace.text("→", UInt64(to) + 1)
             }
         }
-        trace.end()
+        world.trace.end()
     }
 
     func heal(_ number: UInt64) {
         guard number == partitionCount else { return }
-        cluster.line(nil, "healed")
+        world.line(nil, "healed")
         restoreLinks()
     }
 
@@ -218,7 +243,7 @@ final class FaultInjector: SimulationPart {
     /// Whether the node's data may be corrupted. The other healthy nodes must still form a majority that has
     /// all committed entries and a correct state.
     func mayCorrupt(_ node: SimulatedNode) -> Bool {
-        guard node.isHealthy, !table.committed.isEmpty, !hasMemberRequests else { return false }
+        guard node.isHealthy, !oracle.table.committed.isEmpty, !hasMemberRequests else { return false }
         let ill = nodes.reduce(0) { $0 + ($1.isHealthy ? 0 : 1) }
         guard ill + 1 <= (nodes.count - 1) / 2 else { return false }
         // With learners or during a membership change, fewer nodes may form a majority. A node that is a
@@ -243,32 +268,32 @@ final class FaultInjector: SimulationPart {
 
     private func corrupt(_ node: SimulatedNode, stops: Bool) {
         // Only durable data may be corrupted: nothing shows that unsynced data was ever written.
-        guard mayCorrupt(node), let byte = node.disk.afterWorstLoss.durableByte(&random) else { return }
-        if stops { cluster.crash(node, isPower: false) }
-        counts.count(stops ? .bitRotted : .bitRottedWhileRunning)
+        guard mayCorrupt(node), let byte = node.disk.afterWorstLoss.durableByte(&world.random) else { return }
+        if stops { processes.crash(node, isPower: false) }
+        world.counts.count(stops ? .bitRotted : .bitRottedWhileRunning)
         node.health = .corrupted
-        node.disk.flip(byte.file, at: byte.offset, bit: UInt8(random.index(8)))
+        node.disk.flip(byte.file, at: byte.offset, bit: UInt8(world.random.index(8)))
         node.flipped.all.append(byte.file)
         node.flipped.last = node.isUp ? (byte.file, node.generation, 0) : nil
-        cluster.line(node, "has a bit flipped in \(byte.file) at \(byte.offset)")
+        world.line(node, "has a bit flipped in \(byte.file) at \(byte.offset)")
     }
 
     /// Deletes the log. The vote remains, and shows that there was one.
     private func loseLog(_ node: SimulatedNode) {
         guard mayCorrupt(node), node.isStarted, node.durable.term > 0 else { return }
-        counts.count(.logLost)
-        cluster.crash(node, isPower: true)
+        world.counts.count(.logLost)
+        processes.crash(node, isPower: true)
         node.disk.removeAll(in: .log)
         node.health = .corrupted
-        cluster.line(node, "has lost its log")
+        world.line(node, "has lost its log")
     }
 
     /// Deletes all data of a node. Returns false if too few healthy nodes would remain.
     @discardableResult
     func eraseData(_ node: SimulatedNode) -> Bool {
         guard mayCorrupt(node) else { return false }
-        counts.count(.diskWiped)
-        cluster.crash(node, isPower: true)
+        world.counts.count(.diskWiped)
+        processes.crash(node, isPower: true)
         becomeEmpty(node)
         return true
     }
@@ -276,18 +301,18 @@ final class FaultInjector: SimulationPart {
     /// The node does not start without its log. So the operator empties its data directory.
     func replaceDisk(of node: SimulatedNode) {
         becomeEmpty(node)
-        queue.add(.restart(node.index), at: after(readFaults.pause()))
+        world.queue.add(.restart(node.index), at: world.after(readFaults.pause()))
     }
 
     func becomeEmpty(_ node: SimulatedNode) {
         // The cluster ignores a copy of the disk that this one replaces (rule 30).
         node.replaceDisk(by: DiskCopy())
         node.health = .lostData
-        node.committedAtLoss = table.committed.count
+        node.committedAtLoss = oracle.table.committed.count
         node.wasReadmitted = false
         node.isRegainingVote = false
         node.lastMemberships = []
-        cluster.line(node, "has lost its disk")
+        world.line(node, "has lost its disk")
     }
 
     /// Restarts the node with a different state hash.
@@ -295,25 +320,25 @@ final class FaultInjector: SimulationPart {
     /// Its keys stay correct: the node may lead until the difference is detected, and its replies are
     /// checked.
     private func changeState(_ node: SimulatedNode) {
-        guard nodes.count % 2 == 1, nodes.count > 1, !cluster.stateWasChanged, !changesMembers,
+        guard nodes.count % 2 == 1, nodes.count > 1, !oracle.stateWasChanged, !plan.hasMemberChanges,
             nodes.allSatisfy({ $0.isUp && $0.health == .healthy })
         else { return }
-        counts.count(.stateChanged)
-        cluster.stateWasChanged = true
+        world.counts.count(.stateChanged)
+        oracle.stateWasChanged = true
         node.loadsDifferentState = true
         node.hasDivergedState = true
-        cluster.line(node, "will start with a different state hash")
-        cluster.crash(node, isPower: false)
+        world.line(node, "will start with a different state hash")
+        processes.crash(node, isPower: false)
     }
 
     private func transfer() {
         for node in nodes where node.isWorking && node.process?.leads == true {
-            counts.count(.leadershipTransferred)
-            cluster.line(node, "is asked to transfer leadership")
-            let to = random.happens(500_000) ? nil : nodes[random.index(nodes.count)].id
-            cluster.updateClock(of: node)
+            world.counts.count(.leadershipTransferred)
+            world.line(node, "is asked to transfer leadership")
+            let to = world.random.happens(500_000) ? nil : nodes[world.random.index(nodes.count)].id
+            processes.updateClock(of: node)
             node.process?.replica.transferLeadership(to: to)
-            cluster.schedule(.endIteration, on: node, after: 10_000)
+            processes.schedule(.endIteration, on: node, after: 10_000)
             node.isIterationDue = true
         }
     }

@@ -86,12 +86,12 @@ extension FaultInjector {
     func checkMissingFolders(of node: SimulatedNode) throws(Violation) {
         // A corrupted file that is not needed any more is found again without the snapshot.
         let corrupting: [Fault] = [.bitRotted, .bitRottedWhileRunning, .logLost]
-        guard node.health == .healthy, node.generation % 16 == 4, cluster.bug == nil,
-            corrupting.allSatisfy({ counts.counts[$0.rawValue] == 0 })
+        guard node.health == .healthy, node.generation % 16 == 4, plan.bug == nil,
+            corrupting.allSatisfy({ world.counts.counts[$0.rawValue] == 0 })
         else { return }
         for folder in [Folder.snapshot, .log] {
             let disk = StartingDisk(node.disk, without: folder)
-            guard let read = try? cluster.recover(node, from: disk, applies: false) else { continue }
+            guard let read = try? processes.inspect(node, on: disk) else { continue }
             if let corruption = read.recovered.corruption {
                 throw Violation(
                     "recovery: node \(node.id) starts while its folder \(folder) is missing: \(corruption)")
@@ -101,9 +101,9 @@ extension FaultInjector {
 
     /// The node could not read its disk, and has changed nothing.
     func refuseStart(_ node: SimulatedNode) {
-        counts.count(.readFailed)
-        availability.refusedStartAt = now
-        cluster.line(node, "cannot read its disk, and does not start")
-        queue.add(.restart(node.index), at: after(readFaults.pause()))
+        world.counts.count(.readFailed)
+        availability.refusedStartAt = world.now
+        world.line(node, "cannot read its disk, and does not start")
+        world.queue.add(.restart(node.index), at: world.after(readFaults.pause()))
     }
 }

@@ -56,11 +56,19 @@ enum RequestEnd {
     case lost
 }
 
+/// Gets the ends of the requests that clients have sent.
+protocol RequestOwner: AnyObject {
+    func take(_ end: RequestEnd, for client: SimulatedConnection.ConnectionOwner) throws(Violation)
+}
+
 extension SimulatedNetwork {
-    /// In these runs, nodes have `--tokens`. In further ones, the cluster gets its first token while it runs.
-    var hasTokensFile: Bool { plan.seed % 5 == 1 }
-    var sendsTokens: Bool { hasTokensFile || plan.seed % 10 == 2 }
-    var admin: String { hasTokensFile ? "root" : "app" }
+    private var isClientMessageLost: Bool {
+        guard world.hasFaults, world.random.happens(world.profile.clientLoss) else { return false }
+        world.counts.count(.clientMessageLost)
+        return true
+    }
+
+    var admin: String { plan.hasTokensFile ? "root" : "app" }
     /// Such a node does not know the tokens of the file.
     func lacksTokensFile(_ connection: SimulatedConnection) -> Bool {
         nodes[connection.node].installation.hasLackedTokensFile
@@ -77,9 +85,9 @@ extension SimulatedNetwork {
         _ line: String, _ fields: String = "", body: [UInt8]? = nil, as token: String = "app"
     ) -> [UInt8] {
         var text = "\(line) HTTP/1.1\r\nHost: node\r\n\(fields)"
-        if sendsTokens, !token.isEmpty { text += "Authorization: Bearer \(token)\r\n" }
+        if plan.sendsTokens, !token.isEmpty { text += "Authorization: Bearer \(token)\r\n" }
         guard let body else { return Array(text.utf8) + "\r\n".utf8 }
-        guard random.happens(50_000), !body.isEmpty else {
+        guard world.random.happens(50_000), !body.isEmpty else {
             return Array("\(text)Content-Length: \(body.count)\r\n\r\n".utf8) + body
         }
         var bytes = Array("\(text)Transfer-Encoding: chunked\r\n\r\n".utf8)
@@ -97,9 +105,10 @@ extension SimulatedNetwork {
         let connection = (last?.isUsable == true ? last : nil) ?? SimulatedConnection(owner, to: node)
         last = connection
         connection.requestCount += 1
-        (connection.isWaiting, connection.requestedAt) = (true, nodes[node].clock(at: now))
-        queue.add(.clientTimeout(connection, request: connection.requestCount), at: after(patience))
-        if workloads.isClientMessageLost { connection.isStalled = true }
+        (connection.isWaiting, connection.requestedAt) = (true, nodes[node].clock(at: world.now))
+        world.queue.add(
+            .clientTimeout(connection, request: connection.requestCount), at: world.after(patience))
+        if isClientMessageLost { connection.isStalled = true }
         send(request, on: connection)
     }
 
@@ -107,17 +116,20 @@ extension SimulatedNetwork {
     func send(_ bytes: [UInt8], on connection: SimulatedConnection) {
         if connection.isStalled { return }
         connection.inTransit += bytes
-        let first = random.happens(50_000) ? random.index(bytes.count) : 0
-        let time = after(random.longTailed(profile.messageTime))
-        if first > 0 { queue.add(.toNode(connection, bytes: first), at: time) }
-        queue.add(
-            .toNode(connection, bytes: bytes.count - first), at: time + (first > 0 ? profile.messageTime : 0))
+        let first = world.random.happens(50_000) ? world.random.index(bytes.count) : 0
+        let time = world.after(world.random.longTailed(world.profile.messageTime))
+        if first > 0 { world.queue.add(.toNode(connection, bytes: first), at: time) }
+        world.queue.add(
+            .toNode(connection, bytes: bytes.count - first),
+            at: time + (first > 0 ? world.profile.messageTime : 0))
     }
 
     func close(_ connection: SimulatedConnection) {
         if connection.isClosed { return }
         (connection.isClosed, connection.isWaiting) = (true, false)
-        queue.add(.toNode(connection, bytes: 0), at: after(random.longTailed(profile.messageTime)))
+        world.queue.add(
+            .toNode(connection, bytes: 0), at: world.after(world.random.longTailed(world.profile.messageTime))
+        )
     }
 
     /// Bytes, the client's end, or space for more output have reached the node.
@@ -137,7 +149,7 @@ extension SimulatedNetwork {
             pipe.hasNodeEnded = true
             return deliverSoon(connection)
         }
-        guard cluster.isAwake(node, generation: node.generation, else: event) else { return }
+        guard processes.isAwake(node, generation: node.generation, else: event) else { return }
         if connection.generation == nil { process.connections.append(connection) }
         connection.generation = node.generation
         pipe.unread += connection.inTransit.prefix(count)
@@ -145,12 +157,12 @@ extension SimulatedNetwork {
         if connection.isClosed, connection.inTransit.isEmpty {
             (pipe.hasClientEnded, pipe.capacity) = (true, 0)
         }
-        cluster.updateClock(of: node)
+        processes.updateClock(of: node)
         pipe.notify(
             &process.frontend,
             as: node.installation.hasTokensFile
                 ? Caller(address: "here", isLoopback: true, isAtPeerPort: false) : nil)
-        try cluster.endIterationSoon(node)
+        try processes.endIterationSoon(node)
     }
 
     /// Sends the output of an iteration to the clients.
@@ -176,10 +188,11 @@ extension SimulatedNetwork {
     private func deliverSoon(_ connection: SimulatedConnection) {
         if case .watcher = connection.owner { return }
         if connection.isDeliveryDue || connection.isClosed || connection.isStalled { return }
-        connection.isStalled = connection.isWaiting && workloads.isClientMessageLost
+        connection.isStalled = connection.isWaiting && isClientMessageLost
         if connection.isStalled { return }
         connection.isDeliveryDue = true
-        queue.add(.toClient(connection), at: after(random.longTailed(profile.messageTime)))
+        world.queue.add(
+            .toClient(connection), at: world.after(world.random.longTailed(world.profile.messageTime)))
     }
 
     /// The node's output, or the end of the connection, has reached the client.
@@ -199,7 +212,7 @@ extension SimulatedNetwork {
     private func isDueTimeout(_ response: ReceivedResponse, on connection: SimulatedConnection) -> Bool {
         guard response.status == 408, connection.isWaiting else { return false }
         let node = nodes[connection.node]
-        return node.clock(at: now) >= connection.requestedAt + FrontendSettings(node: node.id).headTime
+        return node.clock(at: world.now) >= connection.requestedAt + FrontendSettings(node: node.id).headTime
     }
 
     func nextResponse(on connection: SimulatedConnection) throws(Violation) -> ReceivedResponse? {
@@ -226,10 +239,8 @@ extension SimulatedNetwork {
             seen = .unreachable
         }
         switch connection.owner {
-        case .keyClient(let index): try workloads.take(seen, for: workloads.clients[index])
-        case .etcdClient(let index): try workloads.take(seen, for: workloads.etcdClients[index])
-        case .workloadClient(let index): try workloads.take(seen, for: workloads.workloadClients[index])
-        case .tokenClient(let index): try workloads.take(end, for: workloads.tokenClients[index])
+        case .keyClient, .etcdClient, .workloadClient: try clients?.take(seen, for: connection.owner)
+        case .tokenClient: try clients?.take(end, for: connection.owner)
         case .intruder(let line):
             close(connection)
             guard case .response(let response) = end, response.status != 401, response.status != 403 else {
@@ -251,10 +262,10 @@ extension SimulatedNetwork {
             ("POST /txn?redirect=no", #"{"then":[{"delete":{"key":"a"}}]}"#, "guest"),
             ("POST /v3/kv/deleterange", #"{"key":"YQ=="}"#, "guest"),
         ]
-        let (line, body, token) = requests[random.index(requests.count)]
+        let (line, body, token) = requests[world.random.index(requests.count)]
         var connection: SimulatedConnection?
         send(
             request(line, body: body.map { Array($0.utf8) }, as: token), on: &connection,
-            to: random.index(nodes.count), for: .intruder(line), patience: 3_000 * millisecond)
+            to: world.random.index(nodes.count), for: .intruder(line), patience: 3_000 * millisecond)
     }
 }

@@ -24,7 +24,7 @@ struct PeerRequestNumber: Hashable {
 extension SimulatedNetwork {
     /// Whether the replicas' messages travel on connections too, and not only forwarded requests. In the
     /// other runs, single messages are also duplicated, reordered and corrupted.
-    var hasPeerConnections: Bool { plan.seed % 6 == 0 && !faults.mixesVersions }
+    var hasPeerConnections: Bool { plan.seed % 6 == 0 && !plan.mixesVersions }
 
     /// The time after which TCP sends a lost packet again.
     static let retransmissionTime = 200 * millisecond
@@ -37,8 +37,10 @@ extension SimulatedNetwork {
             let link = SimulatedLink(from: node.index, generation: node.generation, attempt: attempt)
             let to = destination(of: attempt, from: node)
             let isSilent = isCut(node.index, to) || isCut(to, node.index)
-            let time = isSilent ? process.exchanges.dialTime : 2 * random.longTailed(profile.messageTime)
-            queue.add(.dialed(SimulatedConnection(.peer(link), to: to), isSilent: isSilent), at: after(time))
+            let time =
+                isSilent ? process.exchanges.dialTime : 2 * world.random.longTailed(world.profile.messageTime)
+            world.queue.add(
+                .dialed(SimulatedConnection(.peer(link), to: to), isSilent: isSilent), at: world.after(time))
         }
         process.links.removeAll { connection in
             guard case .peer(let link) = connection.owner else { return true }
@@ -51,12 +53,14 @@ extension SimulatedNetwork {
     /// The node that a connection reaches. A stale name leads to another one.
     private func destination(of attempt: LinkAttempt, from node: SimulatedNode) -> Int {
         let peer = attempt.link / PeerExchanges.linksPerPeer
-        guard hasPeerConnections, hasFaults, plan.faults.contains(.staleName), random.happens(100_000) else {
+        guard hasPeerConnections, world.hasFaults, plan.faults.contains(.staleName),
+            world.random.happens(100_000)
+        else {
             return peer
         }
-        let other = random.index(nodes.count)
+        let other = world.random.index(nodes.count)
         guard other != peer, other != node.index else { return peer }
-        counts.count(.staleName)
+        world.counts.count(.staleName)
         return other
     }
 
@@ -64,17 +68,17 @@ extension SimulatedNetwork {
     {
         guard case .peer(let link) = connection.owner else { return }
         let (node, peer) = (nodes[link.from], nodes[connection.node])
-        guard cluster.isAwake(node, generation: link.generation, else: event), let process = node.process
+        guard processes.isAwake(node, generation: link.generation, else: event), let process = node.process
         else {
             return
         }
-        cluster.updateClock(of: node)
-        if isSilent || !peer.isUp || faults.changesMembers && process.peerURL(of: peer.id) != peer.url {
+        processes.updateClock(of: node)
+        if isSilent || !peer.isUp || plan.hasMemberChanges && process.peerURL(of: peer.id) != peer.url {
             process.exchanges.failed(link.attempt, isRefused: !isSilent)
         } else if process.exchanges.opened(link.attempt, link.pipe.transport, nil) {
             process.links.append(connection)
         }
-        try cluster.endIterationSoon(node)
+        try processes.endIterationSoon(node)
     }
 
     /// Whether a packet of a peer's connection is lost, and arrives again later. A few losses last for ever,
@@ -82,8 +86,8 @@ extension SimulatedNetwork {
     func retransmits(_ event: SimulationEvent, on connection: SimulatedConnection, from: Int, to: Int) -> Bool
     {
         guard isLost(from, to) else { return false }
-        if case .peer = connection.owner, random.happens(50_000) { connection.isStalled = true }
-        queue.add(event, at: after(Self.retransmissionTime))
+        if case .peer = connection.owner, world.random.happens(50_000) { connection.isStalled = true }
+        world.queue.add(event, at: world.after(Self.retransmissionTime))
         return true
     }
 
@@ -94,25 +98,25 @@ extension SimulatedNetwork {
         let node = nodes[link.from]
         guard !connection.isStalled, !connection.isClosed,
             !retransmits(event, on: connection, from: connection.node, to: link.from),
-            cluster.isAwake(node, generation: link.generation, else: event), let process = node.process
+            processes.isAwake(node, generation: link.generation, else: event), let process = node.process
         else { return }
         connection.isDeliveryDue = false
-        cluster.updateClock(of: node)
+        processes.updateClock(of: node)
         let responses = exchange(&connection.pipe.written, with: [])
         link.pipe.unread += !responses.isEmpty && isProxyFailing(link) ? Self.proxyError : responses
         link.pipe.hasClientEnded = connection.pipe.hasNodeEnded
-        process.heardAt[connection.node] = node.clock(at: now)
+        process.heardAt[connection.node] = node.clock(at: world.now)
         process.exchanges.take(link.pipe.event, of: link.attempt.link, for: &process.service)
-        try cluster.endIterationSoon(node)
+        try processes.endIterationSoon(node)
     }
 
     /// Whether a proxy that has passed forwarded requests on answers in place of the leader.
     private func isProxyFailing(_ link: SimulatedLink) -> Bool {
-        guard PeerExchanges.isForwarding(link.attempt.link), hasFaults, !faults.availability.isActive,
+        guard PeerExchanges.isForwarding(link.attempt.link), world.hasFaults, !availability.isActive,
             plan.faults.contains(.proxyFailed),
-            random.happens(30_000)
+            world.random.happens(30_000)
         else { return false }
-        counts.count(.proxyFailed)
+        world.counts.count(.proxyFailed)
         return true
     }
     static let proxyError = Array(
@@ -126,7 +130,7 @@ extension SimulatedNetwork {
             route.hasEnvelope
             ? try? Envelope.request(route, bytes.span.extracting(body.range)).0.message : nil
         let from = message.map { Int($0.from.rawValue) - 1 } ?? node.index
-        if message != nil { process.heardAt[from] = node.clock(at: now) }
+        if message != nil { process.heardAt[from] = node.clock(at: world.now) }
         var row = PeerExchange(
             from: from, generation: 0, to: node.index, channel: .quick, route: route,
             term: message?.term ?? .zero,

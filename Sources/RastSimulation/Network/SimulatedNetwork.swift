@@ -34,12 +34,35 @@ struct PeerExchange {
 }
 
 /// The links between nodes, and the connections of clients.
-final class SimulatedNetwork: SimulationPart {
+final class SimulatedNetwork {
+    let plan: SimulationPlan
+    let nodes: [SimulatedNode]
+    let world: SimulatedWorld
+    let oracle: Oracle
+    let availability: Availability
+    unowned let processes: any NodeProcesses
+    let checkers: Checkers
+    /// They send through this network, so they are made after it.
+    weak var clients: (any RequestOwner)?
+
     /// By sender and then receiver: whether the link is cut.
     lazy var cutLinks = Array(repeating: false, count: plan.nodes * plan.nodes)
     private var exchanges: [PeerExchange] = []
     /// By sender, receiver and channel: when the last message arrives.
     private lazy var lastArrival = [UInt64](repeating: 0, count: cutLinks.count * PeerChannel.allCases.count)
+
+    init(
+        _ plan: SimulationPlan, _ nodes: [SimulatedNode], _ world: SimulatedWorld, _ oracle: Oracle,
+        _ availability: Availability, _ processes: any NodeProcesses, _ checkers: Checkers
+    ) {
+        self.plan = plan
+        self.nodes = nodes
+        self.world = world
+        self.oracle = oracle
+        self.availability = availability
+        self.processes = processes
+        self.checkers = checkers
+    }
 
     func isCut(_ from: Int, _ to: Int) -> Bool { cutLinks[from * nodes.count + to] }
 
@@ -49,12 +72,12 @@ final class SimulatedNetwork: SimulationPart {
         var bytes = peerRequest.head
         for slice in peerRequest.body { bytes += slice.bytes[slice.range] }
         let to = Int(peerRequest.to.rawValue) - 1
-        trace.begin(now)
-        trace.ends(node.index, "send→", to)
+        world.trace.begin(world.now)
+        world.trace.ends(node.index, "send→", to)
         var term = Term.zero
         if !peerRequest.route.hasEnvelope {
             if let hello = try? Hello(bytes.span) { try checkers.check(hello, leaving: node) }
-            trace.text(peerRequest.route.rawValue)
+            world.trace.text(peerRequest.route.rawValue)
         } else {
             let envelope: Envelope
             do {
@@ -64,19 +87,20 @@ final class SimulatedNetwork: SimulationPart {
             }
             term = envelope.message.term
             if envelope.leaderCommit != nil { checkers.checkUnopposed(node) }
-            trace.message(envelope.message)
+            world.trace.message(envelope.message)
             try checkers.check(envelope.message, leaving: node)
         }
         if node.pausesInRound, peerRequest.route == .heartbeat {
-            queue.add(.pause(node.index), at: after(random.next(below: profile.messageTime)))
+            world.queue.add(
+                .pause(node.index), at: world.after(world.random.next(below: world.profile.messageTime)))
         }
         if hasPeerConnections {
             node.process?.exchanges.send(peerRequest)
-            return trace.end()
+            return world.trace.end()
         }
-        let copies = hasFaults && random.happens(profile.duplicate) ? 2 : 1
-        if copies == 2 { counts.count(.messageDuplicated) }
-        trace.end()
+        let copies = world.hasFaults && world.random.happens(world.profile.duplicate) ? 2 : 1
+        if copies == 2 { world.counts.count(.messageDuplicated) }
+        world.trace.end()
         for _ in 0..<copies { launch(bytes, peerRequest, in: term, from: node, to: to) }
     }
 
@@ -84,14 +108,14 @@ final class SimulatedNetwork: SimulationPart {
         _ bytes: [UInt8], _ peerRequest: PeerRequest, in term: Term, from node: SimulatedNode, to: Int
     ) {
         let isMisaddressed =
-            faults.changesMembers && node.process?.peerURL(of: peerRequest.to) != nodes[to].url
+            plan.hasMemberChanges && node.process?.peerURL(of: peerRequest.to) != nodes[to].url
         if isMisaddressed || isLost(node.index, to) {
-            if random.happens(500_000), plan.faults.contains(.laneLost) {
-                counts.count(.laneLost)
-                let time = random.draw(millisecond...600 * millisecond)
-                queue.add(
+            if world.random.happens(500_000), plan.faults.contains(.laneLost) {
+                world.counts.count(.laneLost)
+                let time = world.random.draw(millisecond...600 * millisecond)
+                world.queue.add(
                     .lost(from: node.index, generation: node.generation, to: to, peerRequest.channel),
-                    at: after(time)
+                    at: world.after(time)
                 )
             }
             return
@@ -105,13 +129,13 @@ final class SimulatedNetwork: SimulationPart {
         let delivery = Delivery(
             exchange: exchanges.count - 1, route: peerRequest.route, body: flipped ?? bytes,
             isCorrupted: flipped != nil)
-        queue.add(.request(delivery), at: arrival(node.index, to, peerRequest.channel))
+        world.queue.add(.request(delivery), at: arrival(node.index, to, peerRequest.channel))
     }
 
     func isLost(_ from: Int, _ to: Int) -> Bool {
         if isCut(from, to) { return true }
-        guard hasFaults, random.happens(profile.drop) else { return false }
-        counts.count(.messageDropped)
+        guard world.hasFaults, world.random.happens(world.profile.drop) else { return false }
+        world.counts.count(.messageDropped)
         return true
     }
 
@@ -119,15 +143,15 @@ final class SimulatedNetwork: SimulationPart {
     /// reorders them.
     private func arrival(_ from: Int, _ to: Int, _ channel: PeerChannel) -> UInt64 {
         let way = ((from * nodes.count) + to) * PeerChannel.allCases.count + Int(channel.rawValue)
-        var time = after(random.longTailed(profile.messageTime))
-        if hasFaults, random.happens(profile.delay) {
-            counts.count(.messageDelayed)
-            let longest: UInt64 = random.happens(250_000) ? 3_000 : 400
-            return after(random.draw(5 * millisecond...longest * millisecond))
+        var time = world.after(world.random.longTailed(world.profile.messageTime))
+        if world.hasFaults, world.random.happens(world.profile.delay) {
+            world.counts.count(.messageDelayed)
+            let longest: UInt64 = world.random.happens(250_000) ? 3_000 : 400
+            return world.after(world.random.draw(5 * millisecond...longest * millisecond))
         }
         if time < lastArrival[way] {
-            if hasFaults, random.happens(profile.reorder) {
-                counts.count(.messageReordered)
+            if world.hasFaults, world.random.happens(world.profile.reorder) {
+                world.counts.count(.messageReordered)
                 return time
             }
             time = lastArrival[way]
@@ -139,14 +163,14 @@ final class SimulatedNetwork: SimulationPart {
     /// Flips one bit that the receiver must detect. In entries, any bit. Headers have no checksum and rely on
     /// that of TCP or TLS, so their digits are not changed.
     private func corrupted(_ bytes: [UInt8]) -> [UInt8]? {
-        guard hasFaults, random.happens(profile.corrupt) else { return nil }
+        guard world.hasFaults, world.random.happens(world.profile.corrupt) else { return nil }
         let header = bytes.firstIndex(of: 0x0A) ?? bytes.count
-        let offset = random.index(bytes.count)
-        let bit = UInt8(1) << UInt8(random.index(8))
+        let offset = world.random.index(bytes.count)
+        let bit = UInt8(1) << UInt8(world.random.index(8))
         guard offset > header || !(0x30...0x39).contains(bytes[offset]) else { return nil }
         var flipped = bytes
         flipped[offset] ^= bit
-        counts.count(.messageCorrupted)
+        world.counts.count(.messageCorrupted)
         return flipped
     }
 
@@ -156,19 +180,19 @@ final class SimulatedNetwork: SimulationPart {
         let row = exchanges[delivery.exchange]
         let node = nodes[row.to]
         guard node.isUp else { return reportLoss(of: row) }
-        guard cluster.isAwake(node, generation: node.generation, else: event) else { return }
-        cluster.updateClock(of: node)
+        guard processes.isAwake(node, generation: node.generation, else: event) else { return }
+        processes.updateClock(of: node)
         if row.route == .announce, node.installation.format == .first {
             // An empty body stands for the `404` of 0.1.0.
             try answer(delivery.exchange, [], from: node)
-            return try cluster.endIterationSoon(node)
+            return try processes.endIterationSoon(node)
         }
         if let process = node.process { exchanges[delivery.exchange].noteArrival(at: process) }
-        node.process?.heardAt[row.from] = node.clock(at: now)
+        node.process?.heardAt[row.from] = node.clock(at: world.now)
         let request = ServiceOperation.peer(
             PeerCall(delivery.route), body: ByteSlice(delivery.body), number: 0, nil)
-        try cluster.execute(request, for: TicketOwner.peer.ticket(delivery.exchange), on: node)
-        try cluster.endIterationSoon(node)
+        try processes.execute(request, for: TicketOwner.peer.ticket(delivery.exchange), on: node)
+        try processes.endIterationSoon(node)
     }
 
     func answer(_ exchange: Int, _ body: [UInt8], from node: SimulatedNode) throws(Violation) {
@@ -185,21 +209,21 @@ final class SimulatedNetwork: SimulationPart {
         guard !isLost(node.index, row.from) else { return }
         let flipped = row.route.hasEnvelope ? corrupted(body) : nil
         if let flipped, let read = try? Envelope.answer(row.route, flipped.span),
-            read.cluster == cluster.clusterID
+            read.cluster == oracle.clusterID
         {
             throw Violation("wire: a corrupted response is accepted: \(read.message)")
         }
-        queue.add(
+        world.queue.add(
             .answer(exchange: exchange, body: flipped ?? body, generation: row.generation),
             at: arrival(node.index, row.from, row.channel))
     }
 
     func check(answer body: [UInt8], to row: PeerExchange, from node: SimulatedNode) throws(Violation) {
-        trace.begin(now)
-        trace.ends(node.index, "answer→", row.from)
+        world.trace.begin(world.now)
+        world.trace.ends(node.index, "answer→", row.from)
         if !row.route.hasEnvelope {
             if let hello = try? Hello(body.span) { try checkers.check(hello, leaving: node) }
-            trace.text(row.route.rawValue)
+            world.trace.text(row.route.rawValue)
         } else {
             let envelope: Envelope
             do {
@@ -207,11 +231,11 @@ final class SimulatedNetwork: SimulationPart {
             } catch {
                 throw Violation("wire: node \(node.id) sends a response that cannot be decoded: \(error)")
             }
-            trace.message(envelope.message)
+            world.trace.message(envelope.message)
             try checkers.check(envelope.message, leaving: node)
             try checkers.check(envelope.message, of: node, answering: row)
         }
-        trace.end()
+        world.trace.end()
     }
 
     func refuse(_ exchange: Int, from node: SimulatedNode) {
@@ -222,9 +246,9 @@ final class SimulatedNetwork: SimulationPart {
 
     /// Tells the sender that no response will come.
     private func reportLoss(of row: PeerExchange) {
-        queue.add(
+        world.queue.add(
             .lost(from: row.from, generation: row.generation, to: row.to, row.channel),
-            at: after(random.longTailed(profile.messageTime)))
+            at: world.after(world.random.longTailed(world.profile.messageTime)))
     }
 
     func arrive(
@@ -232,9 +256,9 @@ final class SimulatedNetwork: SimulationPart {
     ) throws(Violation) {
         let row = exchanges[exchange]
         let node = nodes[row.from]
-        guard cluster.isAwake(node, generation: generation, else: event) else { return }
-        cluster.updateClock(of: node)
-        node.process?.heardAt[row.to] = node.clock(at: now)
+        guard processes.isAwake(node, generation: generation, else: event) else { return }
+        processes.updateClock(of: node)
+        node.process?.heardAt[row.to] = node.clock(at: world.now)
         if body.isEmpty {
             node.process?.replica.announcementNotUnderstood(by: nodes[row.to].id)
         } else {
@@ -242,23 +266,23 @@ final class SimulatedNetwork: SimulationPart {
         }
         // A changed bit in the cluster's id makes the message one of another cluster.
         if row.route != .hello, let envelope = try? Envelope.answer(row.route, body.span),
-            envelope.cluster == cluster.clusterID,
+            envelope.cluster == oracle.clusterID,
             node.process?.replica.raft.membership.roster.supersedes(
                 envelope.message.incarnation, of: envelope.message.from) == false
         {
             try checkers.checkHeard(envelope.message, by: node)
             try checkers.checkMatch(node, of: nodes[row.to], after: envelope.message)
         }
-        try cluster.endIterationSoon(node)
+        try processes.endIterationSoon(node)
     }
 
     func lost(
         _ node: SimulatedNode, _ generation: Int, _ to: Int, _ channel: PeerChannel, _ event: SimulationEvent
     ) throws(Violation) {
-        guard cluster.isAwake(node, generation: generation, else: event) else { return }
-        cluster.updateClock(of: node)
+        guard processes.isAwake(node, generation: generation, else: event) else { return }
+        processes.updateClock(of: node)
         node.process?.service.lostRequests(to: nodes[to].id, on: channel)
-        try cluster.endIterationSoon(node)
+        try processes.endIterationSoon(node)
     }
 }
 

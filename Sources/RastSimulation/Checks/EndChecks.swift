@@ -5,27 +5,59 @@ internal import RastKeyValue
 internal import RastReplica
 internal import RastService
 
-extension Checkers {
+final class EndChecks {
+    private let nodes: [SimulatedNode]
+    private let world: SimulatedWorld
+    private let oracle: Oracle
+    private unowned let processes: any NodeProcesses
+    private let checkers: Checkers
+    private let workloads: Workloads
+    private let faults: FaultInjector
+
+    /// Keys for which the search for an order of their calls was given up. Their revisions still have an
+    /// order.
+    private(set) var undecided = 0
+    private(set) var hasEnded = false
+    private var nextEndCheck: UInt64 = 0
+
+    /// The cluster must recover within this time after the last fault.
+    private static let recoveryMax: UInt64 = 20_000 * millisecond
+
+    init(
+        _ nodes: [SimulatedNode], _ world: SimulatedWorld, _ oracle: Oracle, _ processes: any NodeProcesses,
+        _ checkers: Checkers, _ workloads: Workloads, _ faults: FaultInjector
+    ) {
+        self.nodes = nodes
+        self.world = world
+        self.oracle = oracle
+        self.processes = processes
+        self.checkers = checkers
+        self.workloads = workloads
+        self.faults = faults
+    }
+
     /// Ends the run once the cluster has recovered, and fails after the limit. As an operator would, restarts
     /// a node whose disk has failed, or whose store has a limit.
     func checkEnd() throws(Violation) {
-        guard now >= nextEndCheck else { return }
-        nextEndCheck = after(50 * millisecond)
+        guard world.now >= nextEndCheck else { return }
+        nextEndCheck = world.after(50 * millisecond)
         for node in nodes where node.isUp && !node.isPaused {
             if node.hasDiskFailed || node.process?.replica.raft.votingStatus == .retired
-                || node.process?.replica.settings.storeBytesMax == storeBytesMax
+                || node.process?.replica.settings.storeBytesMax == checkers.storeBytesMax
             {
-                cluster.crash(node, isPower: false)
+                processes.crash(node, isPower: false)
             }
         }
         if let problem = unmetCondition() {
-            guard now < max(recoveryStart + Self.recoveryMax, cluster.runEnd + Self.recoveryMax / 4) else {
+            guard world.now < max(world.recoveryStart + Self.recoveryMax, world.runEnd + Self.recoveryMax / 4)
+            else {
                 throw Violation(
-                    "liveness: \((now - recoveryStart) / 1_000_000_000) s after the faults: \(problem)")
+                    "liveness: \((world.now - world.recoveryStart) / 1_000_000_000) s after the faults: \(problem)"
+                )
             }
             return
         }
-        hasEnded = now >= cluster.runEnd
+        hasEnded = world.now >= world.runEnd
     }
 
     /// Nodes that must be healthy at the end.
@@ -69,7 +101,7 @@ extension Checkers {
         else {
             return "the newest format is not active"
         }
-        guard now >= cluster.runEnd else { return nil }
+        guard world.now >= world.runEnd else { return nil }
         for client in workloads.clients where client.call != nil || client.callsSinceFaults < 2 {
             return "client \(client.index) has no response"
         }
@@ -79,10 +111,10 @@ extension Checkers {
         if let lease = workloads.leasesSeen.last(where: { isThere($0) }) {
             return "lease \(lease) does not expire"
         }
-        for watcher in workloads.watchers where model.hasMissedEvents(watcher) {
+        for watcher in workloads.watchers where oracle.model.hasMissedEvents(watcher) {
             return "watcher \(watcher.index + 1) has not received all events"
         }
-        guard let applied, Int(applied.rawValue) >= table.committed.count else {
+        guard let applied, Int(applied.rawValue) >= oracle.table.committed.count else {
             return "committed entries are not applied"
         }
         return nil
@@ -102,7 +134,7 @@ extension Checkers {
             for key in Workloads.keys.indices { workloads.finalRead(leader, key: key) }
         }
         // Keys of workload clients begin with `~`. Their calls are not in the history.
-        let others = model.revisions(of: { $0.first == UInt8(ascii: "~") })
+        let others = oracle.model.revisions(of: { $0.first == UInt8(ascii: "~") })
         if let problem = RevisionChecker.problem(in: workloads.history, others: others) {
             throw Violation(problem)
         }

@@ -119,9 +119,11 @@ let package = Package(
         .systemLibrary(name: "CRastOpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
         target("RastTLS", ["CRastOpenSSL"]),
         target("RastNetwork", ["CRastLinux", "RastIO", "RastTLS"]),
+        target("RastProgram", ["RaftCore", "RastJSON", "RastNetwork", "RastSnapshot", "RastTLS"]),
         target(
             "RastServer",
             [
+                "RastProgram",
                 "RastAPI", "RastHTTP", "RastJSON", "RastNetwork", "RastJournal", "RastReplica",
                 "RastService", "RastSnapshot", "RastWire", "RaftCore",
                 "RastKeyValue", "RastAccess", "RastFrontend", "RastIO", "RastTLS", "CRastAssets",
@@ -131,7 +133,10 @@ let package = Package(
             ]),
         target(
             "RastNode",
-            ["RastServer", "RastNetwork", "RaftCore", .product(name: "Logging", package: "swift-log")]),
+            [
+                "RastServer", "RastProgram", "RastNetwork", "RaftCore",
+                .product(name: "Logging", package: "swift-log"),
+            ]),
         target("RastBlockingClient", ["RastHTTP", "RastJSON", "RastNetwork", "RastTLS"]),
         .systemLibrary(name: "CRastYAML", pkgConfig: "yaml-0.1", providers: [.apt(["libyaml-dev"])]),
         target("RastImport", ["RastBlockingClient", "RastJSON", "RastNetwork", "CRastYAML"]),
@@ -143,13 +148,20 @@ let package = Package(
             ]),
         // Embedded files.
         .target(name: "CRastAssets"),
+        target(
+            "RastCommands",
+            [
+                "RastProgram", "RastBlockingClient", "RastImport", "RastLoad", "RastSnapshot", "RastNetwork",
+                "RastWire", "RastJSON", "RastKeyValue", "RaftCore", "RastAccess", "RastTLS", "CRastLinux",
+                .product(name: "ArgumentParser", package: "swift-argument-parser"),
+            ]),
         .executableTarget(
             name: "rast",
             dependencies: [
-                "RastServer", "RastBlockingClient", "RastLoad", "RastSnapshot",
-                "RastJournal", "RastNetwork", "RastWire", "RastImport", "RastService", "RastJSON",
-                "RastKeyValue", "RaftCore", "RastAccess", "RastTLS", "CRastLinux",
-                .product(name: "ArgumentParser", package: "swift-argument-parser"),
+                "RastServer", "RastCommands", "RastProgram", "RastBlockingClient", "RastSnapshot",
+                "RastJournal",
+                "RastNetwork", "RastWire", "RastService", "RastJSON", "RastKeyValue", "RaftCore",
+                "RastTLS", "CRastLinux", .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
             ], swiftSettings: common, plugins: [commitStamp]),
         .executableTarget(
@@ -199,7 +211,7 @@ let package = Package(
         tests(
             "Server",
             [
-                "RastServer",
+                "RastServer", "RastProgram",
                 "RastAPI", "RastHTTP", "RastJSON", "RastNetwork", "RastJournal", "RastReplica",
                 "RastService", "RastSnapshot", "RastWire", "RaftCore",
                 "RastKeyValue", "RastAccess", "RastTLS", "CRastZlib", "CRastYAML", "ClusterSupport",

@@ -20,9 +20,6 @@ public struct ResponseHead: Sendable {
     /// Whether another head follows for the same request.
     @inlinable public var isInterim: Bool { status < 200 }
 
-    /// The field lines, and the empty line after them.
-    public var fieldLines: Range<Int> { fields.start..<count }
-
     /// The value of the field's first line, or nil.
     @inlinable public subscript(field: Field) -> Range<Int>? { fields[field] }
 

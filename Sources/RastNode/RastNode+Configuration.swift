@@ -2,6 +2,7 @@
 public import Logging
 internal import RaftCore
 internal import RastNetwork
+internal import RastProgram
 internal import RastServer
 
 extension RastNode {

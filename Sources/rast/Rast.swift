@@ -1,10 +1,8 @@
 // The `rast` program: its subcommands, error output and exit status (cli.md).
 internal import ArgumentParser
 internal import Glibc
-internal import RastBlockingClient
-internal import RastLoad
-internal import RastNetwork
-internal import RastServer
+internal import RastCommands
+internal import RastProgram
 internal import RastTLS
 
 @main
@@ -35,61 +33,17 @@ struct Rast: ParsableCommand {
             """,
         version: "\(version) (commit \(buildCommit))",
         groupedSubcommands: [
+            CommandGroup(name: "Key", subcommands: ClientCommands.keys),
+            CommandGroup(name: "Program", subcommands: ClientCommands.programs),
             CommandGroup(
-                name: "Key",
-                subcommands: [
-                    GetCommand.self,
-                    PutCommand.self,
-                    EditCommand.self,
-                    DeleteCommand.self,
-                    ListCommand.self,
-                    WatchCommand.self,
-                    TxnCommand.self,
-                    HistoryCommand.self,
-                    DiffCommand.self,
-                    RevertCommand.self,
-                ]),
-            CommandGroup(
-                name: "Program",
-                subcommands: [
-                    ExecCommand.self,
-                    RegisterCommand.self,
-                    LockCommand.self,
-                ]),
-            CommandGroup(
-                name: "Cluster",
-                subcommands: [
-                    DevCommand.self,
-                    ServeCommand.self,
-                    ContextCommand.self,
-                    StatusCommand.self,
-                    HealthCommand.self,
-                    MembersCommand.self,
-                    TransferLeaderCommand.self,
-                ]),
-            CommandGroup(
-                name: "Security",
-                subcommands: [
-                    CertCommand.self,
-                    TokenCommand.self,
-                    WhoamiCommand.self,
-                ]),
+                name: "Cluster", subcommands: [DevCommand.self, ServeCommand.self] + ClientCommands.cluster),
+            CommandGroup(name: "Security", subcommands: ClientCommands.security),
             CommandGroup(
                 name: "Data",
-                subcommands: [
-                    ExportCommand.self,
-                    ImportCommand.self,
-                    BackupCommand.self,
-                    RestoreCommand.self,
-                    RecoverCommand.self,
-                    LogCommand.self,
+                subcommands: ClientCommands.data + [
+                    RestoreCommand.self, RecoverCommand.self, LogCommand.self,
                 ]),
-            CommandGroup(
-                name: "Testing",
-                subcommands: [
-                    BenchCommand.self,
-                    SimulatorLauncher.self,
-                ]),
+            CommandGroup(name: "Testing", subcommands: ClientCommands.testing + [SimulatorLauncher.self]),
         ])
 
     /// The arguments of the process, with the command first.
@@ -139,24 +93,3 @@ struct Rast: ParsableCommand {
         return "\(text.hasSuffix(".") ? String(text.dropLast()) : text); see `\(hint)`."
     }
 }
-
-/// An error that ends the program with its description and its exit status.
-protocol CommandFailure: Error, CustomStringConvertible {
-    var exitStatus: Int32 { get }
-}
-
-extension UsageError: CommandFailure { var exitStatus: Int32 { 2 } }
-extension StartFailure: CommandFailure { var exitStatus: Int32 { 1 } }
-extension ClientError: CommandFailure {}
-extension LoadFailure: CommandFailure {}
-
-/// Prints an error on standard error.
-func printError(_ text: String) {
-    writeText("rast: \(text.hasPrefix("Error: ") ? String(text.dropFirst(7)) : text)\n", to: STDERR_FILENO)
-}
-
-/// Prints a line on standard output, and ignores errors.
-func printLine(_ text: String) { writeText(text + "\n", to: STDOUT_FILENO) }
-
-/// Writes text without buffering, and ignores errors.
-func writeText(_ text: String, to descriptor: Int32) { _ = writeAll(ArraySlice(text.utf8), to: descriptor) }

@@ -1,6 +1,7 @@
 // Clients on different I/O threads see one node: its order, limits, counts and shutdown.
 import Glibc
 import RastNetwork
+import RastProgram
 import RastServer
 import Testing
 

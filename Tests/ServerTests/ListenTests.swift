@@ -2,6 +2,7 @@
 import RaftCore
 import RastIO
 import RastNetwork
+import RastProgram
 import RastServer
 import Testing
 

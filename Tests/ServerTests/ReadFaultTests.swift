@@ -3,6 +3,7 @@ import Glibc
 import RaftCore
 import RastJournal
 import RastKeyValue
+import RastProgram
 import RastReplica
 import RastServer
 import RastService

@@ -4,6 +4,7 @@ import Glibc
 import RaftCore
 import RastJournal
 import RastKeyValue
+import RastProgram
 import RastServer
 import RastSnapshot
 import RastWire

@@ -2,6 +2,7 @@
 import Glibc
 import RaftCore
 import RastNetwork
+import RastProgram
 import RastServer
 import Testing
 

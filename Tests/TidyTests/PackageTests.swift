@@ -119,7 +119,7 @@ struct PackageTests {
     func traps() {
         expectNone(sources.flatMap(Rules.forced))
         expectNone(sources.flatMap(Rules.silentCatch))
-        expectNone(sources.filter { $0.target != "rast" }.flatMap(Rules.fatalErrors))
+        expectNone(sources.flatMap(Rules.fatalErrors))
         expectNone((sources + tests).flatMap(Rules.testable))
     }
 }

@@ -1,12 +1,6 @@
-// The URL of a node, files that options name, and how errors of the command line are reported.
-internal import Glibc
+// The URL of a node.
 public import RastNetwork
-
-/// Why a command line is wrong, in one line.
-public struct UsageError: Error, Hashable, Sendable, CustomStringConvertible {
-    public let description: String
-    public init(_ description: String) { self.description = description }
-}
+public import RastProgram
 
 /// The URL of a node: `http://host:port` or `https://host:port`, without a path.
 public struct BaseURL: Hashable, Sendable, CustomStringConvertible {
@@ -67,17 +61,4 @@ public struct BaseURL: Hashable, Sendable, CustomStringConvertible {
     }
 
     public var description: String { "\(isSecure ? "https" : "http")://\(place)" }
-}
-
-/// The content of the file that `option` names.
-///
-/// - Throws: ``UsageError`` if it cannot be read, or has more than `bytesMax` bytes.
-public func contents(of path: String, for option: String, bytesMax: Int) throws(UsageError) -> [UInt8] {
-    do throws(SystemError) {
-        return try Descriptor.contents(ofFile: path, bytesMax: bytesMax)
-    } catch {
-        if error.code == EFBIG { throw UsageError("\(option) \(path) is larger than \(bytesMax >> 10) KiB.") }
-        let fix = error.code == EACCES ? "Let user \(geteuid()) read it." : "Check the path."
-        throw UsageError("\(option) \(path) cannot be read: \(error.reason). \(fix)")
-    }
 }

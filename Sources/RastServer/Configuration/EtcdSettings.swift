@@ -2,6 +2,7 @@
 internal import RastAPI
 internal import RastFrontend
 public import RastNetwork
+public import RastProgram
 
 /// Where a node serves etcd's API.
 public struct EtcdSettings: Hashable, Sendable {

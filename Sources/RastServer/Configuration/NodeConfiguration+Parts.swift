@@ -2,6 +2,7 @@
 internal import RaftCore
 internal import RastFrontend
 internal import RastNetwork
+internal import RastProgram
 internal import RastReplica
 internal import RastService
 internal import RastWire

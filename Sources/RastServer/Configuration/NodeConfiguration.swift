@@ -6,6 +6,7 @@ internal import RastJSON
 internal import RastJournal
 public import RastKeyValue
 public import RastNetwork
+public import RastProgram
 internal import RastReplica
 internal import RastWire
 
@@ -228,14 +229,6 @@ public struct NodeConfiguration: Sendable {
 
     func peer(_ id: NodeID) -> Peer? { peers.first { $0.id == id } }
 }
-
-/// Reads a duration of less than 31 years, such as `500ms` or `7d`; nil if the text is none.
-public func interval(_ text: String) -> Interval? {
-    Notation.nanoseconds(text).flatMap { $0 < 1_000_000_000_000_000_000 ? Interval(nanoseconds: $0) : nil }
-}
-
-/// The version of this program.
-public let version = "0.3.0"
 
 extension NodeConfiguration {
     /// Takes the value of `--http2`.

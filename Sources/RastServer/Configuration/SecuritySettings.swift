@@ -2,6 +2,7 @@
 internal import RaftCore
 internal import RastAccess
 public import RastNetwork
+internal import RastProgram
 internal import RastTLS
 
 /// The files and switches that protect a node.

@@ -6,6 +6,7 @@ internal import RastAPI
 internal import RastAccess
 internal import RastFrontend
 internal import RastNetwork
+internal import RastProgram
 internal import RastService
 internal import RastSnapshot
 internal import RastTLS

@@ -4,6 +4,7 @@ internal import RaftCore
 internal import RastFrontend
 internal import RastIO
 internal import RastNetwork
+internal import RastProgram
 internal import RastReplica
 
 /// Makes the connections that ``PeerExchanges`` asks for. Both use the same places and links.

@@ -4,6 +4,7 @@ internal import Logging
 internal import RastAccess
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastProgram
 
 /// Appends lines to a file. A slow or full disk does not stop the event loop: lines wait in memory, and those
 /// beyond the limit are counted in the file.

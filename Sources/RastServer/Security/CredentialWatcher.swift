@@ -1,6 +1,7 @@
 // Reads certificates, secrets and tokens again when their files change, and after SIGHUP.
 internal import Logging
 internal import RastNetwork
+internal import RastProgram
 internal import RastService
 internal import RastTLS
 internal import RastWire

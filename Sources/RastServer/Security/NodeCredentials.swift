@@ -4,6 +4,7 @@ internal import RastAccess
 internal import RastFrontend
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastProgram
 internal import RastTLS
 internal import RastWire
 

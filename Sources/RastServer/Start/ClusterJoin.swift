@@ -5,6 +5,7 @@ internal import RaftCore
 internal import RastFrontend
 internal import RastHTTP
 internal import RastNetwork
+internal import RastProgram
 internal import RastService
 internal import RastWire
 

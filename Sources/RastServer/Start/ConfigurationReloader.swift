@@ -2,6 +2,7 @@
 internal import Glibc
 internal import Logging
 internal import RastNetwork
+public import RastProgram
 internal import Synchronization
 
 /// Reads the flags, the environment and `--config FILE` again.

@@ -2,6 +2,7 @@
 package import Logging
 package import RaftCore
 package import RastJournal
+internal import RastProgram
 package import RastService
 internal import RastSnapshot
 internal import RastWire

@@ -8,6 +8,7 @@ internal import RastHTTP
 internal import RastJournal
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastProgram
 internal import RastReplica
 internal import RastService
 internal import RastWire

@@ -3,6 +3,7 @@ internal import Glibc
 internal import Logging
 internal import RastJournal
 internal import RastNetwork
+internal import RastProgram
 
 extension DataDirectory {
     static let asideName = "aside"

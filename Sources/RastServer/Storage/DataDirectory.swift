@@ -3,13 +3,8 @@ internal import Glibc
 public import Logging
 internal import RastJournal
 internal import RastNetwork
+public import RastProgram
 internal import Synchronization
-
-/// Why a node cannot start: what is wrong, where, and what to do.
-public struct StartFailure: Error, Hashable, Sendable, CustomStringConvertible {
-    public let description: String
-    public init(_ description: String) { self.description = description }
-}
 
 /// An open data directory. Its descriptors never change, so any thread may read through it.
 public final class DataDirectory: Sendable {

@@ -5,6 +5,7 @@ public import RaftCore
 internal import RastJournal
 public import RastKeyValue
 internal import RastNetwork
+public import RastProgram
 internal import RastService
 internal import RastSnapshot
 public import RastWire

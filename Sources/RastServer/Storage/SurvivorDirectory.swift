@@ -4,6 +4,7 @@ public import RaftCore
 internal import RastJournal
 public import RastKeyValue
 internal import RastNetwork
+public import RastProgram
 public import RastService
 public import RastWire
 

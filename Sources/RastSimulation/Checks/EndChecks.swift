@@ -51,9 +51,8 @@ final class EndChecks {
         if let problem = unmetCondition() {
             guard world.now < max(world.recoveryStart + Self.recoveryMax, world.runEnd + Self.recoveryMax / 4)
             else {
-                throw Violation(
-                    "liveness: \((world.now - world.recoveryStart) / 1_000_000_000) s after the faults: \(problem)"
-                )
+                let seconds = (world.now - world.recoveryStart) / 1_000_000_000
+                throw Violation("liveness: \(seconds) s after the faults: \(problem)")
             }
             return
         }

@@ -2,7 +2,9 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
+internal import RastCommands
 internal import RastNetwork
+internal import RastProgram
 internal import RastServer
 
 struct DevCommand: ParsableCommand {
@@ -118,7 +120,7 @@ struct DevCommand: ParsableCommand {
     /// The value of RAST_ENDPOINTS with which client commands find these nodes; nil if they find them anyway.
     private func endpointsToExport(_ urls: [String]) -> String? {
         let hasContext = environmentValue("RAST_CONTEXT") != nil || (try? ContextFile.read())?.current != nil
-        let found = environmentValue("RAST_ENDPOINTS") ?? (hasContext ? "" : ClientOptions.endpointDefault)
+        let found = environmentValue("RAST_ENDPOINTS") ?? (hasContext ? "" : endpointDefault)
         return urls.contains(found) || found == urls.joined(separator: ",")
             ? nil : urls.joined(separator: ",")
     }

@@ -2,7 +2,9 @@
 internal import Glibc
 internal import RaftCore
 internal import RastBlockingClient
+internal import RastCommands
 internal import RastNetwork
+internal import RastProgram
 internal import RastServer
 
 /// Nodes on the loopback interface. Each is a process of this program.

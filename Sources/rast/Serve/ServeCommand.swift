@@ -4,9 +4,11 @@ internal import CRastLinux
 internal import Glibc
 internal import Logging
 internal import RaftCore
+internal import RastCommands
 internal import RastJSON
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastProgram
 internal import RastServer
 
 struct ServeCommand: ParsableCommand {

@@ -1,5 +1,7 @@
 // The options of `rast serve` for etcd's API.
 internal import ArgumentParser
+internal import RastCommands
+internal import RastProgram
 internal import RastServer
 
 struct ServeEtcdOptions: ParsableArguments {

@@ -1,7 +1,9 @@
 // The options of `rast serve` for joining a cluster, and for upgrades.
 internal import ArgumentParser
 internal import RaftCore
+internal import RastCommands
 internal import RastJSON
+internal import RastProgram
 internal import RastServer
 
 struct ServeMemberOptions: ParsableArguments {

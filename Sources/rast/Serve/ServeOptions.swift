@@ -1,6 +1,8 @@
 // Adds options of `rast serve` from the environment and from a file to the command line.
 internal import RastBlockingClient
+internal import RastCommands
 internal import RastNetwork
+internal import RastProgram
 internal import RastServer
 
 /// The options of `serve` that the environment and `--config FILE` can set.

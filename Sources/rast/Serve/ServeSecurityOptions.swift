@@ -1,7 +1,9 @@
 // The options of `rast serve` for TLS, tokens and the proofs of peers.
 internal import ArgumentParser
+internal import RastCommands
 internal import RastJSON
 internal import RastNetwork
+internal import RastProgram
 internal import RastServer
 
 struct ServeSecurityOptions: ParsableArguments {

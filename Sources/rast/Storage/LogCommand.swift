@@ -2,8 +2,10 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RaftCore
+internal import RastCommands
 internal import RastJournal
 internal import RastNetwork
+internal import RastProgram
 internal import RastServer
 internal import RastWire
 

@@ -1,6 +1,7 @@
 // `rast recover`: makes a new cluster of one member, after its majority is lost or its files are corrupted.
 internal import ArgumentParser
 internal import RaftCore
+internal import RastCommands
 internal import RastJSON
 internal import RastJournal
 internal import RastKeyValue

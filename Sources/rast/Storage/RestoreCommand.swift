@@ -1,8 +1,10 @@
 // `rast restore`: creates the first node of a new cluster from a backup.
 internal import ArgumentParser
 internal import RaftCore
+internal import RastCommands
 internal import RastKeyValue
 internal import RastNetwork
+internal import RastProgram
 internal import RastServer
 internal import RastService
 internal import RastSnapshot

@@ -1,5 +1,6 @@
 // The commands that `rast restore` prints, to start the restored node and its cluster.
 internal import RaftCore
+internal import RastCommands
 internal import RastWire
 
 /// Commands to start a restored node alone, or as one of three.

@@ -1,0 +1,69 @@
+// `rast health`: probes one node, for container health checks.
+internal import ArgumentParser
+internal import RastBlockingClient
+internal import RastJSON
+internal import RastProgram
+
+struct HealthCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "health",
+        abstract: "Check whether a node is running, or with --ready whether it can serve.",
+        discussion: """
+            Sends one request, without retries. Without --ready the check does not depend on a quorum, \
+            because a node must not be restarted when its cluster loses the quorum.
+
+            EXAMPLES:
+              rast health
+              rast health http://10.0.0.1:8001 --ready
+              HEALTHCHECK CMD ["rast", "health"]        in a Dockerfile
+
+            EXIT STATUS: 0 healthy, 1 unhealthy or unreachable, 2 usage.
+            """)
+
+    @Argument(
+        help: .value(
+            "url",
+            "The node (default: the first of RAST_ENDPOINTS, or else \(endpointDefault))."))
+    var url: String?
+    @Option(help: .value("url,url", "As for other commands; the first URL counts."))
+    var endpoints: String?
+    @Flag(help: "Check that the node knows a leader and has applied nearly all entries.")
+    var ready = false
+    @Option(help: .time("The time limit for the response."))
+    var timeout = "2s"
+    @Option(help: "text: a sentence; json: an object, also for a node that fails the check.")
+    var output = OutputFormat.text
+    @OptionGroup(title: "Security") var credentials: CredentialOptions
+
+    func run() throws {
+        let endpoint = try chosenEndpoint()
+        let request = ClientRequest(.get, path: ready ? "/readyz" : "/livez")
+        let time = try ClientOptions.nanoseconds(timeout)
+        let problem: String? =
+            switch ClusterClient.send(request, to: endpoint, timeoutNanoseconds: time) {
+            case .success(let response) where response.isSuccess: nil
+            case .success(let response):
+                "\(endpoint) is not \(ready ? "ready" : "healthy"): \(response.errorText)"
+            case .failure(let failure) where failure.cause == .rejected:
+                ClientError.rejected(failure).description
+            case .failure(let failure):
+                "\(endpoint) is not reached: \(failure.reason). Start that node, or give another URL."
+            }
+        if output == .json {
+            let report = JSONWriter.line {
+                $0.field("url", endpoint.description)
+                $0.field(ready ? "ready" : "alive", problem == nil)
+                $0.field("error", problem)
+            }
+            try writeOutput(report)
+        }
+        if let problem { throw failed(problem) }
+        if output == .text { try writeLine("\(endpoint) \(ready ? "is ready" : "is alive")") }
+    }
+
+    private func chosenEndpoint() throws(UsageError) -> Endpoint {
+        if url != nil, endpoints != nil { throw UsageError("URL and --endpoints exclude each other.") }
+        // Never empty: parsing rejects an empty list.
+        return try credentials.endpoints(url ?? endpoints, in: url == nil ? "--endpoints" : "URL")[0]
+    }
+}

@@ -1,0 +1,27 @@
+// How a command reports an error, and ends with its exit status (cli.md).
+internal import Glibc
+package import RastBlockingClient
+package import RastLoad
+internal import RastNetwork
+package import RastProgram
+
+/// An error that ends the program with its description and its exit status.
+package protocol CommandFailure: Error, CustomStringConvertible {
+    var exitStatus: Int32 { get }
+}
+
+extension UsageError: CommandFailure { package var exitStatus: Int32 { 2 } }
+extension StartFailure: CommandFailure { package var exitStatus: Int32 { 1 } }
+extension ClientError: CommandFailure {}
+extension LoadFailure: CommandFailure {}
+
+/// Prints an error on standard error.
+package func printError(_ text: String) {
+    writeText("rast: \(text.hasPrefix("Error: ") ? String(text.dropFirst(7)) : text)\n", to: STDERR_FILENO)
+}
+
+/// Prints a line on standard output, and ignores errors.
+package func printLine(_ text: String) { writeText(text + "\n", to: STDOUT_FILENO) }
+
+/// Writes text without buffering, and ignores errors.
+func writeText(_ text: String, to descriptor: Int32) { _ = writeAll(ArraySlice(text.utf8), to: descriptor) }

@@ -1,0 +1,164 @@
+// `rast context`: adds, selects, lists and removes named clusters.
+internal import ArgumentParser
+internal import Glibc
+internal import RastBlockingClient
+internal import RastJSON
+internal import RastProgram
+
+struct ContextCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "context",
+        abstract: "Name clusters, and switch between them.",
+        discussion: """
+            A context has a cluster's endpoints, and the paths of its token and certificates. Commands use \
+            the context of --context, or else of RAST_CONTEXT, or else the one in use. Options win over \
+            variables, and those over the context in use. The file is rast/contexts.json in \
+            XDG_CONFIG_HOME, or else in ~/.config.
+
+            EXAMPLES:
+              rast context add prod --endpoints https://kv.example.com:8001 \\
+                --cacert ca.pem --token-file prod.token
+              rast context use prod
+              rast --context staging get app/colour
+            """,
+        subcommands: [AddContext.self, UseContext.self, ListContexts.self, RemoveContext.self])
+}
+
+private struct AddContext: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "add", abstract: "Give a name to a cluster's endpoints and credentials.")
+
+    @Argument(help: "The context's name.")
+    var name: String
+    @Option(help: .value("url,url", "URLs of one or more nodes."))
+    var endpoints: String
+    @Option(help: .file("A file with the token."), completion: .file())
+    var tokenFile: String?
+    @Option(help: .file("The CAs for https."), completion: .file())
+    var cacert: String?
+    @Option(help: .file("The client certificate."), completion: .file())
+    var cert: String?
+    @Option(help: .file("Or --key: the certificate's key."), completion: .file())
+    var certKey: String?
+    @Flag(help: "Replace a context of this name.")
+    var force = false
+
+    func run() throws {
+        guard name.first?.isLetter == true || name.first?.isNumber == true, name.utf8.count <= 200,
+            name.allSatisfy({ $0.isLetter || $0.isNumber || "-_.@:/".contains($0) })
+        else {
+            throw UsageError("NAME expects letters, digits and -_.@:/, not \(quoted(Array(name.utf8))).")
+        }
+        let urls = withSchemes(endpoints, isSecure: cacert != nil || cert != nil, hasToken: tokenFile != nil)
+        let nodes = try checkedURL(in: "--endpoints", Endpoint.list(urls))
+        do throws(CredentialsError) {
+            _ = try Credentials(
+                token: tokenFile.map(TokenSource.file), ca: cacert, certificate: cert, key: certKey)
+        } catch {
+            throw UsageError("\(error).")
+        }
+        let context = ClusterContext(
+            name: name, endpoints: nodes.map(\.description), tokenFile: try lasting(tokenFile),
+            caFile: try lasting(cacert), certificateFile: try lasting(cert), keyFile: try lasting(certKey))
+        try ContextFile.change { file in
+            guard force || !file.contexts.contains(where: { $0.name == name }) else {
+                throw StartFailure(
+                    "The context \(name) exists: choose another name, or replace it with --force.")
+            }
+            file.contexts = (file.contexts.filter { $0.name != name } + [context]).sorted {
+                $0.name < $1.name
+            }
+        }
+        try writeLine("Added the context \(name). Switch to it with: rast context use \(shellWord(name))")
+    }
+
+    /// A path that later commands can read in any folder. Symbolic links stay, because a rotation changes
+    /// them.
+    private func lasting(_ path: String?) throws -> String? {
+        guard let path else { return nil }
+        var status = stat()
+        guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
+            throw UsageError("A context keeps only the path, and \(path) is no regular file.")
+        }
+        if path.hasPrefix("/") { return path }
+        guard let folder = getcwd(nil, 0) else { throw StartFailure("The current folder has no path.") }
+        defer { free(folder) }
+        return "\(String(cString: folder))/\(path)"
+    }
+}
+
+private struct UseContext: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "use", abstract: "Make a context the default of all commands, in all terminals.")
+
+    @Argument(help: "The context's name.")
+    var name: String?
+    @Flag(help: "Use no context.")
+    var none = false
+
+    func run() throws {
+        guard (name == nil) == none else { throw UsageError("Give either NAME or --none.") }
+        var chosen: ClusterContext?
+        try ContextFile.change { file in
+            if let name { chosen = try file.context(named: name) }
+            file.current = name
+        }
+        guard let chosen else { return try writeLine("No context is in use.") }
+        try writeLine("Using the context \(chosen.name): \(chosen.endpoints.joined(separator: ","))")
+        let variables = [
+            "RAST_CONTEXT", "RAST_ENDPOINTS", "RAST_TOKEN", "RAST_TOKEN_FILE", "RAST_CACERT", "RAST_CERT",
+        ]
+        .filter { environmentValue($0) != nil }
+        if !variables.isEmpty {
+            printError("variables win over the context in use: unset \(variables.joined(separator: " "))")
+        }
+    }
+}
+
+private struct ListContexts: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list", abstract: "Print the contexts. * marks the selected one.")
+
+    @Option(help: "text: a table; json: an object for each context.")
+    var output = OutputFormat.text
+
+    func run() throws {
+        let file = try ContextFile.read()
+        let current = environmentValue("RAST_CONTEXT") ?? file.current
+        if output == .json {
+            let lines = file.contexts.map { context in
+                JSONWriter.line {
+                    context.write(to: &$0)
+                    $0.field("current", context.name == current)
+                }
+            }
+            return try writeOutput(Array(lines.joined()))
+        }
+        let rows = file.contexts.map {
+            [
+                $0.name == current ? "*" : " ", $0.name, $0.endpoints.joined(separator: ","),
+                $0.tokenFile ?? "",
+            ]
+        }
+        try writeTable([[" ", "NAME", "ENDPOINTS", "TOKEN FILE"]] + rows)
+    }
+}
+
+private struct RemoveContext: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "remove", abstract: "Forget a context. Its token and certificates stay.")
+
+    @Argument(help: "The context's name.")
+    var name: String
+
+    func run() throws {
+        var wasInUse = false
+        try ContextFile.change { file in
+            _ = try file.context(named: name)
+            file.contexts.removeAll { $0.name == name }
+            wasInUse = file.current == name
+            if wasInUse { file.current = nil }
+        }
+        try writeLine("Removed the context \(name).\(wasInUse ? " No context is in use." : "")")
+    }
+}

@@ -1,0 +1,96 @@
+// `rast export`: writes the keys with a prefix as JSON lines, variables, nested settings or files.
+internal import ArgumentParser
+internal import RastBlockingClient
+internal import RastImport
+internal import RastProgram
+
+struct ExportCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "export",
+        abstract: "Write keys as JSON lines, variables, JSON, YAML or files.",
+        discussion: """
+            All keys are of one revision. Nothing is written unless all of them were read and have valid \
+            names. JSON lines have whole keys, content types and TTLs, and `rast import` stores them again. \
+            The other forms name the keys without PREFIX. For a cluster, use `rast backup`.
+
+            EXAMPLES:
+              rast export app/ > app.jsonl
+              rast export app/env/ --format env > .env
+              rast export app/ --format yaml > app.yaml
+              rast export app/ --to config
+
+            EXIT STATUS: 0 done, 1 refused or not written, 2 usage, 3 no leader, unreachable or interrupted.
+            """)
+
+    enum ExportFormat: String, ExpressibleByArgument, CaseIterable { case jsonl, env, json, yaml }
+
+    @Argument(help: .value("prefix", "Only keys with this prefix."))
+    var prefix: String?
+    @Option(
+        name: [.long, .customLong("output")],
+        help: "jsonl (the default): an object for each key; env: NAME='value'; json, yaml: one nested object."
+    )
+    var format: ExportFormat?
+    @Flag(help: "With env: name the key db/host or db-host DB_HOST.")
+    var upper = false
+    @Option(help: .value("name", "With env: write this variable, although it can control which code runs."))
+    var allow: [String] = []
+    @Flag(help: "Exit with 1 if no key has the prefix.")
+    var failIfEmpty = false
+    @Option(help: .value("dir", "Write a file for each key. Other files stay."), completion: .directory)
+    var to: String?
+    @Option(help: PastMoment.help("Export a past state"))
+    var at: String?
+    @OptionGroup(title: "Cluster") var options: ClientOptions
+
+    func run() throws {
+        try refuse("--format", with: "--to", if: format != nil && to != nil)
+        if to == "" { throw UsageError("--to expects the name of a folder.") }
+        if upper || !allow.isEmpty, format != .env {
+            throw UsageError("--upper and --allow go with --format env.")
+        }
+        let prefix = try argumentBytes(prefix ?? "", "PREFIX")
+        let moment = try at.map { try PastMoment($0, option: "--at") }
+        try moment?.requireKnown(below: prefix, options)
+        var store = EntryStore(try options.client())
+        let entries = try store.entries(below: prefix, at: moment?.parameter)
+        if entries.isEmpty {
+            let problem = "no key begins with \(quoted(prefix))."
+            if failIfEmpty { throw EntryError(problem) }
+            printError("\(problem) --fail-if-empty makes that an error.")
+        }
+        if to != nil || format ?? .jsonl != .jsonl, let first = entries.first?.key {
+            let name = quoted(Array(first.dropFirst(prefix.count)))
+            warnOfMissingSlash(after: prefix, "the key \(quoted(first)) gets the name \(name)")
+        }
+        if let to {
+            let files = entries.filter { !$0.isFolderMarker }
+            try KeyFolder(path: to).write(files, without: prefix)
+            return try writeLine("\(to): \(keyCount(files.count))")
+        }
+        switch format ?? .jsonl {
+        case .env: try writeVariables(entries.filter { !$0.isFolderMarker }, without: prefix)
+        case .yaml: try writeOutput(try SettingsDocument(entries, without: prefix).yaml())
+        case .json:
+            let text = try SettingsDocument(entries, without: prefix).json()
+            if (try? SourceText(text, name: "").contents(as: nil))?.hasWholeKeys != false {
+                printError("these names look like those of a saved response: import them with --format json.")
+            }
+            try writeOutput(text)
+        case .jsonl:
+            for start in stride(from: 0, to: entries.count, by: 256) {
+                try writeOutput(entries[start...].prefix(256).flatMap(\.exported))
+            }
+        }
+    }
+
+    private func writeVariables(_ entries: [FileEntry], without prefix: [UInt8]) throws {
+        var writer = EnvWriter(allowing: allow)
+        let names = try VariableNames.names(of: entries.map(\.key), without: prefix, upper: upper)
+        for (entry, name) in zip(entries, names) { try writer.add(entry, as: name) }
+        writer.warnings.forEach(printError)
+        try writeOutput(writer.text)
+    }
+}
+
+extension EntryError: CommandFailure { var exitStatus: Int32 { 1 } }

@@ -1,0 +1,282 @@
+// `rast import SOURCE`: stores the keys of a file, a folder or a backup.
+internal import ArgumentParser
+internal import Glibc
+internal import RastBlockingClient
+internal import RastImport
+internal import RastJSON
+internal import RastKeyValue
+internal import RastProgram
+internal import RastSnapshot
+
+/// The options and the work of an import from files.
+struct FileImport: ParsableArguments {
+    enum SourceFormat: String, ExpressibleByArgument, CaseIterable {
+        case jsonl, env, json, yaml, properties, consul, etcd, backup
+
+        var text: TextFormat? {
+            switch self {
+            case .jsonl: .jsonLines
+            case .env: .env
+            case .json: .jsonObject
+            case .yaml: .yaml
+            case .properties: .properties
+            case .consul: .consul
+            case .etcd: .etcd
+            case .backup: nil
+            }
+        }
+    }
+
+    @Option(help: .value("prefix", "Put this before each name. It replaces the part that --select names."))
+    var prefix: String?
+    @Option(help: .value("prefix", "Only the names in SOURCE that begin with this."))
+    var select: String?
+    @Flag(help: "Delete the other keys below --prefix, or else below --select.")
+    var prune = false
+    @Flag(help: "Print the changes, and write nothing.")
+    var dryRun = false
+    @Flag(help: "With --dry-run: print a unified diff of the values.")
+    var diff = false
+    @Flag(help: "With --dry-run: exit with 1 if there are changes.")
+    var exitCode = false
+    @Option(help: "The format of SOURCE, if its content is ambiguous.")
+    var format: SourceFormat?
+    @Option(help: .value("yes|no", "Whether to take a folder's hidden files, and the backups of editors."))
+    var hidden: String?
+    @Option(help: "text: a summary; json: an object with the keys of each kind of change.")
+    var output = OutputFormat.text
+
+    var isGiven: Bool {
+        prefix != nil || select != nil || prune || dryRun || diff || exitCode || format != nil
+            || hidden != nil
+            || output != .text
+    }
+
+    func run(_ source: String, into options: ClientOptions) throws {
+        if source.isEmpty { throw UsageError("SOURCE expects a file, a folder, or - for standard input.") }
+        if source.contains("://"), access(source, F_OK) != 0 {
+            throw UsageError("SOURCE is no URL: name etcd with --from-etcd, and rast with --endpoints.")
+        }
+        if diff || exitCode, !dryRun { throw UsageError("--diff and --exit-code go with --dry-run.") }
+        let selected = try argumentBytes(select ?? "", "--select")
+        let target = try prefix.map { try argumentBytes($0, "--prefix") } ?? selected
+        if prune { try checkPruning(below: target) }
+        var store = EntryStore(try options.client())
+        let name = source == "-" ? "standard input" : source
+        let plan: ImportPlan
+        do {
+            var contents = try read(source, named: name, below: selected)
+            contents.entries.removeAll { !$0.key.starts(with: selected) }
+            try checkSelection(contents, of: name, target: target)
+            contents.warnings.prefix(Self.warningsMax).forEach(printError)
+            if contents.warnings.count > Self.warningsMax {
+                printError("there are \(contents.warnings.count - Self.warningsMax) more warnings.")
+            }
+            func moved(_ name: [UInt8]) -> [UInt8] { target + name.dropFirst(selected.count) }
+            var entries = contents.entries
+            for index in entries.indices { entries[index].key = moved(entries[index].key) }
+            try ImportPlan.check(entries, from: name)
+            if let first = entries.first?.key, target != selected,
+                first.dropFirst(target.count).first.map({ !"/._-:".utf8.contains($0) }) == true
+            {
+                warnOfMissingSlash(after: target, "the first key is \(quoted(first))")
+            }
+            // A skipped folder may be around the selected names.
+            let spared = contents.skipped.filter { $0.starts(with: selected) || selected.starts(with: $0) }
+                .map(moved)
+            plan = try ImportPlan(
+                entries, pruning: prune ? target : nil, sparing: spared, readsPruned: diff, in: &store)
+        } catch let error as EntryError {
+            throw EntryError("\(error) Nothing was changed.")
+        }
+        if !dryRun, plan.changes.contains(where: { $0.kind == .delete }) {
+            options.nameCluster(before: "pruning")
+        }
+        defer {
+            if let first = store.firstRevision, prune || plan.changes.count > 1,
+                var client = try? options.client()
+            {
+                KeySelection(folderOf: plan.changes.map(\.entry.key), below: target)
+                    .printUndo(of: first, options, with: &client)
+            }
+        }
+        try carryOut(plan, in: &store)
+        if dryRun, !plan.changes.isEmpty, prune || plan.changes.count > 1 {
+            var client = try options.client()
+            KeySelection(folderOf: plan.changes.map(\.entry.key), below: target).warnOfChange(
+                of: plan.changes.count, replacesValues: plan.changes.contains { $0.kind != .add },
+                with: &client)
+        }
+        if exitCode, !plan.changes.isEmpty { throw ExitCode(1) }
+    }
+
+    private static let warningsMax = 20
+
+    /// A script can have an unset variable, and `app` also begins the keys of `apple/`.
+    private func checkPruning(below target: [UInt8]) throws(UsageError) {
+        guard let last = String(decoding: target, as: UTF8.self).last else {
+            throw UsageError("--prune needs a --prefix or --select that is not empty, such as app/.")
+        }
+        guard last.isLetter || last.isNumber else { return }
+        throw UsageError(
+            "--prune would also delete the keys of other folders that begin with \(quoted(target)): "
+                + "end the prefix with a separator, as in \(quoted(target + "/".utf8)).")
+    }
+
+    private func checkSelection(_ contents: SourceContents, of name: String, target: [UInt8]) throws {
+        let entries = contents.entries
+        if entries.isEmpty, let select {
+            throw EntryError("\(name) has no key that begins with \(quoted(Array(select.utf8))).")
+        }
+        let folder = shellWord(String(decoding: target, as: UTF8.self))
+        if entries.isEmpty, prune {
+            throw EntryError(
+                "\(name) has no keys, so --prune would delete all. "
+                    + "For that, use `rast delete --prefix \(folder)`."
+            )
+        }
+        if contents.isDumpAsSettings {
+            try suspect(
+                "\(name) is a saved list, and --format takes it for settings. Leave --format out.")
+        }
+        if contents.hasWholeKeys, select == nil, !target.isEmpty,
+            entries.contains(where: { $0.key.starts(with: target) })
+        {
+            try suspect(
+                "\(name) has whole keys below \(folder), and --prefix puts \(folder) before them again. "
+                    + "Write --select \(folder) instead.")
+        }
+    }
+
+    /// A probable mistake only adds keys, unless --prune deletes the right ones too.
+    private func suspect(_ mistake: String) throws(EntryError) {
+        if prune { throw EntryError(mistake) }
+        printError(mistake)
+    }
+
+    private func read(_ source: String, named name: String, below selected: [UInt8]) throws -> SourceContents
+    {
+        var status = stat()
+        if source != "-", stat(source, &status) == 0, status.st_mode & S_IFMT == S_IFDIR {
+            if format != nil { throw UsageError("--format goes with a file, and \(source) is a folder.") }
+            return try KeyFolder(path: source).contents(
+                hidden: try hidden.map { try isOn($0, for: "--hidden") })
+        }
+        if hidden != nil { throw UsageError("--hidden goes with a folder, and \(name) is none.") }
+        let bytes = try fileContents(source)
+        if format == .backup || format == nil && bytes.starts(with: [0x1F, 0x8B]) {
+            let entries = try Self.entries(ofBackup: bytes, named: name, below: selected)
+            return SourceContents(entries, hasWholeKeys: true)
+        }
+        return try SourceText(bytes, name: name).contents(as: format?.text)
+    }
+
+    private static func entries(
+        ofBackup bytes: [UInt8], named name: String, below selected: [UInt8]
+    ) throws(EntryError) -> [FileEntry] {
+        let backup: SnapshotDecoder.Decoded
+        do throws(BackupError) {
+            var decoder = BackupDecoder()
+            try decoder.feed(bytes.span)
+            backup = try decoder.finish()
+        } catch {
+            throw EntryError("\(name) is not a complete backup: it is \(error).")
+        }
+        let now = backup.store.clusterTime
+        var entries: [FileEntry] = []
+        backup.store.forEach(in: KeyRange(prefix: selected)) { record in
+            var type: [UInt8] = []
+            record.withContentType { type.append(bytes: $0) }
+            var entry = FileEntry(key: record.key, value: record.value)
+            entry.contentType =
+                type.isEmpty ? MediaType.unspecified.description : String(decoding: type, as: UTF8.self)
+            entry.ttl = record.expiry.end?.seconds(from: now)
+            entry.lease = record.lease == 0 ? nil : "\(record.lease)"
+            entries.append(entry)
+            return true
+        }
+        return entries
+    }
+
+    private func carryOut(_ plan: ImportPlan, in store: inout EntryStore) throws {
+        if !plan.leasedKeys.isEmpty {
+            printError(
+                "left alone \(keyCount(plan.leasedKeys.count)) with a lease: \(keyNames(plan.leasedKeys))")
+        }
+        let revision = dryRun || plan.changes.isEmpty ? nil : try write(plan.changes, to: &store)
+        func keys(_ kind: EntryChange.ChangeKind) -> [[UInt8]] {
+            plan.changes.filter { $0.kind == kind }.map(\.entry.key)
+        }
+        if output == .json {
+            let report = JSONWriter.line { json in
+                func add(_ name: StaticString, _ keys: [[UInt8]]) {
+                    json.array(name, keys) { $0.field(nil, String(decoding: $1, as: UTF8.self)) }
+                }
+                add("added", keys(.add))
+                add("changed", keys(.change))
+                add("deleted", keys(.delete))
+                add("leased", plan.leasedKeys)
+                if diff {
+                    json.objects("differences", plan.changes.compactMap(\.difference)) { $1.write(to: &$0) }
+                }
+                json.field("unchanged", plan.unchangedCount)
+                json.field("dryRun", dryRun)
+                json.field("revision", revision)
+            }
+            return try writeOutput(report)
+        }
+        let summary =
+            "\(keys(.add).count) added, \(keys(.change).count) changed, \(keys(.delete).count) deleted, "
+            + "\(plan.unchangedCount) unchanged"
+        guard dryRun else { return try writeLine(summary + (revision.map { ", at revision \($0)" } ?? "")) }
+        if diff {
+            try writeDiff(of: plan.changes)
+            return printError("dry run: \(summary)")
+        }
+        for change in plan.changes {
+            try writeLine("\(change.kind.rawValue)\t\(printable(change.entry.key))")
+        }
+        try writeLine("Dry run: \(summary)")
+    }
+
+    private func writeDiff(of changes: [EntryChange]) throws {
+        let diff = UnifiedDiff(oldLabel: "cluster", newLabel: "source")
+        for change in changes.sorted(by: { $0.entry.key.lexicographicallyPrecedes($1.entry.key) }) {
+            if let difference = change.difference {
+                try writeOutput(Array(diff.text(of: difference).utf8))
+            } else {
+                try writeLine("Only the content type or the TTL of \(quoted(change.entry.key)) differs")
+            }
+        }
+    }
+
+    private func write(_ changes: [EntryChange], to store: inout EntryStore) throws -> UInt64 {
+        var bar = ProgressBar("importing")
+        var (done, nextLine) = (0, ContinuousClock.now)
+        do {
+            defer { bar.clear() }
+            return try store.apply(changes) { count, bytes in
+                if done == 0, count < changes.count {
+                    printError("\(changes.count) changes need several transactions, so they are not atomic.")
+                }
+                done = count
+                bar.show(Double(count) / Double(changes.count), bytes: bytes)
+                guard isatty(STDERR_FILENO) == 0, count < changes.count, nextLine <= .now else { return }
+                printError("wrote \(count) of \(changes.count) changes.")
+                nextLine = .now + .seconds(5)
+            }
+        } catch {
+            if done > 0 {
+                printError(
+                    "\(done) of \(changes.count) changes were written. The same command writes the rest.")
+            }
+            throw error
+        }
+    }
+}
+
+extension EntryChange {
+    fileprivate var difference: ValueDifference? {
+        ValueDifference(of: entry.key, from: oldValue, to: kind == .delete ? nil : entry.value)
+    }
+}

@@ -1,0 +1,98 @@
+// `rast diff`: shows how the values of a folder or a key differ between two states.
+internal import ArgumentParser
+internal import RastBlockingClient
+internal import RastJSON
+internal import RastProgram
+
+struct DiffCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "diff",
+        abstract: "Show what has changed in a folder or a key, as a unified diff.",
+        discussion: """
+            Compares the values at --from with those at --to, by default the present ones. Binary values are \
+            named, not printed, and control characters are escaped. A time without a zone is a local one.
+
+            EXAMPLES:
+              rast diff config/ --from 1h
+              rast diff config/ --from 41 --to 42       one revision of `rast history`
+              rast diff --key config/app --from '2027-01-04 09:30'
+
+            EXIT STATUS: 0 done, 1 a state is not known, the node refuses, or with --exit-code the states \
+            differ, 2 usage, 3 no leader or unreachable.
+            """)
+
+    @Argument(help: .value("prefix", "The beginning of the keys; '' compares all."))
+    var prefix: String?
+    @Option(help: .value("key", "Compare one key."))
+    var key: String?
+    @Option(help: PastMoment.help("The older state"))
+    var from: String
+    @Option(help: PastMoment.help("The newer state (default: now)"))
+    var to: String?
+    @Flag(help: "Exit with 1 if the states differ.")
+    var exitCode = false
+    @Option(help: "text: a unified diff; json: an object for each key, with its old and new value.")
+    var output = OutputFormat.text
+    @OptionGroup(title: "Cluster") var options: ClientOptions
+
+    func run() throws {
+        try refuse("PREFIX", with: "--key", if: prefix != nil && key != nil)
+        let keys: KeySelection
+        if let key {
+            keys = .key(try keyBytes(key))
+        } else if let prefix {
+            keys = .prefix(try argumentBytes(prefix, "PREFIX"))
+        } else {
+            throw UsageError("PREFIX is missing: give the beginning of keys, or --key KEY.")
+        }
+        let older = try PastMoment(from, option: "--from")
+        let newer = try to.map { try PastMoment($0, option: "--to") }
+        var client = try options.client()
+        let old = try Self.values(of: keys, at: older, with: &client)
+        let new = try Self.values(of: keys, at: newer, with: &client)
+        let differences = Set(old.keys).union(new.keys).sorted { $0.lexicographicallyPrecedes($1) }
+            .compactMap { ValueDifference(of: $0, from: old[$0], to: new[$0]) }
+        let diff = UnifiedDiff(oldLabel: older.text, newLabel: newer?.text ?? "now")
+        for difference in differences {
+            try writeOutput(
+                output == .json ? JSONWriter.line(difference.write) : Array(diff.text(of: difference).utf8))
+        }
+        if old.isEmpty, new.isEmpty { printError("neither state has \(keys.text).") }
+        if exitCode, !differences.isEmpty { throw ExitCode(1) }
+    }
+
+    /// The values of one state; the present one without a moment.
+    private static func values(
+        of keys: KeySelection, at moment: PastMoment?, with client: inout ClusterClient
+    ) throws -> [[UInt8]: [UInt8]] {
+        var first: ClientRequest
+        switch keys {
+        case .key(let key): first = .read(keyPath(key))
+        case .prefix(let prefix):
+            first = .read(Array("/kv".utf8))
+            first.add("prefix", prefix)
+        }
+        var values: [[UInt8]: [UInt8]] = [:]
+        var (cursor, revision): ([UInt8]?, UInt64?) = (nil, nil)
+        repeat {
+            var request = first
+            if let cursor { request.add("cursor", cursor) }
+            let state = moment ?? revision.map(PastMoment.revision)
+            let response = try state?.send(request, revision: revision, with: &client) ?? client.send(request)
+            if response.problem?.code == "key_not_found" { return [:] }
+            guard response.isSuccess else {
+                throw state?.refusal(response, of: keys, with: &client) ?? refused(response)
+            }
+            if case .key(let key) = keys { return [key: response.body] }
+            guard let page = JSONValue(response.body), let entries = page["entries"]?.elements else {
+                throw failed("\(response.endpoint): its response is not a list of keys.")
+            }
+            for entry in entries {
+                let isBinary = entry["encoding"]?.string == "base64"
+                values[entry["key"]?.bytes ?? []] = isBinary ? entry["value"]?.base64 : entry["value"]?.bytes
+            }
+            (cursor, revision) = (page["next"]?.bytes, revision ?? page["revision"]?.number)
+        } while cursor != nil
+        return values
+    }
+}

@@ -1,0 +1,113 @@
+// `rast history`: shows the versions of a key or the changes of a folder, or purges them.
+internal import ArgumentParser
+internal import RastBlockingClient
+internal import RastProgram
+
+struct HistoryCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "history",
+        abstract: "Show the versions of a key, or the recent changes of a folder.",
+        discussion: """
+            The cluster keeps the last 10 versions of each key without a TTL or lease, also of a deleted \
+            one. The table has the newest first, with the first 60 characters of each value. Times are those \
+            of the leader's clock, in UTC. BY is the name of the token that made the change.
+
+            With --prefix, each line is a revision that changed such keys. To undo it and all later ones, \
+            revert to the revision before it.
+
+            --purge drops the past values for good, and prints their number. It needs an admin. The current \
+            value stays, so replace or delete a secret first. The nodes' files have the values until \
+            snapshots replace the log.
+
+            EXAMPLES:
+              rast history config/app
+              rast get config/app --at 41               one version in full
+              rast history --prefix config/             the changes of a folder
+              rast history db/password --purge
+
+            EXIT STATUS: 0 done, 1 no version is known or the node refuses, 2 usage, 3 no leader, \
+            unreachable or outcome unknown.
+            """)
+
+    @Argument(help: .value("key", "The key, or with --prefix the beginning of keys."))
+    var name: String?
+    @Flag(help: "The changes of all keys that begin with KEY.")
+    var prefix = false
+    @Flag(help: "The changes of all keys of the cluster.")
+    var all = false
+    @Option(help: .count("With --prefix or --all: the maximum number of changes. (default: 100)"))
+    var limit: Int?
+    @Flag(help: "Drop the past values. This cannot be undone.")
+    var purge = false
+    @Option(help: "text: a table, or the number of purged values; json: the node's response.")
+    var output = OutputFormat.text
+    @OptionGroup(title: "Cluster") var options: ClientOptions
+
+    func run() throws {
+        let keys = try KeySelection(name, isPrefix: prefix, isAll: all)
+        try refuse("--limit", with: "--purge", if: limit != nil && purge)
+        if let limit {
+            guard prefix || all else { throw UsageError("--limit goes with --prefix or --all.") }
+            guard limit > 0 else { throw UsageError("--limit expects a positive number, not \(limit).") }
+        }
+        var client = try options.client()
+        var request = keys.historyRequest(purges: purge)
+        if let limit { request.add("limit", "\(limit)") }
+        let response = try client.send(request)
+        if case .key(let key) = keys, response.problem?.code == "key_not_found" {
+            let hint = FolderHint(at: key, options).map {
+                ", but \($0.text): rast history --prefix \($0.prefix)"
+            }
+            throw failed("no version of \(keys.text) is known\(hint ?? ".")")
+        }
+        guard response.isSuccess else { throw refused(response) }
+        if output == .json { return try writeOutput(response.body) }
+        let document = JSONValue(response.body)
+        if purge, let count = document?["deleted"]?.number {
+            try writeLine("\(count)")
+            printError(
+                "current values stay. The nodes' files have the past ones until snapshots replace the log.")
+        } else if let versions = document?["versions"]?.elements {
+            try writeTable(
+                [["REVISION", "TIME", "BY", "EVENT", "VALUE"]] + versions.map(Self.row(ofVersion:)))
+        } else if let changes = document?["changes"]?.elements {
+            if changes.isEmpty { return printError("no change of \(keys.text) is known.") }
+            try writeTable(
+                [["REVISION", "TIME", "BY", "PUT", "DELETED", "KEYS"]] + changes.map(Self.row(ofChange:)))
+            if let earliest = document?["earliest"]?["revert"], let revision = earliest["revision"]?.number,
+                changes.last?["revision"]?.number ?? .max <= revision
+            {
+                let detail = printable(earliest["detail"]?.bytes ?? [])
+                printError("a revert of all these keys can go back to revision \(revision). \(detail)")
+            }
+        } else {
+            throw failed("\(response.endpoint): its response is not a history.")
+        }
+    }
+
+    // `writeTable` escapes the cells.
+
+    private static func row(ofVersion version: JSONValue) -> [String] {
+        let value = version["value"]?.string.map { text in
+            if version["encoding"]?.string == "base64" { return preview(of: version) }
+            let start = String(text.unicodeScalars.prefix(60))
+            return text.isEmpty ? "<empty>" : start + (start.utf8.count < text.utf8.count ? "…" : "")
+        }
+        return [
+            version["revision"]?.digits, version["time"]?.string, version["by"]?.string,
+            version["event"]?.string, value,
+        ]
+        .map { $0 ?? "" }
+    }
+
+    private static func row(ofChange change: JSONValue) -> [String] {
+        let (put, deleted) = (change["put"]?.number ?? 0, change["deleted"]?.number ?? 0)
+        let keys = (change["keys"]?.elements ?? []).prefix(3).compactMap(\.string)
+        let others = Int(clamping: put &+ deleted) - keys.count
+        return [
+            change["revision"]?.digits ?? "", change["time"]?.string ?? "", change["by"]?.string ?? "",
+            "\(put)", "\(deleted)",
+            keys.joined(separator: ", ") + (others > 0 ? " and \(others) more" : ""),
+        ]
+    }
+}

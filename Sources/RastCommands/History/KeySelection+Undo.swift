@@ -1,0 +1,111 @@
+// Tells whether a change of many keys can be undone, and prints the command that does it.
+internal import RastBlockingClient
+internal import RastKeyValue
+internal import RastProgram
+
+extension KeySelection {
+    /// The result of the dry run of a revert, with its reason.
+    private enum UndoCheck {
+        case works
+        /// Fewer keys or smaller values could be reverted.
+        case tooLarge(String)
+        case impossible(String)
+        /// The dry run got no answer, or was not allowed.
+        case unknown(String)
+    }
+
+    private static let tooManyKeys =
+        "one revert changes at most 100,000 keys. Smaller folders can be reverted."
+
+    /// Prints the command that undoes the changes of these keys from a revision on, if a dry run of it works.
+    func printUndo(of revision: UInt64, _ cluster: ClientOptions, with client: inout ClusterClient) {
+        let before = max(revision, 2) - 1
+        let options = ["--to", "\(before)"] + Self.words(of: cluster)
+        switch checkUndo(to: .revision(before), with: &client) {
+        case .works: printError("to undo this: \(command("revert", options))")
+        case .tooLarge(let reason), .impossible(let reason): printError("this cannot be undone: \(reason)")
+        case .unknown(let reason):
+            printError("it is not known whether this can be undone: \(reason)")
+            printError("to find out: \(command("revert", ["--dry-run"] + options))")
+        }
+    }
+
+    /// Says so if no revert could undo a deletion of these keys.
+    func warnOfDelete(with client: inout ClusterClient) {
+        Self.warn(checkUndo(to: nil, with: &client))
+    }
+
+    /// Says so if no revert could undo a change of `count` of these keys.
+    func warnOfChange(of count: Int, replacesValues: Bool, with client: inout ClusterClient) {
+        if count > Transaction.rangeChangesMax { return Self.warn(.tooLarge(Self.tooManyKeys)) }
+        guard replacesValues else { return Self.warn(Self.checkFormat(with: &client)) }
+        let check = checkUndo(to: nil, with: &client)
+        if !warnOfSize(check) { Self.warn(check) }
+    }
+
+    /// Says so if a revert of these keys may be too large for a further one to undo it.
+    func warnOfRevert(with client: inout ClusterClient) {
+        _ = warnOfSize(checkUndo(to: nil, with: &client))
+    }
+
+    /// A node can only plan the worst case of a change, in which all these keys lose their values.
+    private func warnOfSize(_ worstCase: UndoCheck) -> Bool {
+        guard case .tooLarge(let reason) = worstCase else { return false }
+        printError("that may be too large to undo. If all \(text) changed, \(reason)")
+        return true
+    }
+
+    private static func warn(_ check: UndoCheck) {
+        switch check {
+        case .works: break
+        case .tooLarge(let reason), .impossible(let reason): printError("that cannot be undone: \(reason)")
+        case .unknown(let reason): printError("it is not known whether that can be undone: \(reason)")
+        }
+    }
+
+    private static func checkFormat(with client: inout ClusterClient) -> UndoCheck {
+        let status = (try? client.send(ClientRequest(.get, path: "/status"))).flatMap { JSONValue($0.body) }
+        guard let cluster = status?["cluster"], cluster["format"]?["active"]?.number ?? 1 < 4 else {
+            return .works
+        }
+        return .impossible("a revert needs format 4, which is not active. See `rast status`.")
+    }
+
+    /// Without a moment, the revert goes back to the present state after a deletion of these keys.
+    private func checkUndo(to moment: PastMoment?, with client: inout ClusterClient) -> UndoCheck {
+        if case .impossible(let reason) = Self.checkFormat(with: &client) { return .impossible(reason) }
+        let response: ClientResponse
+        do {
+            response = try client.send(revertRequest(to: moment, isDryRun: true))
+        } catch {
+            return .unknown(error.description)
+        }
+        switch response.problem?.code {
+        case "compacted":
+            return .tooLarge("the old values do not fit into the kept versions (--versions-bytes).")
+        case "too_many_keys": return .tooLarge(Self.tooManyKeys)
+        default: break
+        }
+        guard response.isSuccess else { return .unknown(response.errorText) }
+        let plan = JSONValue(response.body)
+        guard let restored = plan?["restored"]?.number, let deleted = plan?["deleted"]?.number else {
+            return .unknown("\(response.endpoint): its response is not the result of a revert.")
+        }
+        return restored == 0 && deleted == 0 && plan?["skipped"]?.number ?? 0 > 0
+            ? .impossible("no revert restores locks, or keys with a TTL or lease.") : .works
+    }
+
+    /// The options that select the same cluster and credentials.
+    private static func words(of cluster: ClientOptions) -> [String] {
+        let credentials = cluster.credentials
+        let given: KeyValuePairs = [
+            "--endpoints": cluster.endpoints, "--token-file": credentials.tokenFile,
+            "--cacert": credentials.cacert, "--cert": credentials.cert, "--cert-key": credentials.certKey,
+            // The user may switch to another context before pasting the command.
+            "--context": (try? credentials.context(for: cluster.endpoints))?.name,
+        ]
+        return given.flatMap { name, value -> [String] in
+            value.map { $0.hasPrefix("-") ? ["\(name)=\($0)"] : [name, $0] } ?? []
+        }
+    }
+}

@@ -1,0 +1,103 @@
+// The keys of `rast history`, `diff` and `revert`, their requests, and command lines that a user can paste.
+internal import RastBlockingClient
+internal import RastProgram
+
+/// One key, or all keys with a prefix.
+enum KeySelection {
+    case key([UInt8])
+    /// An empty prefix selects all keys.
+    case prefix([UInt8])
+
+    /// Reads KEY, --prefix and --all. An empty prefix is refused, because scripts can have unset variables.
+    init(_ name: String?, isPrefix: Bool, isAll: Bool) throws(UsageError) {
+        if isAll {
+            try refuse("KEY", with: "--all", if: !(name ?? "").isEmpty)
+            self = .prefix([])
+        } else if isPrefix {
+            guard let name, !name.isEmpty else {
+                throw UsageError(
+                    "--prefix expects the beginning of keys, such as flags/. --all means every key.")
+            }
+            self = .prefix(try argumentBytes(name, "KEY"))
+        } else {
+            guard let name else { throw UsageError("KEY is missing: give a key, --prefix PREFIX or --all.") }
+            self = .key(try keyBytes(name))
+        }
+    }
+
+    /// The innermost folder that has all these keys, but no shorter than their known prefix.
+    init(folderOf keys: [[UInt8]], below prefix: [UInt8]) {
+        let first = keys.first ?? []
+        let shared = keys.reduce(first.count) { count, key in
+            zip(first.prefix(count), key).prefix { $0 == $1 }.count
+        }
+        // A command line has only text.
+        let text = zip(first.prefix(shared), String(decoding: first, as: UTF8.self).utf8).prefix { $0 == $1 }
+        let end = first.prefix(text.count).lastIndex(of: UInt8(ascii: "/"))
+        let folder = end.map { Array(first[...$0]) } ?? []
+        self = .prefix(folder.count > prefix.count ? folder : prefix)
+    }
+
+    /// For messages, such as `the key "a"`.
+    var text: String {
+        switch self {
+        case .key(let key): "the key \(quoted(key))"
+        case .prefix(let prefix): prefix.isEmpty ? "the keys" : "the keys with the prefix \(quoted(prefix))"
+        }
+    }
+
+    /// A command line for these keys.
+    func command(_ name: String, _ options: [String] = []) -> String {
+        let (flags, argument): ([String], [UInt8]) =
+            switch self {
+            case .key(let key): ([], key)
+            case .prefix(let prefix): ([prefix.isEmpty ? "--all" : "--prefix"], prefix)
+            }
+        let word = argument.isEmpty ? [] : [String(decoding: argument, as: UTF8.self)]
+        let rest = argument.first == UInt8(ascii: "-") ? options + ["--"] + word : word + options
+        return (["rast", name] + flags + rest).map(Self.pasted).joined(separator: " ")
+    }
+
+    /// Lists the versions of the key or the changes of the prefix, or purges them.
+    func historyRequest(purges: Bool = false) -> ClientRequest {
+        func request(_ path: [UInt8]) -> ClientRequest { purges ? .write(.delete, path) : .read(path) }
+        var result: ClientRequest
+        switch self {
+        case .key(let key): result = request(keyPath(key))
+        case .prefix(let prefix):
+            result = request(Array("/kv".utf8))
+            result.add("prefix", prefix)
+            if purges && prefix.isEmpty { result.add("all", "true") }
+        }
+        result.add("history")
+        return result
+    }
+
+    /// Without a moment, a dry run plans the revert that would undo a deletion of these keys.
+    func revertRequest(to moment: PastMoment?, isDryRun: Bool) -> ClientRequest {
+        func text(_ bytes: [UInt8]) -> [UInt8] { jsonString(String(decoding: bytes, as: UTF8.self)) }
+        func flag(_ isSet: Bool) -> [UInt8]? { isSet ? Array("true".utf8) : nil }
+        let (key, prefix, isAll): ([UInt8]?, [UInt8]?, Bool) =
+            switch self {
+            case .key(let key): (text(key), nil, false)
+            case .prefix(let prefix): (nil, text(prefix), prefix.isEmpty)
+            }
+        var request = ClientRequest(.post, path: "/revert")
+        request.sendsTimeout = true
+        if isDryRun { request.isRepeatable = true } else { request.addIdempotencyKey() }
+        request.attach(
+            json: jsonObject([
+                "key": key, "prefix": prefix, "all": flag(isAll), "to": moment?.json,
+                "dryRun": flag(isDryRun),
+                "afterDelete": flag(moment == nil),
+            ]))
+        return request
+    }
+
+    /// Quotes a word for a shell. Characters that a terminal would interpret need the form `$'\n'`.
+    private static func pasted(_ word: String) -> String {
+        let shown = printable(Array(word.utf8))
+        if shown.utf8.elementsEqual(word.utf8) { return shellWord(word) }
+        return "$'\(shown.unicodeScalars.map { $0 == "'" ? "\\'" : String($0) }.joined())'"
+    }
+}

@@ -1,0 +1,198 @@
+// `rast delete`: deletes a key, optionally under a condition, or all keys with a prefix.
+internal import ArgumentParser
+internal import RastBlockingClient
+internal import RastProgram
+
+struct DeleteCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "delete",
+        abstract: "Delete a key, and print the new revision; or all keys with a prefix.",
+        discussion: """
+            Deleting an absent key succeeds: it prints a message on standard error instead of a revision. \
+            With --if-revision, an absent key fails the condition.
+
+            With --prefix, all keys that begin with KEY are deleted, and their number is printed: 0 if there \
+            are none. Up to 10,000 keys disappear at one revision, more of them in several steps. Leases \
+            remain. An empty prefix is refused, because scripts can have unset variables: --all deletes \
+            every key. Standard error has the command that undoes the deletion, except for locks and keys \
+            with a TTL or lease. If it cannot be undone, --dry-run says so beforehand.
+
+            The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
+            "Outcome unknown" (exit status 3) means that no response arrived in time: the key may have been \
+            deleted, or may still be.
+
+            EXAMPLES:
+              rast delete greeting
+              rast delete greeting --if-revision 7      only if it has not changed since
+              rast delete --prefix flags/               all keys in a folder
+              rast delete --prefix flags/ --dry-run     only print them
+
+            EXIT STATUS: 0 done, 1 the condition is false or the node refuses, 2 usage, 3 no leader, \
+            unreachable or outcome unknown.
+            """)
+
+    @Argument(help: .value("key", "The key, or with --prefix the beginning of keys."))
+    var name: String?
+    @Flag(help: "Delete all keys that begin with KEY.")
+    var prefix = false
+    @Flag(help: "Delete all keys of the cluster.")
+    var all = false
+    @Flag(help: "With --prefix or --all: print the keys, and delete nothing.")
+    var dryRun = false
+    @Option(help: .value("revision", "Only if the key has this revision."))
+    var ifRevision: UInt64?
+    @Option(help: "text: the revision, or the number of keys; json: the node's response.")
+    var output = OutputFormat.text
+    @OptionGroup(title: "Cluster") var options: ClientOptions
+
+    func run() throws {
+        if prefix || all {
+            try deleteRange()
+        } else if dryRun {
+            throw UsageError("--dry-run goes with --prefix or --all.")
+        } else if let name {
+            try deleteKey(try keyBytes(name))
+        } else {
+            throw UsageError("KEY is missing; see `rast delete --help`.")
+        }
+    }
+
+    private func deleteKey(_ key: [UInt8]) throws {
+        var request = ClientRequest.write(.delete, keyPath(key))
+        if let ifRevision { WriteCondition.revision(ifRevision).apply(to: &request) }
+        var client = try options.client()
+        let response = try client.send(request)
+        if response.status == 412 { throw failed("nothing was deleted: \(present(key, response)).") }
+        guard response.isSuccess else { throw refused(response) }
+        let revision = try revision(of: response)
+        if output == .json {
+            try writeOutput(response.body)
+        } else if JSONValue(response.body)?["deleted"]?.number == 0 {
+            let hint = FolderHint(at: key, options).map { " \($0.text): rast delete --prefix \($0.prefix)" }
+            printError("there is no key \(quoted(key)): nothing was deleted.\(hint ?? "")")
+        } else {
+            try writeLine("\(revision)")
+        }
+    }
+
+    // Ranges ----------------------------------------------------------------------------------------------
+
+    private func deleteRange() throws {
+        if ifRevision != nil {
+            throw UsageError("--if-revision goes with one key, not with --prefix or --all.")
+        }
+        let prefix = try argumentBytes(name ?? "", "KEY")
+        if all && !prefix.isEmpty {
+            throw UsageError("--all deletes every key: leave out \(quoted(prefix)).")
+        }
+        guard all || !prefix.isEmpty else {
+            throw UsageError(
+                "--prefix expects the beginning of keys, such as flags/. --all deletes every key.")
+        }
+        if !dryRun { options.nameCluster(before: "deleting") }
+        var client = try options.client()
+        if dryRun { return try showKeys(prefix, with: &client) }
+        var deleted = DeletedKeys()
+        defer {
+            if let first = deleted.firstRevision {
+                KeySelection.prefix(prefix).printUndo(of: first, options, with: &client)
+            }
+        }
+        do {
+            try deleteAll(prefix, counting: &deleted, with: &client)
+        } catch {
+            if deleted.count > 0 { printError("\(deleted.count) keys were deleted before the error.") }
+            throw error
+        }
+    }
+
+    /// The sum of the steps of a deletion.
+    private struct DeletedKeys {
+        var count: UInt64 = 0
+        /// Of the first step that has deleted a key.
+        var firstRevision: UInt64?
+
+        mutating func add(_ response: ClientResponse) {
+            guard let step = JSONValue(response.body), let deleted = step["deleted"]?.number, deleted > 0
+            else {
+                return
+            }
+            count += deleted
+            firstRevision = firstRevision ?? step["revision"]?.number
+        }
+    }
+
+    private func showKeys(_ prefix: [UInt8], with client: inout ClusterClient) throws {
+        var (count, expiring) = (0, 0)
+        var cursor: [UInt8]?
+        repeat {
+            var request = ClientRequest.keys(prefix: prefix)
+            if let cursor { request.add("cursor", cursor) }
+            let page = JSONValue(try client.expectSuccess(request).body)
+            let entries = page?["entries"]?.elements ?? []
+            let lines = entries.flatMap { entry -> [UInt8] in
+                let key = entry["key"]
+                let json = jsonObject(["key": jsonString(key?.string ?? "")])
+                return (output == .json ? json : Array(printable(key?.bytes ?? []).utf8)) + [0x0A]
+            }
+            try writeOutput(lines)
+            count += entries.count
+            expiring += entries.count { $0["ttl"] != nil || $0["lease"] != nil }
+            cursor = page?["next"]?.bytes
+        } while cursor != nil
+        let warning = expiring > 0 ? ", \(expiring) with a TTL or lease, which no revert restores" : ""
+        printError("would delete \(keyCount(count))\(warning). Nothing was changed.")
+        if count > expiring { KeySelection.prefix(prefix).warnOfDelete(with: &client) }
+    }
+
+    private func deleteAll(
+        _ prefix: [UInt8], counting deleted: inout DeletedKeys, with client: inout ClusterClient
+    ) throws {
+        while true {
+            var request = ClientRequest.write(.delete, "/kv".utf8)
+            request.add("prefix", prefix)
+            if all { request.add("all", "true") }
+            let response = try sendDelete(request, with: &client)
+            // Nothing was deleted: a node deletes a limited number of keys at once.
+            if response.problem?.code == "too_many_keys" {
+                if let step = try deleteFirstKeys(of: prefix, with: &client) { deleted.add(step) }
+                continue
+            }
+            let revision = try revision(of: response)
+            deleted.add(response)
+            let count = deleted.count
+            try writeLine(
+                output == .json ? "{\"deleted\":\(count),\"revision\":\(revision)}" : "\(count)")
+            return
+        }
+    }
+
+    /// Half of the number that a node deletes at once, because keys can be added between the list and the
+    /// deletion.
+    private static let stepKeys = 5_000
+
+    /// Deletes the first keys with a prefix. Returns the response; nil if there are none.
+    private func deleteFirstKeys(
+        of prefix: [UInt8], with client: inout ClusterClient
+    ) throws -> ClientResponse? {
+        var list = ClientRequest.keys(prefix: prefix)
+        list.add("limit", "\(Self.stepKeys)")
+        let page = try client.expectSuccess(list)
+        let entries = JSONValue(page.body)?["entries"]?.elements ?? []
+        guard let first = entries.first?["key"]?.bytes, let last = entries.last?["key"]?.bytes else {
+            return nil
+        }
+        var request = ClientRequest.write(.delete, "/kv".utf8)
+        request.add("start", first)
+        request.add("end", last + [0])
+        return try sendDelete(request, with: &client)
+    }
+
+    private func sendDelete(
+        _ request: ClientRequest, with client: inout ClusterClient
+    ) throws -> ClientResponse {
+        let response = try client.send(request)
+        guard response.isSuccess || response.problem?.code == "too_many_keys" else { throw refused(response) }
+        return response
+    }
+}

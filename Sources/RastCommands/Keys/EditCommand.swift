@@ -1,0 +1,148 @@
+// `rast edit`: changes a value in the user's editor, unless the key has changed meanwhile.
+internal import ArgumentParser
+internal import Glibc
+internal import RastBlockingClient
+internal import RastNetwork
+internal import RastProgram
+
+struct EditCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "edit",
+        abstract: "Change a value in your editor, and print its revision.",
+        discussion: """
+            Runs EDITOR, or else VISUAL or vi. The value is stored only if the key has not changed \
+            meanwhile. Otherwise your text stays in a file, which the error names. An absent key is created. \
+            The key keeps its media type, and its lease or the rest of its TTL.
+
+            Editors end a file with a line feed. It is dropped, unless the value had one.
+
+            EXAMPLES:
+              rast edit config/app.json
+              EDITOR='code --wait' rast edit app/motd
+
+            EXIT STATUS: 0 done or unchanged, 1 not stored, 2 usage, 3 no leader, unreachable or \
+            outcome unknown.
+            """)
+
+    @Argument(help: .value("key", "The key."))
+    var name: String
+    @Option(help: "text: the revision; json: the node's response.")
+    var output = OutputFormat.text
+    @OptionGroup(title: "Cluster") var options: ClientOptions
+
+    func run() throws {
+        let key = try keyBytes(name, isWritten: true)
+        var client = try options.client()
+        var request = ClientRequest.read(keyPath(key))
+        request.add("format", "json")
+        let response = try client.send(request)
+        let entry = response.isSuccess ? JSONValue(response.body) : nil
+        guard entry?["revision"] != nil || response.problem?.code == "key_not_found" else {
+            throw refused(response)
+        }
+        let readAt = ContinuousClock.now
+        let old =
+            (entry?["encoding"]?.string == "base64" ? entry?["value"]?.base64 : entry?["value"]?.bytes) ?? []
+
+        let draft = try EditorDraft(old, named: key)
+        let edited = try draft.edit()
+        var new = edited
+        if old.last != 0x0A, new.last == 0x0A {
+            new.removeLast(new.dropLast().last == 0x0D && old.last != 0x0D ? 2 : 1)
+        }
+        guard new != old else {
+            draft.remove()
+            return printError("the value is unchanged, so nothing was stored.")
+        }
+        do {
+            let elapsed = UInt64((ContinuousClock.now - readAt).components.seconds)
+            let stored = try client.send(write(new, to: key, replacing: entry, after: elapsed))
+            if stored.status == 412 {
+                throw failed(
+                    "nothing was stored, because the key has changed meanwhile: \(present(key, stored)).")
+            }
+            guard stored.isSuccess else { throw refused(stored) }
+            draft.remove()
+            try output.write(text: "\(try revision(of: stored))", json: stored.body)
+        } catch {
+            if access(draft.path, F_OK) == 0 { printError("your text is kept in \(draft.path)") }
+            throw error
+        }
+    }
+
+    /// The write that replaces the entry, `seconds` after it was read.
+    private func write(
+        _ value: [UInt8], to key: [UInt8], replacing entry: JSONValue?, after seconds: UInt64
+    ) -> ClientRequest {
+        var request = ClientRequest.write(.put, keyPath(key))
+        request.body = value
+        (entry?["revision"]?.number.map(WriteCondition.revision) ?? .absent).apply(to: &request)
+        let type =
+            entry == nil
+            ? MediaType(ofFile: name, content: value)?.description : entry?["contentType"]?.string
+        if let type, MediaType(type) != .unspecified { request.addField("Content-Type", type.utf8) }
+        if let lease = entry?["lease"]?.string {
+            request.add("lease", lease)
+        } else if let ttl = entry?["ttl"]?.number {
+            request.add("ttl", "\(max(1, ttl - min(ttl, seconds)))s")
+        }
+        return request
+    }
+}
+
+/// A value in a folder that only the user can read, which also hides the editor's swap files.
+private struct EditorDraft {
+    private let folder: String
+    let path: String
+
+    /// The file has the end of the key's name, so that the editor knows its syntax.
+    init(_ value: [UInt8], named key: [UInt8]) throws(StartFailure) {
+        let parent = environmentValue("TMPDIR") ?? "/tmp"
+        var template = Array("\(parent)/rast-edit-XXXXXX".utf8CString)
+        guard mkdtemp(&template) != nil else {
+            throw StartFailure("Cannot create a folder in \(parent): \(String(cString: strerror(errno))).")
+        }
+        folder = String(decoding: template.dropLast().map(UInt8.init(bitPattern:)), as: UTF8.self)
+        let name = String(decoding: key.split(separator: UInt8(ascii: "/")).last ?? [], as: UTF8.self)
+            .filter { $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }.suffix(100)
+        path = "\(folder)/\(name.allSatisfy { $0 == "." } ? "value" : name)"
+        let file = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
+        let code = file < 0 ? errno : writeAll(value[...], to: file)?.code
+        if file >= 0 { close(file) }
+        if let code {
+            remove()
+            throw StartFailure("Cannot write \(path): \(String(cString: strerror(code))).")
+        }
+    }
+
+    /// Runs the editor, and returns the file's content. The variable may have arguments, so a shell reads it.
+    func edit() throws -> [UInt8] {
+        let editor = environmentValue("EDITOR") ?? environmentValue("VISUAL") ?? "vi"
+        let before = try fileContents(path)
+        // The terminal sends these signals to the editor too, which decides about them. Unlike an ignored
+        // signal, a handler is not inherited.
+        for number in [SIGINT, SIGQUIT] { signal(number) { _ in } }
+        defer { for number in [SIGINT, SIGQUIT] { signal(number, SIG_DFL) } }
+        let words = ["sh", "-c", "trap : INT QUIT; \(editor) \"$1\"", "sh", path].map { Array($0.utf8) }
+        let process = try spawn(
+            Array("/bin/sh".utf8), words, inGroup: nil, input: nil, environment: currentEnvironment(),
+            signals: InheritedSignals(blocked: 0))
+        var status: Int32 = -1
+        while waitpid(process, &status, 0) < 0, errno == EINTR {}
+        if status == 0 { return try fileContents(path) }
+        let isChanged = ((try? fileContents(path)) ?? before) != before
+        if !isChanged { remove() }
+        throw StartFailure(
+            "The editor `\(editor)` has failed, so nothing was stored. "
+                + (isChanged ? "Your text is kept in \(path)" : "EDITOR names another one."))
+    }
+
+    /// Removes the folder with the editor's backups.
+    func remove() {
+        let raw = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        guard raw >= 0 else { return }
+        let descriptor = Descriptor(owning: raw)
+        for name in (try? descriptor.names()) ?? [] { _ = unlink("\(folder)/\(name)") }
+        _ = rmdir(folder)
+    }
+}

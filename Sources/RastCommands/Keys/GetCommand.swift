@@ -1,0 +1,88 @@
+// `rast get`: prints the value of a key.
+internal import ArgumentParser
+internal import Glibc
+internal import RaftCore
+internal import RastBlockingClient
+internal import RastProgram
+
+struct GetCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "get",
+        abstract: "Print the value of a key.",
+        discussion: """
+            Writes the exact bytes, and adds a newline only on a terminal. An absent key exits with 1. The \
+            error says whether other keys begin with KEY, as in a folder.
+
+            EXAMPLES:
+              rast get greeting
+              rast get config/app > app.json
+              rast get greeting --output json | jq .revision
+              rast get greeting --consistency local     from any node; may be stale
+              rast get greeting --wait 30s              wait for a change for up to 30 s
+              rast get greeting --at 10m                the value of ten minutes ago
+
+            EXIT STATUS: 0 done, 1 the key is absent or the node refuses, 2 usage, 3 no leader or unreachable.
+            """)
+
+    @Argument(help: .value("key", "The key."))
+    var name: String
+    @Option(help: "local: accept the state of any node, which may be stale.")
+    var consistency = ConsistencyOption.linearizable
+    @Option(
+        help: .time(
+            "Wait for the next change of the key, at most this long (up to 10m), then print the value."))
+    var wait: String?
+    @Option(
+        help: .value(
+            "revision", "With --wait: wait for a change after this revision (default: the current one)."))
+    var after: UInt64?
+    @Option(help: PastMoment.help("Read a past state"))
+    var at: String?
+    @Option(help: "text: the value; json: the value with its key, revisions and content type.")
+    var output = OutputFormat.text
+    @OptionGroup(title: "Cluster") var options: ClientOptions
+
+    func run() throws {
+        let key = try keyBytes(name)
+        var request = ClientRequest.read(keyPath(key))
+        if output == .json { request.add("format", "json") }
+        if consistency == .local { request.add("consistency", "local") }
+        try refuse("--at", with: "--wait", if: at != nil && wait != nil)
+        let moment = try at.map { try PastMoment($0, option: "--at") }
+        if let moment { request.add("at", moment.parameter) }
+        var client = try options.client()
+        if let wait {
+            guard let time = interval(wait), time.nanoseconds <= Self.waitNanosecondsMax else {
+                throw UsageError("--wait expects a time up to 10m, such as 30s, not \"\(wait)\".")
+            }
+            let after = try after ?? revision(of: request, &client)
+            request.add("after", "\(after)")
+            request.waitNanoseconds = max(1, time.nanoseconds)
+        } else if after != nil {
+            throw UsageError("--after goes with --wait.")
+        }
+        let response = try client.send(request)
+        if response.status == 404, response.problem?.code == "key_not_found" {
+            if let moment { throw failed("there was no key \(quoted(key)) at \(moment.text).") }
+            let hint = FolderHint(at: key, options, consistency).map {
+                ", but \($0.text): rast list \($0.prefix)"
+            }
+            throw failed("there is no key \(quoted(key))\(hint ?? ".")")
+        }
+        guard response.isSuccess else {
+            throw moment?.refusal(response, of: .key(key), with: &client) ?? refused(response)
+        }
+        try writeOutput(response.body)
+        if output == .text && isatty(1) == 1 { try writeOutput([0x0A]) }
+    }
+
+    private static let waitNanosecondsMax: UInt64 = 600_000_000_000
+
+    /// The current revision of the store. Later requests wait for a change after it, so retries at other
+    /// nodes miss none.
+    private func revision(of request: ClientRequest, _ client: inout ClusterClient) throws -> UInt64 {
+        let response = try client.send(request)
+        guard response.isSuccess || response.status == 404 else { throw refused(response) }
+        return response.number("Rast-Revision") ?? 0
+    }
+}

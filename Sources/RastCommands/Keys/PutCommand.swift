@@ -1,0 +1,184 @@
+// `rast put`: stores a value from the command line or standard input, optionally under a condition.
+internal import ArgumentParser
+internal import RaftCore
+internal import RastBlockingClient
+internal import RastKeyValue
+internal import RastProgram
+
+struct PutCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "put",
+        abstract: "Store a value, and print its revision.",
+        discussion: """
+            Without VALUE, or with -, the value is read from standard input. If a condition is false, \
+            nothing changes, and the exit status is 1. The key keeps its media type, unless --content-type \
+            is given, or the name of --file says otherwise. A token that may not read the key cannot keep it.
+
+            `rast put KEY $UNSET` has no VALUE. To protect the key, an empty standard input that was not \
+            given on purpose (a terminal, /dev/null, a job of cron) is an error with exit status 2. \
+            rast put KEY '' stores an empty value.
+
+            The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
+            "Outcome unknown" (exit status 3) means that no response arrived in time: the value may have \
+            been stored, or may still be.
+
+            EXAMPLES:
+              rast put greeting hello
+              rast put config/app --file app.json       with the type application/json
+              date | rast put started --content-type text/plain
+              rast put owner/reports "$(hostname)" --if-absent
+              rast put session/7 alice --ttl 30m        expires after half an hour
+              rast put greeting hi --if-revision 7      only if it has not changed since
+              rast put temperature -5
+              rast put -- -dashed -value                arguments that begin with a dash
+
+            EXIT STATUS: 0 done, 1 the condition is false or the node refuses, 2 usage, 3 no leader, \
+            unreachable or outcome unknown.
+            """)
+
+    @Argument(help: .value("key", "The key."))
+    var name: String
+    @Argument(help: .value("value", "The value (default: - for standard input)."))
+    var value: String?
+    @Option(
+        help: .value("path", "Store the contents of this file; - is standard input."), completion: .file())
+    var file: String?
+    @Option(
+        help: .value(
+            "type", "The media type, stored with the value (default: that of the file, or else of the key)."))
+    var contentType: String?
+    @Flag(help: "Only if the key is absent.")
+    var ifAbsent = false
+    @Option(help: .value("revision", "Only if the key has this revision."))
+    var ifRevision: UInt64?
+    @Option(help: .time("Expire the key after this time, 1s to ten years (default: never)."))
+    var ttl: String?
+    @Option(help: .value("id", "Delete the key when this lease ends."))
+    var lease: UInt64?
+    @Option(help: "text: the revision; json: the node's response.")
+    var output = OutputFormat.text
+    @OptionGroup(title: "Cluster") var options: ClientOptions
+
+    func run() throws {
+        let key = try keyBytes(name, isWritten: true)
+        try refuse("--ttl", with: "--lease", if: ttl != nil && lease != nil)
+        try refuse("--if-absent", with: "--if-revision", if: ifAbsent && ifRevision != nil)
+        try refuse("VALUE", with: "--file", if: value != nil && file != nil)
+        var request = ClientRequest(.put, path: keyPath(key))
+        request.sendsTimeout = true
+        if let ttl {
+            // Round up, so that a key never expires too early.
+            let milliseconds = interval(ttl).map { ($0.nanoseconds + 999_999) / 1_000_000 }
+            guard let milliseconds, Lifetime.ttlMilliseconds.contains(milliseconds) else {
+                throw UsageError("--ttl expects a time from 1s to ten years, such as 30m, not \"\(ttl)\".")
+            }
+            request.add("ttl", "\(milliseconds)ms")
+        }
+        if let lease { request.add("lease", "\(lease)") }
+        var type: MediaType?
+        if let contentType {
+            guard !contentType.isEmpty, contentType.utf8.allSatisfy({ (0x20...0x7E).contains($0) }) else {
+                throw UsageError("--content-type expects a media type such as application/json.")
+            }
+            type = MediaType(contentType)
+        }
+        var client = try options.client()
+        let input = try PutInput(value: value, file: file, key: key)
+        request.body = input.bytes
+        let response: ClientResponse
+        if type != nil || ifAbsent {
+            // An absent key has no type to keep.
+            response = try store(request, type ?? input.type, userCondition, with: &client)
+        } else {
+            response = try storeKeepingType(request, key, fileType: input.type, with: &client)
+        }
+        if response.status == 412 {
+            throw failed("nothing was stored: \(present(key, response)).")
+        }
+        guard response.isSuccess else { throw refused(response) }
+        try output.write(text: "\(try revision(of: response))", json: response.body)
+    }
+
+    /// The condition of --if-absent or --if-revision.
+    private var userCondition: WriteCondition? {
+        ifAbsent ? .absent : ifRevision.map { .revision($0) }
+    }
+
+    private func store(
+        _ request: ClientRequest, _ type: MediaType?, _ condition: WriteCondition?,
+        with client: inout ClusterClient
+    ) throws -> ClientResponse {
+        var request = request
+        request.addIdempotencyKey()
+        if let type { request.addField("Content-Type", type.description.utf8) }
+        condition?.apply(to: &request)
+        return try client.send(request)
+    }
+
+    /// Stores the value with the key's media type.
+    ///
+    /// A node replaces value and type together. So the type is read first, and the write has the condition
+    /// that the key has not changed since. Otherwise both are repeated, so that a type which another client
+    /// stores meanwhile is not lost. A key that changes each time gets the type that it had last.
+    private func storeKeepingType(
+        _ request: ClientRequest, _ key: [UInt8], fileType: MediaType?, with client: inout ClusterClient
+    ) throws -> ClientResponse {
+        var attempts = Self.attemptsMax
+        while true {
+            attempts -= 1
+            let listing = try client.send(entryRequest(key))
+            // A token that may only write cannot learn the type.
+            if listing.status == 403 { return try store(request, fileType, userCondition, with: &client) }
+            guard listing.isSuccess else { throw refused(listing) }
+            let entry = JSONValue(listing.body)?["entries"]?.elements?.first
+            var type = entry?["contentType"]?.string.map { MediaType($0) } ?? .unspecified
+            if let fileType, !type.isForm(of: fileType) { type = fileType }
+            let revision = entry?["revision"]?.number
+            let unchanged = revision.map { WriteCondition.revision($0) } ?? .absent
+            let response = try store(
+                request, type == .unspecified ? nil : type,
+                userCondition ?? (attempts > 0 ? unchanged : nil), with: &client)
+            // With --if-revision, the condition is the user's.
+            if response.status != 412 || ifRevision != nil { return response }
+        }
+    }
+    private static let attemptsMax = 8
+
+    /// Lists the key with its revision and media type, without its value.
+    private func entryRequest(_ key: [UInt8]) -> ClientRequest {
+        var request = ClientRequest.read("/kv".utf8)
+        request.add("start", key)
+        request.add("end", key + [0])
+        request.add("keys")
+        return request
+    }
+}
+
+/// The condition of a write.
+enum WriteCondition {
+    case absent
+    case revision(UInt64)
+
+    func apply(to request: inout ClientRequest) {
+        switch self {
+        case .absent: request.addField("If-None-Match", "*".utf8)
+        case .revision(let revision): request.addField("If-Match", "\"\(revision)\"".utf8)
+        }
+    }
+}
+
+extension ParsableCommand {
+    /// Why a condition was false, from a 412 response.
+    func present(_ key: [UInt8], _ response: ClientResponse) -> String {
+        response.keyRevision.map { "the key \(quoted(key)) is at revision \($0)" }
+            ?? "there is no key \(quoted(key))"
+    }
+
+    /// The store's revision after a write.
+    func revision(of response: ClientResponse) throws -> UInt64 {
+        guard let revision = JSONValue(response.body)?["revision"]?.number else {
+            throw failed("\(response.endpoint) did it, but its response has no revision.")
+        }
+        return revision
+    }
+}

@@ -1,0 +1,73 @@
+// `rast txn`: runs a transaction from a file or standard input.
+internal import ArgumentParser
+internal import RastBlockingClient
+internal import RastProgram
+
+struct TxnCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "txn",
+        abstract: "Run a transaction, and print its revision.",
+        discussion: """
+            FILE has the JSON for POST /txn: {"if":[...],"then":[...],"else":[...]}. If a condition is \
+            false, the operations in "else" run, and the exit status is 1. Errors name the line and the \
+            column in FILE. If it changes several keys, standard error has the command that undoes that.
+
+            The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
+            If the response would exceed 64 KiB, it is sent without such a key, and not retried. "Outcome \
+            unknown" (exit status 3) means that no response arrived in time: the transaction may have been \
+            applied, or may still be.
+
+            EXAMPLES:
+              rast txn move.json
+              rast txn - --output json < move.json      with the values that were read
+
+            EXIT STATUS: 0 done, 1 a condition is false or the node refuses, 2 usage, 3 no leader, \
+            unreachable or outcome unknown.
+            """)
+
+    @Argument(help: .file("The transaction, or - for standard input."))
+    var file: String
+    @Option(help: "text: the revision; json: the node's response, with the values that were read.")
+    var output = OutputFormat.text
+    @OptionGroup(title: "Cluster") var options: ClientOptions
+
+    func run() throws {
+        var request = ClientRequest(.post, path: "/txn")
+        request.sendsTimeout = true
+        var client = try options.client()
+        let text = JSONFile(try fileContents(file), name: file == "-" ? "standard input" : file)
+        if let error = text.syntaxError { throw failed(error) }
+        request.attach(json: text.text)
+        var keyed = request
+        keyed.addIdempotencyKey()
+        var response = try client.send(keyed)
+        // Nodes store responses by idempotency key, up to a size limit. Nothing was applied.
+        if response.problem?.code == "answer_too_large" { response = try client.send(request) }
+        if response.status == 400 { throw failed(text.located(response.errorText)) }
+        guard response.isSuccess else { throw refused(response) }
+        let revision = try revision(of: response)
+        try output.write(text: "\(revision)", json: response.body)
+        let result = JSONValue(response.body)
+        let isElse = result?["succeeded"]?.boolean == false
+        let operations = JSONValue(text.text)?[isElse ? "else" : "then"]?.elements ?? []
+        Self.undoKeys(of: operations, result?["results"]?.elements ?? [])?
+            .printUndo(of: revision, options, with: &client)
+        if isElse { throw failed("a condition is false: the \"else\" operations were applied.") }
+    }
+
+    /// The folder of the keys that the operations have changed; nil for fewer than two.
+    private static func undoKeys(of operations: [JSONValue], _ results: [JSONValue]) -> KeySelection? {
+        var (bounds, count) = ([[UInt8]](), UInt64(0))
+        for (operation, result) in zip(operations, results) {
+            let changed = result["delete"]?["deleted"]?.number ?? 1
+            guard changed > 0, let write = operation["put"] ?? operation["add"] ?? operation["delete"] else {
+                continue
+            }
+            func bytes(_ name: String) -> [UInt8]? { write[name]?.bytes ?? write[name]?["base64"]?.base64 }
+            let key = write["keyBase64"]?.base64 ?? bytes("key") ?? bytes("prefix")
+            bounds += key.map { [$0] } ?? [bytes("start") ?? [], bytes("end") ?? []]
+            count += changed
+        }
+        return count > 1 ? KeySelection(folderOf: bounds, below: []) : nil
+    }
+}

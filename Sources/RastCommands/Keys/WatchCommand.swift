@@ -1,0 +1,142 @@
+// `rast watch`: prints changes of keys, and reconnects when a connection is lost.
+internal import ArgumentParser
+internal import RastBlockingClient
+internal import RastKeyValue
+internal import RastProgram
+
+struct WatchCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "watch",
+        abstract: "Print changes of keys, or run a command after them.",
+        usage: "rast watch [<options>] [<prefix>] [-- <command> ...]",
+        discussion: """
+            Each line has an event's id, its kind (put, delete or expire), the key, and for a put the value, \
+            separated by tabs. A terminal gets 60 characters of the value. If a connection is lost, the \
+            watch resumes at any member of the cluster, also after an outage. No event is lost or repeated. \
+            Ctrl-C exits.
+
+            With --initial, the current keys come first, as put events with the id 0. If the nodes turn out \
+            to be another cluster, such as a restored or a new one, a message on standard error says so, and \
+            the watch starts again: with --initial with the current keys, and a delete event for each key \
+            that has disappeared; otherwise with the first event that the cluster still has.
+
+            With a COMMAND, it runs that at the start and after changes, never twice at a time. Its standard \
+            input has one JSON object with all the keys and values, at one revision. The watch outlasts \
+            outages and failures of the command. Signals are passed on to it.
+
+            EXAMPLES:
+              rast watch config/
+              rast watch config/ -- ./reload.sh      run it now, and after each change
+              rast watch flags/ --initial            the current keys, then changes
+              rast watch --key config/app --count 1  wait for one change
+              rast watch --since 41                  the changes after revision 41
+              rast watch --output json | jq -r .key
+
+            EXIT STATUS: 0 done (--count), 1 the events after --since or the last one are gone, 2 usage, \
+            3 unreachable at the start, 126 or 127 the command cannot run. With --count and a command, that \
+            of its last run.
+            """)
+
+    @Argument(help: .value("prefix", "Only keys with this prefix (default: all keys)."))
+    var prefix: String?
+    @OptionGroup var program: CommandArguments
+    @Option(help: .value("key", "Only this key. With --cert, a file's path means --cert-key."))
+    var key: String?
+    @Option(help: .value("id", "Start after this revision or event id (default: with new events)."))
+    var since: String?
+    @Flag(help: "Print the current keys first.")
+    var initial = false
+    @Option(help: .count("Exit after this number of events, or of runs of the command."))
+    var count: Int?
+    @Option(help: .time("Run the command once no change has come for this long. (default: 0s)"))
+    var settle: String?
+    @Flag(help: "Run the command also if the prefix has lost all its keys.")
+    var allowEmpty = false
+    @Option(help: "text: a line for each event; json: an object for each event.")
+    var output = OutputFormat.text
+    @OptionGroup(title: "Cluster") var options: ClientOptions
+
+    func run() throws {
+        // Without a prefix or a key before it, one word after -- is the prefix, which may begin with a dash.
+        let isSelected = self.prefix != nil || key != nil
+        let prefix = isSelected ? self.prefix : program.command.first
+        if !isSelected, program.command.count > 1 {
+            throw UsageError("A COMMAND needs a PREFIX before --. Write '' for all keys.")
+        }
+        try refuse("PREFIX", with: "--key", if: prefix != nil && key != nil)
+        if let count, count < 1 { throw UsageError("--count expects a positive number, not \(count).") }
+        if let since, !isID(since) {
+            throw UsageError(
+                """
+                --since expects a revision (at most \(Revision.largest)) or an event's id, as 11 or 11.0, \
+                not "\(since)".
+                """)
+        }
+        try refuse("--initial", with: "--since", if: initial && since != nil)
+        let job = isSelected && !program.command.isEmpty ? try JobOptions(program.command, program.stop) : nil
+        var query: [UInt8] = []
+        let selector = try key.map { try keyBytes($0) } ?? argumentBytes(prefix ?? "", "PREFIX")
+        if let job { return try runProgram(job, selector: selector) }
+        if settle ?? program.stop.stopSignal ?? program.stop.stopTimeout != nil || allowEmpty {
+            throw UsageError(
+                "--settle, --allow-empty, --stop-signal and --stop-timeout need a COMMAND after --.")
+        }
+        appendParameter(key == nil ? "prefix" : "key", selector, to: &query)
+        var watch = ReconnectingWatch(
+            try options.nodes(), query: query,
+            after: since.map { Array($0.utf8) },
+            timeoutNanoseconds: try ClientOptions.nanoseconds(options.timeout))
+        watch.sendsCurrentKeys = initial
+        watch.comparesClusters = true
+        watch.onRestart = { printError(Self.explanation(of: $0, initial: initial)) }
+        var outage = OutageReport()
+        watch.onOutage = { error in
+            guard let error else { return outage.succeeded("the watch continues.") }
+            outage.failed("the watch has no node, and turns to other members: \(error)")
+        }
+        var left = count ?? .max
+        var errorText: (any Error)?
+        let refusal = try watch.run { event in
+            do {
+                try show(event)
+            } catch {
+                errorText = error
+                return false
+            }
+            left -= 1
+            return left > 0
+        }
+        if let errorText { throw errorText }
+        if let refusal { throw refused(refusal) }
+    }
+
+    private static func explanation(of restart: WatchRestart, initial: Bool) -> String {
+        let start = initial ? "the current keys" : "the first event that it still has"
+        return switch restart {
+        case .otherCluster:
+            "the nodes are another cluster than before, or a restored one: the watch starts again with "
+                + "\(start)."
+        case .eventsGone:
+            "the nodes no longer have the events after the last one: the watch starts again with \(start)."
+        }
+    }
+
+    /// Whether the text is a revision (`11`) or an event id (`11.0`: the event's index within a revision).
+    private func isID(_ text: String) -> Bool {
+        let parts = text.split(separator: ".", omittingEmptySubsequences: false)
+        guard parts.count <= 2, parts.allSatisfy({ $0.allSatisfy { $0.isASCII && $0.isNumber } }),
+            let revision = UInt64(parts[0]), revision <= Revision.largest.rawValue
+        else { return false }
+        return parts.count == 1 || UInt32(parts[1]).map { $0 < .max } == true
+    }
+
+    private func show(_ event: WatchEvent) throws {
+        if output == .json {
+            try writeOutput(event.text + [0x0A])
+            return
+        }
+        var line = "\(event.document["id"]?.string ?? "")\t\(event.kind)\t\(printable(event.key))"
+        if event.kind == "put" { line += "\t\(preview(of: event.document))" }
+        try writeLine(line)
+    }
+}

@@ -1,0 +1,130 @@
+// `rast exec`: runs a command with keys as its environment variables (cli.md).
+internal import ArgumentParser
+internal import RastBlockingClient
+internal import RastJSON
+internal import RastProgram
+
+struct ExecCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "exec",
+        abstract: "Run a command with keys as its variables.",
+        usage: "rast exec [<options>] <prefix> ... -- <command> ...",
+        discussion: """
+            Each key with a prefix becomes an environment variable, named without the prefix. It replaces \
+            an inherited one, and one from an earlier prefix. No shell reads the values. A key is left out \
+            with a message if it cannot be a variable, or if its name is one that selects code, such as PATH \
+            or LD_PRELOAD. Signals are passed on to the command.
+
+            With --restart, the command gets SIGTERM after a change. It starts with the new values when all \
+            its processes have ended. It keeps running while no node answers, if all keys of a prefix \
+            vanish, and if another cluster answers.
+
+            With --one-at-a-time, the instances restart in turn. If one exits within --min-uptime, it waits \
+            for other values, and the others keep their old ones. For the prefix app/, a token also needs \
+            the grant --lock restart/app.
+
+            EXAMPLES:
+              rast exec app/ -- printenv PORT         the value of the key app/PORT
+              rast exec all/ app/ --upper -- env      app/db/host becomes DB_HOST
+              rast exec app/ --restart -- ./server    restart it after changes
+              rast exec app/ --restart --one-at-a-time -- ./server
+              rast exec app/ --allow NODE_OPTIONS -- node server.js
+
+            EXIT STATUS: that of the command (128 plus the signal number if a signal ended it), 1 the node \
+            refuses or two keys get one name, 2 usage, 3 no leader or unreachable, 126 or 127 the command \
+            cannot run.
+            """)
+
+    /// The prefixes, and then the command: the parser allows only one list of arguments.
+    @Argument(help: .value("prefix", "The prefixes of the keys, such as app/. A later one wins."))
+    var words: [String]
+    @OptionGroup var stop: StopOptions
+    @Flag(help: "Name the variable for db/host, db-host or db.host DB_HOST.")
+    var upper = false
+    @Flag(help: "Remove line feeds from the end of each value.")
+    var trimNewline = false
+    @Option(help: .value("name", "Let a key set this protected variable. May be repeated."))
+    var allow: [String] = []
+    @Flag(help: "Let the command inherit RAST_TOKEN and RAST_TOKEN_FILE.")
+    var keepToken = false
+    @Flag(help: "Restart the command when its variables change.")
+    var restart = false
+    @Option(help: .time("Restart once no change has come for this long. (default: 1s)"))
+    var settle: String?
+    @Flag(help: "Restart even if all keys of a prefix are gone.")
+    var allowEmpty = false
+    @Flag(help: "Restart the instances of the first prefix in turn, under a lock.")
+    var oneAtATime = false
+    @Option(help: .time("How long an instance must stay up before the next one's turn. (default: 5s)"))
+    var minUptime: String?
+    @Option(help: .value("name", "The lock for the turns. (default: restart/PREFIX)"))
+    var lock: String?
+    @OptionGroup(title: "Cluster") var options: ClientOptions
+
+    func run() throws {
+        let command = Array(CommandLine.arguments.drop { $0 != "--" }.dropFirst())
+        let given = Array(words.dropLast(command.count))
+        try checkUsage(prefixes: given, hasCommand: !command.isEmpty)
+        var job = try JobOptions(command, stop)
+        job.endsDescendants = restart
+        let prefixes = try given.map { try argumentBytes($0, "PREFIX") }
+        var builder = EnvironmentBuilder(prefixes: prefixes, keepsToken: keepToken)
+        builder.allowed = allow.flatMap { Notation.list($0) }
+        (builder.isUpper, builder.trimsNewlines) = (upper, trimNewline)
+        let settle = try timeOption("--settle", settle ?? "1s")
+        var client = try options.client()
+        var turns: RestartTurns?
+        if oneAtATime {
+            let uptime = try timeOption("--min-uptime", minUptime ?? "5s")
+            turns = try RestartTurns(client, lock: lock, prefixes: prefixes, minUptime: uptime)
+        }
+        try CommandRunner.run(job, as: "exec-runner") { runner in
+            var readers = prefixes.map { KeyReader(prefix: $0) }
+            let follower =
+                restart ? try KeyFollower(readers, client: client, settle: settle, waker: runner.waker) : nil
+            let keys = try follower?.first ?? KeyState(reading: &readers, by: &client)
+            for (prefix, range) in zip(prefixes, keys.ranges) where range.isEmpty {
+                printError("no key begins with \(quoted(prefix)): the command gets no values from it.")
+            }
+            let variables = try builder.variables(from: keys.ranges)
+            try turns?.checkGrant()
+            try runner.start(environment: variables.environment)
+            guard let follower else { return runner.waitForEnd() }
+            let service = RestartedCommand(runner, follower, builder, variables, allowsEmpty: allowEmpty)
+            while runner.commandEnd == nil {
+                if service.takeChange() == nil {
+                    runner.wait(until: follower.settlesAt)
+                } else if let turns {
+                    try turns.restart(service)
+                } else if service.stop() {
+                    _ = runner.waitForEnd()
+                    // The keys may have changed again meanwhile.
+                    _ = service.takeKeys()
+                    if !runner.isStopping { try service.start() }
+                }
+            }
+            return runner.waitForEnd()
+        }
+    }
+
+    private func checkUsage(prefixes: [String], hasCommand: Bool) throws(UsageError) {
+        if prefixes.isEmpty { throw UsageError("A PREFIX is expected before --. Write '' for all keys.") }
+        if !hasCommand, prefixes.count > 1 {
+            let count = max(1, prefixes.prefix { $0.hasSuffix("/") }.count)
+            let words = prefixes.map(shellWord)
+            let command = count < words.count ? Array(words[count...]) : ["COMMAND"]
+            let line = (words.prefix(count) + ["--"] + command).joined(separator: " ")
+            throw UsageError("Write -- before the command: rast exec \(line)")
+        }
+        let needs = [
+            ("--settle", settle != nil, "--restart", restart),
+            ("--allow-empty", allowEmpty, "--restart", restart),
+            ("--one-at-a-time", oneAtATime, "--restart", restart),
+            ("--min-uptime", minUptime != nil, "--one-at-a-time", oneAtATime),
+            ("--lock", lock != nil, "--one-at-a-time", oneAtATime),
+        ]
+        for (option, isGiven, other, hasOther) in needs where isGiven && !hasOther {
+            throw UsageError("\(option) needs \(other).")
+        }
+    }
+}

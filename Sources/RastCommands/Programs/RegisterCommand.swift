@@ -1,0 +1,151 @@
+// `rast register`: keeps a key while a command runs, for service discovery (cli.md).
+internal import ArgumentParser
+internal import Glibc
+internal import RastBlockingClient
+internal import RastNetwork
+internal import RastProgram
+
+struct RegisterCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "register",
+        abstract: "Keep a key while a command runs.",
+        usage: "rast register [<options>] <key> <value> -- <command> ...",
+        discussion: """
+            Stores the key with a lease, runs COMMAND, and deletes the key when the command ends. If the \
+            machine fails, the key expires after --ttl. The command keeps running while no node answers. A \
+            key that has expired or was deleted is stored again. A value that another client writes later \
+            is left alone. Signals are passed on to the command.
+
+            With --drain, clients get time to see that the key is gone before the command gets SIGTERM, \
+            SIGINT or SIGQUIT. A second such signal is passed on at once.
+
+            EXAMPLES:
+              rast register services/web/$HOSTNAME http://$HOSTNAME:8080 -- ./server
+              rast list services/web/                 the running instances
+
+            EXIT STATUS: that of the command (128 plus the signal number if a signal ended it), 1 the node \
+            refuses, 2 usage, 3 no leader or unreachable at the start, 126 or 127 the command cannot run.
+            """)
+
+    @Argument(help: .value("key", "The key of this instance."))
+    var key: String
+    @Argument(help: .value("value", "Its value, such as an address."))
+    var value: String
+    @OptionGroup var program: CommandArguments
+    @Option(help: .time("How long the key survives a machine that disappeared, 2s to 1h."))
+    var ttl = "10s"
+    @Option(help: .time("At a stop, delete the key first, and pass the signal on this much later."))
+    var drain: String?
+    @OptionGroup(title: "Cluster") var options: ClientOptions
+
+    func run() throws {
+        var job = try JobOptions(program.command, program.stop)
+        let key = try keyBytes(key, isWritten: true)
+        let (value, term) = (try argumentBytes(value, "VALUE"), try LeaseTerm(ttl))
+        let drain = try drain.map { try timeOption("--drain", $0) }
+        let client = try options.client()
+        // A cluster that does not answer delays the signal by the time of one request.
+        job.stopDelayMax = drain.map { $0 + client.timeoutNanoseconds }
+        try CommandRunner.run(job, as: "register-runner") { runner in
+            let registration = Locked(KeyRegistration(client, key: key, value: value, term))
+            defer { registration.withLock { $0.end() } }
+            try registration.withLock { state in Result { try state.begin() } }.get()
+            try Thread(named: "registration") {
+                while true {
+                    usleep(UInt32(term.waitingInterval / 1_000))
+                    registration.withLock { $0.refresh() }
+                }
+            }.detach()
+            try runner.start()
+            while runner.commandEnd == nil, drain == nil || !runner.isStopping { runner.wait() }
+            registration.withLock { $0.end() }
+            if let drain, runner.commandEnd == nil {
+                printError("\(runner.name) is being stopped: \(quoted(key)) is no longer registered.")
+                runner.releaseStopSignal(at: bootNanoseconds() + drain)
+            }
+            return runner.waitForEnd()
+        }
+    }
+}
+
+/// A key with a lease of its own.
+private struct KeyRegistration {
+    private var client: ClusterClient
+    private let key: [UInt8]
+    private let value: [UInt8]
+    private let term: LeaseTerm
+    private var lease: String?
+    private var hasEnded = false
+    private var outage = OutageReport()
+
+    init(_ client: ClusterClient, key: [UInt8], value: [UInt8], _ term: LeaseTerm) {
+        self.client = client
+        self.key = key
+        self.value = value
+        self.term = term
+    }
+
+    /// Stores the key for the first time.
+    mutating func begin() throws {
+        // A token that may only write would never see whether the key still exists.
+        let found = try client.send(.read(keyPath(key)))
+        if found.isDenied { throw Self.refusal(found) }
+        try register(replacing: true)
+    }
+
+    /// Stores the key with a new lease. Unless `replacing`, it must not exist.
+    private mutating func register(replacing: Bool) throws {
+        let id = try term.grant(by: &client)
+        lease = id
+        var request = ClientRequest.write(.put, keyPath(key))
+        request.add("lease", id)
+        request.body = value
+        if !replacing { WriteCondition.absent.apply(to: &request) }
+        let response = try client.send(request)
+        guard response.isSuccess else { throw Self.refusal(response) }
+    }
+
+    /// Extends the lease, or stores the key again.
+    mutating func refresh() {
+        if hasEnded { return }
+        do {
+            if try !keepAlive() {
+                // A lease without the key is not reused: in a new cluster, its id may be another client's.
+                lease = nil
+                let found = try client.send(.read(keyPath(key)))
+                if found.isSuccess {
+                    return outage.failed("another client has written \(quoted(key)): its value stays.")
+                }
+                outage.failed("the key \(quoted(key)) has expired or was deleted.")
+                try register(replacing: false)
+            }
+            outage.succeeded("the key \(quoted(key)) is registered again.")
+        } catch {
+            outage.failed("the key \(quoted(key)) cannot be renewed, and rast keeps trying: \(error)")
+        }
+    }
+
+    /// Returns whether the lease exists and has the key.
+    private mutating func keepAlive() throws -> Bool {
+        guard let lease else { return false }
+        var request = ClientRequest(.post, path: "/leases/\(lease)/keepalive")
+        (request.sendsTimeout, request.isRepeatable) = (true, true)
+        let response = try client.send(request)
+        if response.status == 404 { return false }
+        guard response.isSuccess else { throw Self.refusal(response) }
+        return JSONValue(response.body)?["keys"]?.elements?.contains { $0.bytes == key } == true
+    }
+
+    /// Revokes the lease. That deletes the key, unless another client has written it since.
+    mutating func end() {
+        hasEnded = true
+        guard let lease = lease.take() else { return }
+        let response = try? client.send(.write(.delete, "/leases/\(lease)".utf8))
+        if response?.isSuccess == true || response?.status == 404 { return }
+        printError("the key \(quoted(key)) cannot be deleted: it expires with its lease.")
+    }
+
+    private static func refusal(_ response: ClientResponse) -> CommandError {
+        CommandError(description: "\(response.endpoint): \(response.errorText)", exitStatus: 1)
+    }
+}

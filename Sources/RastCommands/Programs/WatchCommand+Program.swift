@@ -1,0 +1,89 @@
+// `rast watch PREFIX -- COMMAND`: runs a command with the keys, at the start and after changes.
+internal import ArgumentParser
+internal import Glibc
+internal import RastBlockingClient
+internal import RastJSON
+internal import RastProgram
+
+extension WatchCommand {
+    /// Runs the command until a signal arrives or `--count` is reached.
+    func runProgram(_ options: JobOptions, selector: [UInt8]) throws {
+        try refuse("COMMAND", with: "--since", if: since != nil)
+        try refuse("COMMAND", with: "--output", if: output != .text)
+        var job = options
+        job.furtherStopSignals = [SIGHUP]
+        let settle = try timeOption("--settle", settle ?? "0s")
+        let (reader, client) = (KeyReader(prefix: selector, isExact: key != nil), try self.options.client())
+        try CommandRunner.run(job, as: "watch-runner") { runner in
+            let follower = try KeyFollower([reader], client: client, settle: settle, waker: runner.waker)
+            var state = follower.first
+            // The input of the last run, if that succeeded.
+            var applied: [UInt8]?
+            var runs = 0
+            while true {
+                let input = Self.object(of: state.ranges[0])
+                if input != applied {
+                    let end = try Self.run(runner, input: input, isFirst: runs == 0)
+                    runs += 1
+                    applied = end == .exited(0) ? input : nil
+                    if runs == count { return end }
+                    if applied == nil, !runner.isStopping {
+                        printError("\(runner.name) failed with \(end): it runs again after a write.")
+                    }
+                }
+                state = try nextState(after: state, follower, runner)
+            }
+        }
+    }
+
+    private static func run(_ runner: CommandRunner, input: [UInt8], isFirst: Bool) throws -> CommandEnd {
+        do {
+            try runner.start(input: input)
+        } catch let error as CommandError where !isFirst && !runner.isStopping {
+            // A deployment may replace the command's file just now. At the start, it is a mistake.
+            printError(error.description)
+            return .exited(error.exitStatus)
+        }
+        return runner.waitForEnd()
+    }
+
+    /// Waits for the keys of the next run.
+    private func nextState(
+        after last: KeyState, _ follower: KeyFollower, _ runner: CommandRunner
+    ) throws -> KeyState {
+        while true {
+            try runner.checkStop()
+            guard let state = follower.takeSettled() else {
+                runner.wait(until: follower.settlesAt)
+                continue
+            }
+            guard state.isOfOtherCluster(than: last.cluster) else {
+                // One key may go, and so may the keys of registered services.
+                let mayBeEmpty = allowEmpty || key != nil || last.ranges[0].allSatisfy(\.expires)
+                if mayBeEmpty || !state.ranges[0].isEmpty { return state }
+                printError(
+                    "no key with the prefix is left: \(runner.name) runs when there are some again. "
+                        + "`rast revert` brings keys back, and --allow-empty permits a run without any.")
+                continue
+            }
+            let text = "the nodes are another cluster than before, or a restored one"
+            guard state.ranges[0].isEmpty else {
+                printError("\(text): \(runner.name) gets its keys from now on.")
+                return state
+            }
+            printError("\(text), and have none of the keys: \(runner.name) runs when they have some.")
+        }
+    }
+
+    /// One line of JSON: `{"app/a":"1","app/logo":{"base64":"/wD/"}}`.
+    private static func object(of keys: [FollowedKey]) -> [UInt8] {
+        let members = keys.map { entry in
+            var member = jsonString(String(decoding: entry.key, as: UTF8.self)) + ":".utf8
+            if let text = String(validating: entry.value, as: UTF8.self) { return member + jsonString(text) }
+            member += "{\"base64\":\"".utf8
+            member.append(base64: entry.value.span)
+            return member + "\"}".utf8
+        }
+        return Array("{".utf8) + members.joined(separator: ",".utf8) + "}\n".utf8
+    }
+}

@@ -1,0 +1,185 @@
+// `rast cert`: creates a CA, certificates for nodes and clients, and the peers' secret.
+internal import ArgumentParser
+internal import RastJSON
+internal import RastProgram
+internal import RastTLS
+
+struct CertCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "cert",
+        abstract: "Create, renew and list certificates.",
+        discussion: """
+            The files are DIR/NAME.pem and DIR/NAME-key.pem; the CA's name is "ca". Keys are ECDSA P-256, \
+            and only their owner can read them. No file is replaced without --force.
+
+            EXAMPLES:
+              rast cert create-ca certs
+              rast cert create-node certs --host n1 --host 10.0.0.1
+              rast cert create-client certs alice
+              rast cert create-node certs --name n1 --force       renew it (same hosts)
+              rast cert list certs
+
+            EXIT STATUS: 0 done, 1 a file exists or cannot be used, 2 usage.
+            """,
+        subcommands: [
+            CreateCACommand.self, CreateNodeCommand.self, CreateClientCommand.self, CreateSecretCommand.self,
+            CertListCommand.self,
+        ])
+}
+
+struct CreateCACommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "create-ca", abstract: "Create a certificate authority in a folder.")
+
+    @Argument(help: "The folder. It is created if needed.", completion: .directory)
+    var dir: String
+    @Option(help: .count("How long it is valid."))
+    var days = CertificateFolder.authorityDays
+    @Flag(help: "Renew an existing CA. It keeps its key, so its certificates stay valid.")
+    var force = false
+
+    func run() throws {
+        try checkDays(days)
+        let folder = try CertificateFolder(dir, creating: true)
+        let isRenewal = folder.hasKey(CertificateFolder.authorityName)
+        let certificate = try folder.createAuthority(days: days, mayRenew: force)
+        try writeLine(
+            """
+            \(isRenewal ? "Renewed" : "Created") the CA, valid until \
+            \(Certificate.dateText(certificate.expires)):
+              \(folder.authority)      copy it to all nodes and clients
+              \(folder.key(CertificateFolder.authorityName))  keep it secret; nodes and clients do not need it
+            """)
+        if isRenewal { return }
+        try writeLine("Next, for each node:\n  rast cert create-node \(shellWord(dir)) --host NAME --host IP")
+    }
+}
+
+/// The arguments of the commands that issue a certificate.
+struct IssueOptions: ParsableArguments {
+    @Argument(help: "The folder of the CA.", completion: .directory)
+    var dir: String
+    @Option(help: .count("How long it is valid, at most as long as the CA."))
+    var days = CertificateFolder.certificateDays
+    @Flag(help: "Renew an existing certificate. It keeps its key, so one file changes, atomically.")
+    var force = false
+    @Flag(help: "With --force: replace the key too.")
+    var newKey = false
+
+    /// Issues and reports the certificate. Returns the files as words for a shell.
+    func issue(_ role: CertificateRole, name: String) throws -> (ca: String, certificate: String, key: String)
+    {
+        try checkDays(days)
+        try Self.check(name: name)
+        if newKey, !force { throw UsageError("--new-key needs --force.") }
+        let folder = try CertificateFolder(dir)
+        let isRenewal = folder.hasKey(name)
+        let issued = try folder.issue(
+            role, name: name, days: days, newKey ? .replaceKey : force ? .keepKey : .refuse)
+        let subject = issued.hosts.isEmpty ? name : issued.hosts.joined(separator: ", ")
+        let isShortened = issued.expires < Certificate.validity(days: days - 1).upperBound
+        try writeLine(
+            """
+            \(isRenewal ? "Renewed" : "Created") the certificate for \(subject), valid until \
+            \(Certificate.dateText(issued.expires))\(isShortened ? ", when the CA expires" : ""):
+              \(folder.certificate(name))
+              \(folder.key(name))\(isRenewal && !newKey ? "  unchanged; --new-key replaces it" : "")
+            """)
+        return (shellWord(folder.authority), shellWord(folder.certificate(name)), shellWord(folder.key(name)))
+    }
+
+    private static func check(name: String) throws(UsageError) {
+        guard (1...200).contains(name.utf8.count), !name.hasPrefix("."),
+            name.allSatisfy({ $0.isLetter || $0.isNumber || "-_.@:".contains($0) })
+        else {
+            throw UsageError(
+                "The name expects up to 200 letters, digits and -_.@: with no dot first, "
+                    + "not \(quoted(Array(name.utf8))).")
+        }
+        guard name.lowercased() != CertificateFolder.authorityName, !name.lowercased().hasSuffix("-key")
+        else {
+            throw UsageError("The name \"\(name)\" is reserved for the CA or for keys: choose another.")
+        }
+    }
+}
+
+struct CreateNodeCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "create-node", abstract: "Create a node's certificate, for its clients and its peers.")
+
+    @OptionGroup var options: IssueOptions
+    @Option(help: "A name or IP address by which clients or peers reach the node. Repeat it for each.")
+    var host: [String] = []
+    @Option(help: "The name of the files (default: the first host).")
+    var name: String?
+
+    func run() throws {
+        var hosts = host.flatMap { Notation.list($0) }
+        if hosts.isEmpty, options.force, let name {
+            hosts = try Certificate.all(inFile: CertificateFolder(options.dir).certificate(name))[0].hosts
+        }
+        guard let first = hosts.first else {
+            throw UsageError("--host is missing: give each name and IP address by which the node is reached.")
+        }
+        if let wrong = hosts.first(where: { !Certificate.canName(host: $0) }) {
+            throw UsageError(
+                "--host expects a name, an IP address or *.example.com, without scheme and port, "
+                    + "not \(quoted(Array(wrong.utf8))).")
+        }
+        let name = name ?? first.replacing("*", with: "wildcard").filter { $0 != "[" && $0 != "]" }
+        _ = try options.issue(.node(hosts: hosts), name: name)
+        try writeLine(
+            """
+            Copy these two files and ca.pem to a folder of the node, and use it with:
+              rast serve --certs \(shellWord(options.dir)) …
+            """)
+    }
+}
+
+struct CreateClientCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "create-client",
+        abstract: "Create a client's certificate, for nodes with --tls-client-ca.")
+
+    @OptionGroup var options: IssueOptions
+    @Argument(help: "The name of the client and of its files.")
+    var name: String
+
+    func run() throws {
+        let (ca, certificate, key) = try options.issue(.client, name: name)
+        try writeLine(
+            """
+            Use it with curl or rast:
+              rast status --cacert \(ca) --cert \(certificate) --key \(key)
+            """)
+    }
+}
+
+struct CreateSecretCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "create-secret", abstract: "Create a secret for peers that have no certificates.")
+
+    @Argument(help: "The new file.", completion: .file())
+    var file: String
+    @Flag(help: "Replace an existing file. Nodes with the old secret reject the new one.")
+    var force = false
+
+    func run() throws {
+        guard !file.isEmpty else { throw UsageError("FILE expects a path.") }
+        let secret = randomDigits(bytes: 32)
+        if file == "-" { return try writeLine(secret) }
+        guard force || !CertificateFolder.exists(file) else {
+            throw StartFailure("\(file) exists: name another file, or replace it with --force.")
+        }
+        try AtomicFile.replace(file, with: secret + "\n", mode: 0o600)
+        try writeLine(
+            """
+            Created \(file). Copy it to all nodes, and use it with:
+              rast serve --peer-secret-file \(shellWord(file)) …
+            """)
+    }
+}
+
+private func checkDays(_ days: Int) throws(UsageError) {
+    guard (1...36_500).contains(days) else { throw UsageError("--days expects 1 to 36500, not \(days).") }
+}

@@ -1,0 +1,126 @@
+// A folder with a CA and the certificates that it issued: NAME.pem and NAME-key.pem.
+internal import Glibc
+internal import RastKeyValue
+internal import RastNetwork
+internal import RastProgram
+internal import RastTLS
+
+/// Creates and renews the files. It locks the folder, so that two commands cannot mix their keys.
+struct CertificateFolder: ~Copyable {
+    /// How to treat existing files.
+    enum Renewal {
+        case refuse
+        /// Only the certificate changes, so a reader never sees a mismatched pair.
+        case keepKey
+        case replaceKey
+    }
+
+    let path: String
+    private let descriptor: Descriptor
+
+    static let authorityName = "ca"
+    static let authorityDays = 3_650
+    /// Apple's systems reject server certificates of more than 825 days.
+    static let certificateDays = 730
+
+    init(_ path: String, creating: Bool = false) throws(StartFailure) {
+        if creating { try createFolders(path, mode: 0o755) }
+        let raw = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        guard raw >= 0 else {
+            let code = errno
+            let advice = code == ENOENT ? " Create it with `rast cert create-ca \(shellWord(path))`." : ""
+            throw StartFailure("Cannot open \(path): \(String(cString: strerror(code))).\(advice)")
+        }
+        // Some network file systems cannot lock folders. A single command works there anyway.
+        _ = flock(raw, LOCK_EX)
+        descriptor = Descriptor(owning: raw)
+        self.path = path
+    }
+
+    func file(_ name: String) -> String { path.hasSuffix("/") ? path + name : "\(path)/\(name)" }
+    func certificate(_ name: String) -> String { file("\(name).pem") }
+    func key(_ name: String) -> String { file("\(name)-key.pem") }
+    func hasKey(_ name: String) -> Bool { Self.exists(key(name)) }
+    var authority: String { certificate(Self.authorityName) }
+
+    /// The names of the files that should contain certificates, the CA first.
+    func certificateFiles() throws -> [String] {
+        let first = "\(Self.authorityName).pem"
+        return try descriptor.names().filter {
+            ($0.hasSuffix(".pem") || $0.hasSuffix(".crt")) && !$0.hasSuffix("-key.pem")
+                && $0 != "key.pem" && $0 != "privkey.pem"
+        }.sorted { ($0 == first ? "" : $0) < ($1 == first ? "" : $1) }
+    }
+
+    @discardableResult
+    func createAuthority(days: Int, mayRenew: Bool) throws -> Certificate {
+        let (key, validity) = (key(Self.authorityName), Certificate.validity(days: days))
+        let created: CertificateAuthority
+        if Self.exists(authority) {
+            guard mayRenew else {
+                throw StartFailure(
+                    "\(authority) exists: renew it with --force, or create a new CA in another folder.")
+            }
+            created = try CertificateAuthority(renewing: authority, key: key, validity: validity)
+        } else if Self.exists(key) {
+            throw StartFailure("\(key) exists without \(authority): restore that file, or remove the key.")
+        } else {
+            // Distinct names show in errors which CA is meant.
+            created = try CertificateAuthority(name: "rast CA \(randomDigits(bytes: 4))", validity: validity)
+            try AtomicFile.replace(key, with: created.keyPEM, mode: 0o600)
+        }
+        try AtomicFile.replace(authority, with: created.certificatePEM, mode: 0o644)
+        return created.certificate
+    }
+
+    /// Issues a certificate that ends with the CA at the latest.
+    @discardableResult
+    func issue(_ role: CertificateRole, name: String, days: Int, _ renewal: Renewal) throws -> Certificate {
+        guard Self.exists(authority) else {
+            throw StartFailure(
+                "There is no \(authority): run `rast cert create-ca \(shellWord(path))` first.")
+        }
+        if renewal == .refuse, let file = [certificate(name), key(name)].first(where: Self.exists) {
+            throw StartFailure("\(file) exists: renew it with --force, or choose another name.")
+        }
+        let issuer = try CertificateAuthority(certificate: authority, key: key(Self.authorityName))
+        let keepsKey = renewal == .keepKey && hasKey(name)
+        let validity = Certificate.validity(days: days).clamped(to: 0..<issuer.certificate.expires)
+        let issued = try issuer.issue(
+            role, name: name, validity: validity, keyFile: keepsKey ? key(name) : nil)
+        if let old = try? Certificate.all(inFile: certificate(name)).first,
+            old.kind != issued.certificate.kind
+        {
+            throw StartFailure(
+                "\(certificate(name)) is the certificate of a \(old.kind): choose another name.")
+        }
+        if !keepsKey { try AtomicFile.replace(key(name), with: issued.keyPEM, mode: 0o600) }
+        try AtomicFile.replace(certificate(name), with: issued.certificatePEM, mode: 0o644)
+        return issued.certificate
+    }
+
+    static func exists(_ path: String) -> Bool {
+        var status = stat()
+        return lstat(path, &status) == 0
+    }
+}
+
+extension Certificate {
+    /// Its use in one word.
+    var kind: String { isAuthority ? "ca" : isForServers ? "node" : "client" }
+}
+
+/// Creates a folder, and those above it that are missing.
+func createFolders(_ path: String, mode: mode_t) throws(StartFailure) {
+    for end in path.indices.dropFirst().filter({ path[$0] == "/" }) + [path.endIndex] {
+        let folder = String(path[..<end])
+        if mkdir(folder, mode) != 0, errno != EEXIST {
+            throw StartFailure("Cannot create \(folder): \(String(cString: strerror(errno))).")
+        }
+    }
+}
+
+/// Unpredictable bytes as hexadecimal digits.
+func randomDigits(bytes: Int) -> String {
+    String(decoding: Hexadecimal.digits(of: Crypto.randomBytes(bytes)), as: UTF8.self)
+}

@@ -1,0 +1,53 @@
+// The certificates and the token of `rast dev --secure`.
+internal import Glibc
+internal import RastAccess
+package import RastBlockingClient
+internal import RastKeyValue
+internal import RastTLS
+
+/// Absolute paths, so that printed commands work in any folder.
+package struct DevSecrets {
+    package let caFile: String
+    package let tokenFile: String
+    /// The Authorization field for `curl -H @FILE`, which keeps the token off the command line.
+    package let headerFile: String
+    /// The options of `rast serve` that use the files.
+    package let serveArguments: [String]
+    package let credentials: Credentials
+
+    /// Creates the files in `parent`. A later start keeps the CA's key and the tokens, so clients keep
+    /// working.
+    package init(in parent: String) throws {
+        let current = parent.hasPrefix("/") ? nil : getcwd(nil, 0)
+        defer { free(current) }
+        let prefix = current.map { String(cString: $0) + "/" } ?? ""
+        let folder = try CertificateFolder("\(prefix)\(parent)/secrets", creating: true)
+        try folder.createAuthority(days: CertificateFolder.authorityDays, mayRenew: true)
+        try folder.issue(
+            .node(hosts: ["127.0.0.1", "localhost"]), name: "node", days: CertificateFolder.certificateDays,
+            .keepKey)
+        caFile = folder.authority
+        tokenFile = folder.file("admin.token")
+        headerFile = folder.file("admin.header")
+        let hashes = folder.file("tokens.json")
+        if !CertificateFolder.exists(hashes) || !CertificateFolder.exists(tokenFile) {
+            let editor = TokenFileEditor(path: hashes)
+            // The secret of an earlier admin token is lost.
+            if CertificateFolder.exists(hashes), try editor.read().contains(where: { $0.name == "admin" }) {
+                try editor.remove(name: "admin")
+            }
+            let secret = try editor.create(AccessToken(name: "admin", hash: [], isAdmin: true)) ?? ""
+            try AtomicFile.replace(tokenFile, with: secret + "\n", mode: 0o600)
+        }
+        let (certificate, key) = (folder.certificate("node"), folder.key("node"))
+        serveArguments = [
+            "--tls-cert", certificate, "--tls-key", key, "--tokens", hashes,
+            "--peer-tls-cert", certificate, "--peer-tls-key", key, "--peer-tls-ca", caFile,
+        ]
+        credentials = try Credentials(ca: caFile)
+        guard let authorization = try Credentials(token: .file(tokenFile)).authorization() else { return }
+        try AtomicFile.replace(
+            headerFile, with: "Authorization: \(String(decoding: authorization, as: UTF8.self))\n",
+            mode: 0o600)
+    }
+}

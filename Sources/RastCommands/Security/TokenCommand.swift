@@ -1,0 +1,250 @@
+// `rast token`: creates, lists, removes and imports the tokens of a cluster, or those in a file.
+internal import ArgumentParser
+internal import Glibc
+internal import RaftCore
+internal import RastBlockingClient
+internal import RastJSON
+internal import RastKeyValue
+internal import RastNetwork
+internal import RastProgram
+
+struct TokenCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "token",
+        abstract: "Create, list, remove and import access tokens.",
+        discussion: """
+            The cluster stores only hashes. Its first token must be an admin. From then on, every node \
+            requires a token, and these commands need an admin's.
+
+            With --file, they change a file for `rast serve --tokens FILE` instead. Each node needs a copy.
+
+            EXAMPLES:
+              rast token create root --admin --to root.token
+              export RAST_TOKEN_FILE=root.token
+              rast token create ci --grant app/:rw --lock deploy --expires 90d
+              rast token create api --certificate api.example.com --grant app/:r
+              rast token remove ci
+              rast token import tokens.json
+            """,
+        subcommands: [CreateToken.self, ListTokens.self, RemoveToken.self, ImportTokens.self])
+}
+
+private struct TokenOptions: ParsableArguments {
+    @Option(help: .file("Use this tokens file instead of the cluster."), completion: .file())
+    var file: String?
+    @OptionGroup(title: "Cluster") var cluster: ClientOptions
+}
+
+private struct CreateToken: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "create", abstract: "Create a token, and print its secret once.")
+
+    @Argument(help: "The token's name in errors and in the audit log.")
+    var name: String
+    @Option(
+        help: .value(
+            "prefix:r|w|rw",
+            "Allow reading (r) or writing (w) the keys with a prefix; \":r\" reads all. May be repeated."))
+    var grant: [String] = []
+    @Option(help: .value("name", "Allow `rast lock` with this name. May be repeated."))
+    var lock: [String] = []
+    @Flag(help: "Allow backups, which have all keys.")
+    var backup = false
+    @Flag(help: "Allow all keys, and tokens, members, backups, snapshots and leadership.")
+    var admin = false
+    @Option(
+        help: .value("name", "No secret: the rights belong to client certificates with this common name."))
+    var certificate: String?
+    @Option(help: .time("The end of its validity: 12h, 90d, 2027-01-01 or 2027-01-01T00:00:00Z."))
+    var expires: String?
+    @Option(help: .file("Write the secret to this new file, which only you can read."), completion: .file())
+    var to: String?
+    @Option(help: "text: the secret; json: an object with the name, and the secret in \"token\".")
+    var output = OutputFormat.text
+    @OptionGroup var options: TokenOptions
+
+    func run() throws {
+        try refuse("--to", with: "--certificate", if: to != nil && certificate != nil)
+        if to == "" || to == "-" || to != nil && to == options.file {
+            throw UsageError("--to expects the name of a new file.")
+        }
+        if lock.contains("") { throw UsageError("--lock expects a name of at least one byte.") }
+        let locks = lock.map(LockCommand.keys(of:)).flatMap {
+            [
+                Grant(prefix: $0.key, mayRead: true, mayWrite: true, isExact: true),
+                Grant(prefix: $0.queue, mayRead: true, mayWrite: true),
+            ]
+        }
+        let token = AccessToken(
+            name: name, hash: [], certificate: certificate, grants: try grant.map(Self.grant) + locks,
+            isAdmin: admin, mayBackUp: backup, expires: try expires.map(Self.expiry))
+        do throws(TokenFileError) {
+            _ = try AccessToken.read(token.encoded(as: .file), as: .file)
+        } catch {
+            throw UsageError("The token is not valid: \(error.problem).")
+        }
+        var secret: String?
+        if let to {
+            try SecretFile.write(to: to) { try create(token) ?? "" }
+        } else {
+            secret = try create(token)
+        }
+        if output == .json {
+            let report = JSONWriter.line {
+                token.write(to: &$0)
+                $0.field("token", secret)
+            }
+            try writeOutput(report)
+        } else if let secret {
+            try writeLine(secret)
+        }
+        if token.grants.isEmpty, !admin, !backup {
+            printError("\"\(name)\" has no --grant: it reads only /status and /metrics.")
+        }
+        if secret != nil, isatty(STDOUT_FILENO) == 1 {
+            printError("keep this token: only its hash is stored.")
+        }
+    }
+
+    /// Returns the secret; nil for a certificate's token.
+    private func create(_ token: AccessToken) throws -> String? {
+        if let file = options.file { return try TokenFileEditor(path: file).create(token) }
+        var client = try TokensClient(options.cluster)
+        return try client.create(token)
+    }
+
+    private static func grant(_ text: String) throws(UsageError) -> Grant {
+        // A prefix may have colons itself.
+        let bytes = Array(text.utf8)
+        guard let colon = bytes.lastIndex(of: UInt8(ascii: ":")),
+            case let rights = String(decoding: bytes[(colon + 1)...], as: UTF8.self),
+            ["r", "w", "rw", "wr"].contains(rights)
+        else { throw UsageError("--grant expects PREFIX:r, PREFIX:w or PREFIX:rw, not \"\(text)\".") }
+        if bytes[..<colon].last == UInt8(ascii: "*") {
+            printError("\"*\" in --grant \(text) is not a wildcard.")
+        }
+        return Grant(prefix: Array(bytes[..<colon]), mayRead: rights != "w", mayWrite: rights != "r")
+    }
+
+    private static func expiry(_ text: String) throws(UsageError) -> Timestamp {
+        let now = Int(wallClockSeconds())
+        let seconds = Notation.nanoseconds(text).map { Int($0 / 1_000_000_000) }
+        let time =
+            seconds.map { Timestamp(seconds: now + $0) } ?? Timestamp(text) ?? Timestamp("\(text)T00:00:00Z")
+        guard let time, time.seconds > now else {
+            throw UsageError("--expires expects a future time such as 90d or 2030-01-01, not \"\(text)\".")
+        }
+        return time
+    }
+}
+
+private struct ListTokens: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list", abstract: "Print the names, expiry dates and grants of the tokens.")
+
+    @Option(help: "text: a table; json: an object for each token.")
+    var output = OutputFormat.text
+    @OptionGroup var options: TokenOptions
+
+    func run() throws {
+        let now = Timestamp(seconds: Int(wallClockSeconds()))
+        let tokens: [AccessToken]
+        if let file = options.file {
+            tokens = try TokenFileEditor(path: file).read()
+        } else {
+            var client = try TokensClient(options.cluster)
+            tokens = try client.list()
+        }
+        if output == .json { return try writeOutput(tokens.flatMap { $0.encoded(as: .visible) + [0x0A] }) }
+        let rows = tokens.map { token in
+            let expiry = token.isExpired(at: now) ? "expired" : token.expires?.description ?? "never"
+            return [token.name, expiry, token.rightsText]
+        }
+        try writeTable([["NAME", "EXPIRES", "GRANTS"]] + rows)
+    }
+}
+
+extension AccessToken {
+    /// Its rights on one line, such as `app/:rw backup`.
+    var rightsText: String {
+        var rights = grants.map { grant in
+            let rights = (grant.mayRead ? "r" : "") + (grant.mayWrite ? "w" : "")
+            return "\(grant.isExact ? "=" : "")\(String(decoding: grant.prefix, as: UTF8.self)):\(rights)"
+        }
+        if mayBackUp { rights.append("backup") }
+        if isAdmin { rights = ["admin"] }
+        if let certificate { rights.append("(certificate \(certificate))") }
+        return rights.joined(separator: " ")
+    }
+}
+
+private struct RemoveToken: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "remove", abstract: "Revoke a token. Nodes end its streams and waiting requests.")
+
+    @Argument(help: "The token's name.")
+    var name: String
+    @Flag(help: "Also if it is your own token, and the cluster's last admin.")
+    var force = false
+    @OptionGroup var options: TokenOptions
+
+    func run() throws {
+        if let file = options.file {
+            try TokenFileEditor(path: file).remove(name: name)
+            printError("If it was imported, the cluster's copy stays valid: remove it also without --file.")
+            return
+        }
+        var client = try TokensClient(options.cluster)
+        if !force, try client.isOnlyAdmin(name) {
+            throw failed("This is the last admin token: create another one first, or add --force.")
+        }
+        // Asked first, because the caller may revoke its own token.
+        let hasFile = client.hasTokensFile()
+        try client.remove(name)
+        if hasFile {
+            printError("A different token of this name in a --tokens file stays valid: see --file.")
+        }
+    }
+}
+
+private struct ImportTokens: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "import",
+        abstract: "Move the tokens of a file into the cluster. Their secrets stay the same.",
+        discussion: """
+            It can be repeated. From then on, `rast token remove` revokes a token on all nodes, also on \
+            those that still have it in their file.
+            """)
+
+    @Argument(help: .file("The file of `rast serve --tokens`."), completion: .file())
+    var file: String
+    @OptionGroup(title: "Cluster") var cluster: ClientOptions
+
+    func run() throws {
+        let now = Timestamp(seconds: Int(wallClockSeconds()))
+        let (all, hash) = try TokenFileEditor(path: file).readWithHash()
+        if all.isEmpty { throw UsageError("\(file) has no tokens: name the file of `rast serve --tokens`.") }
+        let tokens = all.filter { !$0.isExpired(at: now) }
+        var client = try TokensClient(cluster)
+        var (refusals, revoked) = (0, 0)
+        // In a cluster without tokens, the first one must be an admin.
+        for token in tokens.filter(\.isAdmin) + tokens.filter({ !$0.isAdmin }) {
+            guard let reason = try client.adopt(token) else { continue }
+            printError("\(quoted(Array(token.name.utf8))) is not imported: \(reason)")
+            if TokensClient.isRevocation(reason) { revoked += 1 } else { refusals += 1 }
+        }
+        let imported = tokens.count - refusals - revoked
+        var summary = "The cluster has \(imported) of the file's \(all.count) tokens."
+        if all.count > tokens.count { summary += " \(all.count - tokens.count) had expired." }
+        if revoked > 0 { summary += " \(revoked) had been revoked." }
+        try writeLine(summary)
+        if refusals > 0 { throw ExitCode(1) }
+        if !client.hasAdmin(at: now) {
+            try writeLine("Keep --tokens until `rast token list` shows an admin, and each file is imported.")
+        } else if !client.membersHaveNoFile(otherThan: hash) {
+            try writeLine("Keep --tokens on each node until its own file is imported: it may be another one.")
+        } else {
+            try writeLine("Nodes no longer need --tokens: remove it at their next restart.")
+        }
+    }
+}

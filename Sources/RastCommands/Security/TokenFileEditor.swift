@@ -1,0 +1,74 @@
+// Changes a tokens file atomically, so that a running node never reads half of it.
+internal import Glibc
+internal import RastAccess
+internal import RastKeyValue
+internal import RastNetwork
+internal import RastProgram
+internal import RastTLS
+
+struct TokenFileEditor {
+    let path: String
+
+    /// Adds a token with these rights, and returns its secret; nil for a certificate's token.
+    func create(_ rights: AccessToken) throws -> String? {
+        let secret = rights.certificate == nil ? AccessToken.secret(from: Crypto.randomBytes) : nil
+        try change { tokens in
+            if tokens.contains(where: { $0.name == rights.name }) {
+                throw StartFailure(
+                    "\(path) has a token \"\(rights.name)\" already: choose a new name, "
+                        + "or use `rast token remove`."
+                )
+            }
+            tokens.append(rights.with(hash: secret.map { Crypto.sha256($0) } ?? [], origin: .file))
+        }
+        return secret.map { String(decoding: $0, as: UTF8.self) }
+    }
+
+    func remove(name: String) throws {
+        try change { tokens in
+            guard let index = tokens.firstIndex(where: { $0.name == name }) else {
+                // The argument is not repeated, because it may be the token itself.
+                throw StartFailure("\(path) has no token of this name: `rast token list` shows the names.")
+            }
+            tokens.remove(at: index)
+        }
+    }
+
+    func read() throws -> [AccessToken] { try readWithHash().tokens }
+
+    /// The hash is that of `access.tokensFile` in /status.
+    func readWithHash() throws -> (tokens: [AccessToken], hash: String) {
+        let bytes = try contents(of: path, for: "--file", bytesMax: TokenSet.bytesMax)
+        let hash = String(decoding: Hexadecimal.digits(of: Crypto.sha256(bytes)), as: UTF8.self)
+        return (try parse(bytes), hash)
+    }
+
+    private func parse(_ bytes: [UInt8]) throws -> [AccessToken] {
+        do throws(TokenFileError) {
+            return bytes.isEmpty ? [] : try TokenSet(bytes).tokens
+        } catch {
+            throw StartFailure("\(path), \(error).")
+        }
+    }
+
+    private func change(_ edit: (inout [AccessToken]) throws -> Void) throws {
+        // The draft is locked before the file is read, so that no concurrent change is lost.
+        let draft = try AtomicFile(path, waitsForLock: true)
+        do {
+            var tokens = access(path, F_OK) != 0 && errno == ENOENT ? [] : try read()
+            try edit(&tokens)
+            let text = TokenSet.text(of: tokens)
+            if text.count > TokenSet.bytesMax {
+                throw StartFailure("\(path) is full: remove unused tokens.")
+            }
+            _ = try TokenSet(text)
+            try draft.keepOwnerAndMode()
+            try draft.write(text[...])
+            try draft.commit()
+        } catch {
+            draft.discard()
+            throw (error as? TokenFileError).map { UsageError("The token is not valid: \($0.problem).") }
+                ?? error
+        }
+    }
+}

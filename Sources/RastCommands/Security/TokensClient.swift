@@ -1,0 +1,114 @@
+// The requests of `rast token` to a cluster.
+internal import RastBlockingClient
+internal import RastKeyValue
+internal import RastProgram
+
+/// Failures are printed, and thrown as exit statuses.
+struct TokensClient {
+    private var client: ClusterClient
+
+    /// The limit for a node's status, which only chooses a hint.
+    private static let statusTimeoutNanoseconds: UInt64 = 1_000_000_000
+
+    init(_ options: ClientOptions) throws { client = try options.client() }
+
+    /// Returns the secret; nil for a certificate's token.
+    mutating func create(_ token: AccessToken) throws -> String? {
+        var request = ClientRequest(.post, path: "/cluster/tokens")
+        request.attach(json: token.encoded(as: .file))
+        let response: ClientResponse
+        do {
+            response = try send(request)
+        } catch let error as ClientError {
+            printError(
+                "If `rast token list` shows the token, its secret is lost: remove it, and create it again.")
+            throw error
+        }
+        guard response.status == 201, let body = JSONValue(response.body) else { throw refused(response) }
+        return body["token"]?.string
+    }
+
+    /// Returns the reason if the cluster has another token in its place.
+    mutating func adopt(_ token: AccessToken) throws -> String? {
+        var request = ClientRequest(.post, path: "/cluster/tokens")
+        request.isRepeatable = true
+        request.attach(json: token.encoded(as: .imported))
+        let response = try send(request)
+        if response.problem?.code == "token_exists" { return response.errorText }
+        // A file can have a name that the cluster refuses. Its other tokens are still imported.
+        if response.problem?.code == "bad_request" { return response.errorText }
+        guard response.status == 201 else { throw refused(response) }
+        return nil
+    }
+
+    /// Whether an import was refused because the token is revoked. All conflicts have the same error code.
+    static func isRevocation(_ reason: String) -> Bool { reason.hasPrefix("This token was revoked") }
+
+    mutating func list() throws -> [AccessToken] {
+        let response = try send(ClientRequest(.get, path: "/cluster/tokens"))
+        guard let tokens = Self.listedTokens(in: response) else { throw refused(response) }
+        return tokens
+    }
+
+    private static func listedTokens(in response: ClientResponse) -> [AccessToken]? {
+        guard response.isSuccess, let tokens = JSONValue(response.body)?["tokens"]?.elements else {
+            return nil
+        }
+        return tokens.compactMap { try? AccessToken.read(Array(response.body[$0.range]), as: .visible) }
+    }
+
+    /// Whether the cluster has a valid admin token; false if it does not answer.
+    mutating func hasAdmin(at now: Timestamp) -> Bool {
+        guard let response = try? send(ClientRequest(.get, path: "/cluster/tokens")),
+            let tokens = Self.listedTokens(in: response)
+        else { return false }
+        return tokens.contains { $0.isAdmin && !$0.isExpired(at: now) }
+    }
+
+    /// Whether one of the endpoints reports a tokens file.
+    func hasTokensFile() -> Bool {
+        let answers = ClusterClient.send(
+            ClientRequest(.get, path: "/status"), toEach: client.endpoints,
+            timeoutNanoseconds: Self.statusTimeoutNanoseconds)
+        for case .success(let response) in answers {
+            if JSONValue(response.body)?["access"]?["tokensFile"] != nil { return true }
+        }
+        return false
+    }
+
+    /// Whether each member answers, and has no tokens file or the one with this hash.
+    func membersHaveNoFile(otherThan hash: String) -> Bool {
+        let view = ClusterView(of: client.endpoints, timeoutNanoseconds: Self.statusTimeoutNanoseconds)
+        for row in view.rows {
+            guard let document = row.document, let access = JSONValue(document)?["access"] else {
+                return false
+            }
+            if let file = access["tokensFile"], file["sha256"]?.string != hash { return false }
+        }
+        return !view.rows.isEmpty
+    }
+
+    /// Whether the caller would lock all admins out by removing this token.
+    mutating func isOnlyAdmin(_ name: String) throws -> Bool {
+        guard try list().filter(\.isAdmin).map(\.name) == [name] else { return false }
+        let own = try client.expectSuccess(ClientRequest(.get, path: "/token"))
+        return JSONValue(own.body)?["name"]?.string == name
+    }
+
+    mutating func remove(_ name: String) throws {
+        let escaped = keyPath(try argumentBytes(name, "NAME")).dropFirst("/kv".count)
+        var request = ClientRequest(.delete, path: "/cluster/tokens".utf8 + Array(escaped))
+        request.isRepeatable = true
+        let response = try send(request)
+        let isGone = response.problem?.code == "token_not_found" && client.hasRepeatedWrite
+        guard response.isSuccess || isGone else { throw refused(response) }
+    }
+
+    private mutating func send(_ request: consuming ClientRequest) throws -> ClientResponse {
+        request.sendsTimeout = true
+        let response = try client.send(request)
+        guard response.problem?.code == "no_route" else { return response }
+        throw StartFailure(
+            "\(response.endpoint) cannot store tokens: upgrade all nodes first, or use --file.")
+    }
+}

@@ -203,6 +203,36 @@ struct HTTP2Tests {
         #expect(http.client.goAways.map(\.code) == [11] && http.pipe.hasNodeEnded)
     }
 
+    @Test("a busy connection answers a ping after its next response, or after 25 ms; a quiet one at once")
+    func pingAnswers() throws {
+        let http = LocalHTTP2(try LocalNode.leader())
+        var sent: [[UInt8]] = []
+        func isAnsweredAtOnce() -> Bool {
+            sent.append([UInt8(sent.count), 2, 3, 4, 5, 6, 7, 8])
+            http.client.send(.ping, sent[sent.count - 1])
+            http.run()
+            return http.client.answeredPings == sent
+        }
+        http.ask("GET", "/livez")
+        #expect(isAnsweredAtOnce())
+        http.ask("GET", "/livez")
+        #expect(!isAnsweredAtOnce())
+        http.ask("GET", "/livez")
+        #expect(http.client.answeredPings == sent)
+        #expect(!isAnsweredAtOnce())
+        #expect(http.node.frontend.wakeAt <= http.node.host.time + 25_000_000)
+        http.node.wait(for: .milliseconds(25), step: .milliseconds(25))
+        http.run()
+        #expect(http.client.answeredPings == sent)
+        // One that follows no body, and takes the deferred one along.
+        http.ask("GET", "/livez")
+        #expect(!isAnsweredAtOnce())
+        #expect(isAnsweredAtOnce())
+        http.node.wait(for: .milliseconds(100))
+        http.ask("GET", "/livez")
+        #expect(isAnsweredAtOnce())
+    }
+
     @Test("a silent connection lasts while it answers pings, and an incomplete head does not")
     func liveness() throws {
         let node = try LocalNode.leader()

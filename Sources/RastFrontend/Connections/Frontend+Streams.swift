@@ -1,4 +1,5 @@
 // The reading side of HTTP/2: from the events of a connection to the calls of its streams (decision 30).
+internal import DequeModule
 internal import RaftCore
 internal import RastAPI
 internal import RastHTTP
@@ -65,9 +66,22 @@ extension Frontend {
     /// Sends the frames of all connections, each with one write.
     mutating func flushFrames() {
         if announced != (calls.phase.isLeaving, calls.refusesClients) { announceEnd() }
+        answerPings()
         while let connection = calls.multiplexed.unflushed.popLast() {
             takeEvents(of: connection, in: ByteSlice([]))
             connection.flush(&calls)
+        }
+    }
+
+    /// Answers the pings that have waited in vain for other frames.
+    private func answerPings() {
+        while let (name, dueAt) = calls.multiplexed.pinged.first {
+            if let connection = connection(named: name), connection.session.pingAnswerDueAt == dueAt {
+                if now < dueAt { return }
+                connection.session.answerDeferredPing()
+                connection.flushLater()
+            }
+            calls.multiplexed.pinged.removeFirst()
         }
     }
 

@@ -33,6 +33,8 @@ public final class ReceivedStream {
 
     public var output = Array("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".utf8)
     public var answersPings = true
+    /// The payloads of its own pings that the node has answered.
+    public private(set) var answeredPings: [[UInt8]] = []
     public private(set) var goAways: [(lastStream: UInt32, code: UInt32)] = []
     /// Whether the node's settings have arrived. A client of gRPC begins no call before.
     public private(set) var hasSettings = false
@@ -147,7 +149,8 @@ public final class ReceivedStream {
         case .settings:
             hasSettings = true
             if flags == 0 { send(.settings, flags: 1, []) }
-        case .ping: if flags == 0, answersPings { send(.ping, flags: 1, Array(payload)) }
+        case .ping where flags == 1: answeredPings.append(Array(payload))
+        case .ping: if answersPings { send(.ping, flags: 1, Array(payload)) }
         case .goAway:
             goAways.append((Self.number(payload.prefix(4)), Self.number(payload.dropFirst(4).prefix(4))))
         case .windowUpdate: return

@@ -47,6 +47,10 @@ public struct PeerExchanges: ~Copyable {
         link % linksPerPeer == PeerLink.Purpose.forwarding.number
     }
 
+    public static func carriesSnapshots(_ link: Int) -> Bool {
+        link % linksPerPeer == PeerLink.Purpose.replica(.snapshots).number
+    }
+
     public init(electionTimeout: Interval, seed: UInt64) {
         self.electionTimeout = electionTimeout.nanoseconds
         backOffMax = Replica.Options.backOffMax(electionTimeout: electionTimeout).nanoseconds

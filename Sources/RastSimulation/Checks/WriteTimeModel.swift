@@ -37,7 +37,13 @@ struct WriteTimeModel {
         if !isExact, clock + 4_000 < latest { aheadOfClock = latest }
         if isExact, !before.versions.isPerFolder, epoch != nil, clock + Self.heldMax < latest {
             repeated.append(0..<Self.end(ofSecond: latest))
-            if clock + Self.heldMax < times[times.count - 1] { lastOfFormat4 = times[times.count - 1] }
+            if clock + Self.heldMax < times[times.count - 1] {
+                lastOfFormat4 = times[times.count - 1]
+                // Few clients ask for such a time after the upgrade.
+                guard store.versions.isAmbiguous(Int(clock - Self.heldMax), at: store.clusterTime) else {
+                    return "write time: times of format 4 name states, though the last is ahead of the clock"
+                }
+            }
         }
         if isExact, newEpoch != nil, clock + Self.heldMax < latest {
             repeated.append(clock..<Self.end(ofSecond: latest))

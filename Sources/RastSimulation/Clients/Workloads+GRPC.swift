@@ -15,6 +15,8 @@ final class GRPCSession {
 
     let client: HTTP2Client
     let window: Int
+    /// The answer to such a request would also continue a stream whose open window the node has overlooked.
+    var asksForProgress = true
     var watch: ReceivedStream?
     var calls: [(stream: ReceivedStream, request: UnaryRequest)] = []
     /// Since when the node has had no leader, by its own clock, and the state that a leader would change.
@@ -75,6 +77,7 @@ extension Workloads {
     private func connect(grpc watcher: SimulatedWatcher) {
         let isSlow = world.hasFaults && watcher.random.happens(500_000)
         let session = GRPCSession(window: isSlow ? 100 + watcher.random.index(3_000) : 1 << 20)
+        session.asksForProgress = !isSlow || watcher.random.happens(300_000)
         (watcher.connection, watcher.session) = (SimulatedConnection(.watcher, to: watcher.node), session)
         if world.trace.isEnabled {
             world.line(nodes[watcher.node], "gets gRPC of watcher \(watcher.index + 1)")
@@ -104,7 +107,7 @@ extension Workloads {
         }
         if let watch = session.watch {
             client.widen(watch, by: max(0, (world.hasFaults ? session.window : 1 << 20) - watch.window))
-            if watcher.random.happens(200_000) {
+            if session.asksForProgress, watcher.random.happens(200_000) {
                 client.send(Self.progressRequest.framed, on: watch, isLast: false)
             }
         } else if watcher.currentKeys == nil {

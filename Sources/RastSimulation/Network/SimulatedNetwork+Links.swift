@@ -86,7 +86,11 @@ extension SimulatedNetwork {
     func retransmits(_ event: SimulationEvent, on connection: SimulatedConnection, from: Int, to: Int) -> Bool
     {
         guard isLost(from, to) else { return false }
-        if case .peer = connection.owner, world.random.happens(50_000) { connection.isStalled = true }
+        if case .peer(let link) = connection.owner {
+            // Few packets carry snapshots.
+            let isRare = PeerExchanges.carriesSnapshots(link.attempt.link)
+            if world.random.happens(isRare ? 500_000 : 50_000) { connection.isStalled = true }
+        }
         world.queue.add(event, at: world.after(Self.retransmissionTime))
         return true
     }

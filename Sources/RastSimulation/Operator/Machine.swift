@@ -170,6 +170,7 @@ final class Machine {
                 if case .openSnapshot = task { snapshotCount += 1 }
                 carryOut(task, process)
             }
+            if site.isPrompt { checkForwardedResponses(of: process) }
             process.frontend.respond(after: &process.service)
             process.frontend.serveWatchers()
             process.checkLeader()
@@ -204,6 +205,16 @@ final class Machine {
         for connection in connections { site.transmit(connection) }
         connections.removeAll { $0.isOver }
         tick(at: max(min(process.wakeAt.nanoseconds, shutdown.wakeAt(site.now)), site.now + millisecond))
+    }
+
+    /// Rule 32. The commit index would mostly arrive before the client could tell.
+    private func checkForwardedResponses(of process: NodeProcess) {
+        for index in process.service.replies[0].indices {
+            guard case .leaderResponse(let response) = process.service.replies[0][index].result,
+                let revision = response.revision, revision > process.replica.store.revision
+            else { continue }
+            site.fail("promptness: n\(number) acknowledges revision \(revision), and lacks it")
+        }
     }
 
     private func tick(at moment: UInt64) {

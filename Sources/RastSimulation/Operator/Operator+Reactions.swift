@@ -47,6 +47,7 @@ extension Operator {
     private func checkEvents() {
         var watches: [MemoryPipe] = []
         then { [self] in watches = members.map { checker.open("/watch?prefix=w", at: $0) } }
+        then { [site] in site.isPrompt = true }
         expect("the watches are open") { _ in
             watches.allSatisfy { $0.written.starts(with: "HTTP/1.1 200".utf8) }
         }
@@ -67,6 +68,7 @@ extension Operator {
             }
             expect("the watches have the event") { _ in isDone }
         }
+        then { [site] in site.isPrompt = false }
         then { for watch in watches { watch.capacity = 0 } }
     }
 

@@ -43,6 +43,8 @@ final class Site {
     var bytesPerSecond = Site.fullBandwidth
     /// Of a million forwarded requests, a proxy answers this many with an error after it has passed them on.
     var proxyErrors: UInt64 = 0
+    /// Whether the cluster has no fault, so that every node must keep up with the leader.
+    var isPrompt = false
     /// Decides whether a connection from one running machine to another fails.
     var dialFailure: (_ from: Machine, _ to: Machine) -> DialFailure? = { _, _ in nil }
 

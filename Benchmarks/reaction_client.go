@@ -213,8 +213,8 @@ func main() {
 		times = failover(nodes[0], syscall.SIGSTOP)
 	case "spread":
 		times = spread(nodes)
-	case "fanout":
-		times = fanOut(nodes)
+	case "fanout", "crowd":
+		times = fanOut(nodes, command == "crowd")
 	case "beside":
 		times = beside(nodes)
 	case "create", "update":

@@ -44,11 +44,16 @@ func cost(work func()) float64 {
 	return processorTime() - before
 }
 
-// watchAll opens `count` watches on one stream. The result waits until each has had this many events.
-func watchAll(client *clientv3.Client, key func(int) string, events int) *sync.WaitGroup {
+// only has all watches share one client, and so one stream.
+func only(client *clientv3.Client) func(int) *clientv3.Client {
+	return func(int) *clientv3.Client { return client }
+}
+
+// watchAll opens `count` watches. The result waits until each has had this many events.
+func watchAll(client func(int) *clientv3.Client, key func(int) string, events int) *sync.WaitGroup {
 	var watching sync.WaitGroup
 	for i := 0; i < *count; i++ {
-		responses := openWatch(client, key(i))
+		responses := openWatch(client(i), key(i))
 		watching.Add(1)
 		go func() {
 			defer watching.Done()
@@ -64,16 +69,20 @@ func numbered(number int) string { return fmt.Sprintf("w/%d/config", number) }
 func spread(nodes []string) result {
 	client := connect(nodes...)
 	return result{Total: cost(func() {
-		watching := watchAll(client, numbered, 1)
+		watching := watchAll(only(client), numbered, 1)
 		share(writers, func(_, task int) { must(client.Put(ctx, numbered(task), "v")) })
 		watching.Wait()
 	})}
 }
 
 // fanOut writes one key `count` times, one write after the other, under as many watches.
-func fanOut(nodes []string) result {
+func fanOut(nodes []string, hasOwnClients bool) result {
 	client := connect(nodes...)
-	watching := watchAll(client, func(int) string { return "shared" }, *count)
+	watcher := only(client)
+	if hasOwnClients {
+		watcher = func(number int) *clientv3.Client { return connect(nodes[number%len(nodes)]) }
+	}
+	watching := watchAll(watcher, func(int) string { return "shared" }, *count)
 	return result{Total: cost(func() {
 		share(1, func(_, _ int) { must(client.Put(ctx, "shared", "v")) })
 		watching.Wait()
@@ -89,6 +98,6 @@ func beside(nodes []string) result {
 		}
 	}
 	alone := cost(write)
-	watchAll(client, numbered, 0)
+	watchAll(only(client), numbered, 0)
 	return result{Each: []float64{alone, cost(write)}}
 }

@@ -95,7 +95,7 @@ data:
       terminationGracePeriodSeconds: 1
       containers:
         - name: shell
-          image: "rast:0.3.0"
+          image: "rast:0.4.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:
@@ -149,7 +149,7 @@ data:
       terminationGracePeriodSeconds: 1
       containers:
         - name: shell
-          image: "rast:0.3.0"
+          image: "rast:0.4.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:

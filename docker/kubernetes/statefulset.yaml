@@ -61,7 +61,7 @@ spec:
               app.kubernetes.io/name: rast
       containers:
         - name: rast
-          image: "rast:0.3.0"
+          image: "rast:0.4.0"
           imagePullPolicy: IfNotPresent
           resources:
             limits:

@@ -18,8 +18,8 @@ let deterministic: [SwiftSetting] = common + [.strictMemorySafety()]
 /// scripts/fuzz builds libFuzzer's driver.
 let isFuzzing = Context.environment["FUZZ_DRIVER"] != nil
 
-/// Disables exclusivity checks in release builds of the simulator and of HTTP/2, where they cost a tenth of
-/// the time. Each is one object in one thread. Debug builds and the fuzzer keep the checks.
+/// Disables exclusivity checks in release builds of the simulator and of HTTP/2, where they add 15 % to the
+/// instructions of a gRPC call. Each is one object in one thread. Debug builds and the fuzzer keep them.
 let unchecked = SwiftSetting.unsafeFlags(
     ["-enforce-exclusivity=\(isFuzzing ? "checked" : "unchecked")"], .when(configuration: .release))
 

@@ -74,7 +74,7 @@ struct Call: ~Copyable {
     mutating func clear() {
         phase.finish()
         releaseRequest()
-        (expiresAt, isWoken) = (.max, false)
+        (expiresAt, isWoken, memory.hasWaited) = (.max, false, false)
         handler = nil
         pin = nil
     }

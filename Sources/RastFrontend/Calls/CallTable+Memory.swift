@@ -221,12 +221,16 @@ extension CallTable {
     /// Whether there is memory for the next part of a stream. If not, the stream continues when there is.
     mutating func reserveForStream(_ count: Int, for id: CallID) -> Bool {
         let count = shares.required(for: count)
-        let spare = calls[id].memory.hasWaited ? memory.spareBytes : 0
-        let isGranted = isNextForPeer(id) && reserve(count + spare, for: id)
+        let isGranted = isNextForPeer(id) && reserve(count + spareBytes(leftBy: id), for: id)
         calls[id].memory.hasWaited = !isGranted
         if isGranted { return true }
         if exchange(&calls[id].memory.bytesAwaited, with: count) == nil { memory.starved.append(id) }
         return false
+    }
+
+    /// Forwarded responses have the reserve of peers, and wait for their turn also when memory is free.
+    private func spareBytes(leftBy id: CallID) -> Int {
+        calls[id].memory.hasWaited && !calls[id].isFromPeer ? memory.spareBytes : 0
     }
 
     /// Whether the large response to a forwarded request may be made now; true for other requests.
@@ -248,12 +252,13 @@ extension CallTable {
             return
         }
         // For the one that has waited for the longest time.
-        _ = reserve((calls[first].memory.bytesAwaited ?? 0) + memory.spareBytes, for: first)
-        var free = settings.connectionBytesMax - memory.bytesHeld - memory.spareBytes
+        _ = reserve((calls[first].memory.bytesAwaited ?? 0) + spareBytes(leftBy: first), for: first)
+        var free = settings.connectionBytesMax - memory.bytesHeld
         for id in exchange(&memory.starved, with: []) where isOpen(id) {
             // A stream that needs more than there is waits on. It would keep the loop busy otherwise.
             let bytes = calls[id].memory.bytesAwaited ?? 0
-            let mustWait = bytes > free + bytesMax(id) - settings.connectionBytesMax || !isNextForPeer(id)
+            let room = free + bytesMax(id) - settings.connectionBytesMax - spareBytes(leftBy: id)
+            let mustWait = bytes > room || !isNextForPeer(id)
             if mustWait, !hasLostPeer(id), calls[id].phase.background?.delaysPeer(id, self) != true {
                 memory.starved.append(id)
             } else {

@@ -76,10 +76,13 @@ extension Frontend {
     /// Answers the pings that have waited in vain for other frames.
     private func answerPings() {
         while let (name, dueAt) = calls.multiplexed.pinged.first {
-            if let connection = connection(named: name), connection.session.pingAnswerDueAt == dueAt {
-                if now < dueAt { return }
-                connection.session.answerDeferredPing()
-                connection.flushLater()
+            if let connection = connection(named: name), connection.listedPingDueAt == dueAt {
+                if connection.session.pingAnswerDueAt != nil {
+                    if now < dueAt { return }
+                    connection.session.answerDeferredPing()
+                    connection.flushLater()
+                }
+                connection.listedPingDueAt = nil
             }
             calls.multiplexed.pinged.removeFirst()
         }

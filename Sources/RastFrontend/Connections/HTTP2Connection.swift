@@ -77,8 +77,8 @@ final class HTTP2Connection {
     private var index: Int
     private var liveness = Liveness.heard
     private var frameCount = 0
-    /// The time of its last entry in ``HTTP2Connections/pinged``.
-    private var pingAnswerDueAt: UInt64 = 0
+    /// The time of its last entry in ``HTTP2Connections/pinged``; nil if that is removed.
+    var listedPingDueAt: UInt64?
 
     /// The most reads in an iteration, for the sake of other connections.
     static let readsMax = 16
@@ -185,7 +185,7 @@ final class HTTP2Connection {
     /// Sets the deadline after bytes have arrived. Only complete frames gain time.
     func noteReceived(_ calls: inout CallTable) {
         updateMemory(&calls)
-        if let dueAt = session.pingAnswerDueAt, exchange(&pingAnswerDueAt, with: dueAt) != dueAt {
+        if let dueAt = session.pingAnswerDueAt, exchange(&listedPingDueAt, with: dueAt) != dueAt {
             owner.pinged.append((name, dueAt))
         }
         let bytesMax = calls.settings.connectionBytesMax

@@ -20,7 +20,7 @@ extension CallContext {
                 chunkBytes: reservedBytes(forChunks: chunkBytes, of: store)))
     }
 
-    /// The memory for a chunk of a store's records. It ends with a whole value, which may be Base64.
+    /// The memory for a chunk that another thread makes. It ends with a whole value, which may be Base64.
     func reservedBytes(forChunks bytes: Int, of store: Store) -> Int {
         shares.required(for: bytes + min(settings.valueBytesMax, store.bytes) / 3 * 4)
     }

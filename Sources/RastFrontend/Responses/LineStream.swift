@@ -1,27 +1,18 @@
 // Lines that are sent in chunks from a frozen store: a list, or the current keys of a watch.
 internal import RastIO
-internal import RastKeyValue
 internal import RastService
 
 final class LineStream {
     /// Appends about ``chunkBytes``, and returns whether these are the last lines.
     private let append: (ServiceState, inout [UInt8]) -> Bool
-    /// The memory that must be free for a chunk, whose last line has a whole value.
-    private let reservedBytes: Int
     static let chunkBytes = 48 << 10
 
-    init(
-        of store: Store, _ call: borrowing CallContext,
-        _ append: @escaping (ServiceState, inout [UInt8]) -> Bool
-    ) {
-        self.append = append
-        reservedBytes = call.reservedBytes(forChunks: Self.chunkBytes, of: store)
-    }
+    init(_ append: @escaping (ServiceState, inout [UInt8]) -> Bool) { self.append = append }
 
     /// Sends the next chunk, once the kernel has the last one. Returns whether all lines are written.
     func sendChunk(_ id: CallID, _ calls: inout CallTable) -> Bool {
         guard calls[id].sink.isEmpty, !calls.scheduler.pausesList(id, &calls),
-            calls.reserveForStream(reservedBytes, for: id)
+            calls.reserveForStream(Self.chunkBytes, for: id)
         else { return false }
         calls.setDeadline(id, after: calls.settings.idleTime)
         var isOver = false

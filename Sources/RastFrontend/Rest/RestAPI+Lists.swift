@@ -64,7 +64,7 @@ extension RestAPI {
         guard isGzip else {
             var walk = ListWalk(listing)
             return call.stream(
-                LineStream(of: keys, call) { _, lines in
+                LineStream { _, lines in
                     walk.appendLines(from: keys, now: now, bytesMax: LineStream.chunkBytes, to: &lines)
                     return walk.isOver
                 })

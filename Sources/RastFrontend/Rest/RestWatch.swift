@@ -52,13 +52,13 @@ final class RestWatch: RestHandler, EventReceiver {
         }
         watch.send(call) { request.form.appendRetry(to: &$0) }
         // The history would keep replaced records alive.
-        call.stream(watch.lines(of: store.forNewCluster(), call))
+        call.stream(watch.lines(of: store.forNewCluster()))
     }
 
     /// The current keys. They end early if the history has lost the events that follow them.
-    private func lines(of store: Store, _ call: borrowing CallContext) -> LineStream {
+    private func lines(of store: Store) -> LineStream {
         var keys = CurrentKeys(request.keys)
-        return LineStream(of: store, call) { [form = request.form, start] service, lines in
+        return LineStream { [form = request.form, start] service, lines in
             guard service.historyFloor <= start.revision else { return true }
             keys.append(
                 form, from: store, now: service.clusterTime, bytesMax: LineStream.chunkBytes, to: &lines)

@@ -3,6 +3,7 @@ import Foundation
 import RastAPI
 import RastHTTP
 import RastKeyValue
+import TestSupport
 import Testing
 
 /// A store with a clock, to which commands are applied.
@@ -112,11 +113,8 @@ struct ListTagTests {
 
     @Test("whatever happens, a copy that counts as current has the same bytes", arguments: 0..<20)
     func sameBytes(seed: UInt64) throws {
-        var state = seed &* 0x9E37_79B9_7F4A_7C15 | 1
-        func random(_ bound: UInt64) -> UInt64 {
-            state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-            return (state >> 33) % bound
-        }
+        var generator = SplitMix64(seed: seed)
+        func random(_ bound: UInt64) -> UInt64 { generator.next() % bound }
         var timeline = Timeline()
         let queries = [
             ("", ""), ("", lines), ("?prefix=a", lines), ("?prefix=a&keys", ""), ("?start=a1&end=b2", lines),

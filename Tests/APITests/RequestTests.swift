@@ -3,6 +3,7 @@ import RastAPI
 import RastHTTP
 import RastJSON
 import RastKeyValue
+import TestSupport
 import Testing
 
 /// All paths, with their routes and methods.
@@ -356,11 +357,8 @@ func connect() throws {
 
 @Test("randomly changed requests never trap, and accepted ones have a valid key")
 func mutations() throws {
-    var state: UInt64 = 7
-    func random(_ bound: Int) -> Int {
-        state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-        return Int(state >> 33) % bound
-    }
+    var generator = SplitMix64(seed: 7)
+    func random(_ bound: Int) -> Int { generator.below(bound) }
     let seeds = [
         "PUT /kv/a%2Fb?timeout=1.5s HTTP/1.1|Host: h|If-Match: \"5\", W/\"6\"|Content-Length: 3||abc",
         "GET /kv/%E2%82%AC?format=json&redirect=no HTTP/1.1|Host: h|If-None-Match: *|Origin: http://h||",

@@ -3,6 +3,7 @@ import Foundation
 import RastAPI
 import RastJSON
 import RastKeyValue
+import TestSupport
 import Testing
 
 private func utf8(_ text: String) -> [UInt8] { Array(text.utf8) }
@@ -104,16 +105,11 @@ struct ResponseSizeTests {
 
 /// Random values from a seed.
 private struct RandomValues {
-    private var state: UInt64
+    private var random: SplitMix64
 
-    init(seed: UInt64) { state = seed &* 0x9E37_79B9_7F4A_7C15 | 1 }
+    init(seed: UInt64) { random = SplitMix64(seed: seed) }
 
-    mutating func below(_ bound: Int) -> Int {
-        state ^= state << 13
-        state ^= state >> 7
-        state ^= state << 17
-        return Int(state % UInt64(bound))
-    }
+    mutating func below(_ bound: Int) -> Int { random.below(bound) }
 
     /// Text with characters that JSON escapes, and others.
     mutating func text(_ countMax: Int) -> [UInt8] {

@@ -14,8 +14,10 @@ extension ProtobufMessage {
     static func deleteRange(_ key: Value, end: Value? = nil) -> Self { joining([1: key, 2: end]) }
     static func compaction(revision: Value) -> Self { [1: revision] }
 
-    static func range(_ key: Value, end: Value? = nil, revision: Value? = nil) -> Self {
-        joining([1: key, 2: end, 4: revision])
+    static func range(
+        _ key: Value, end: Value? = nil, revision: Value? = nil, serializable: Bool = false
+    ) -> Self {
+        joining([1: key, 2: end, 4: revision, 7: serializable ? .number(1) : nil])
     }
 
     /// A transaction without comparisons, and with one operation.
@@ -41,6 +43,8 @@ extension ProtobufMessage {
     static func keepAlive(id: UInt64) -> Self { [1: .number(id)] }
     static func lock(_ name: Value, lease: UInt64) -> Self { [1: name, 2: .number(lease)] }
     static func observe(election name: Value) -> Self { [1: name] }
+    static func hashKV(revision: UInt64) -> Self { [1: .number(revision)] }
+    static func moveLeader(to target: UInt64) -> Self { [1: .number(target)] }
 
     private var unframed: [UInt8] { Array(framed.dropFirst(5)) }
     private var nested: Value { .bytes(unframed) }
@@ -95,6 +99,12 @@ extension ProtobufMessage {
     // LeaseKeepAliveResponse.
     var leaseID: UInt64 { number(2) }
     var ttl: UInt64 { number(3) }
+
+    // HashKVResponse and SnapshotResponse.
+    var hash: UInt64 { number(2) }
+    var hashedCompactRevision: UInt64 { number(3) }
+    var remainingBytes: UInt64 { number(2) }
+    var blob: [UInt8] { bytes(3) }
 
     // LockResponse, StatusResponse and HealthCheckResponse.
     var lockKey: String { text(2) }

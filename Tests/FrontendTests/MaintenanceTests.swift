@@ -14,20 +14,22 @@ struct MaintenanceTests {
     func hashes() throws {
         let (http, other) = (LocalHTTP2(try LocalNode.leader()), LocalHTTP2(try LocalNode.leader()))
         func hash(_ http: LocalHTTP2, at revision: UInt64 = 0) throws -> UInt64 {
-            try http.response(to: "Maintenance/HashKV", [1: .number(revision)]).number(2)
+            try http.response(to: "Maintenance/HashKV", .hashKV(revision: revision)).hash
         }
-        other.call("Lease/LeaseGrant", [1: 100])
-        for one in [http, other] { one.call("KV/Put", [1: "a", 2: "1"]) }
+        other.call("Lease/LeaseGrant", .leaseGrant(id: 0, ttl: 100))
+        for one in [http, other] { one.call("KV/Put", .put("a", "1")) }
         let first = try hash(http)
         #expect(try hash(other) == first)
-        http.call("KV/Put", [1: "a", 2: "2"])
-        other.call("KV/Put", [1: "a", 2: "3"])
+        http.call("KV/Put", .put("a", "2"))
+        other.call("KV/Put", .put("a", "3"))
         #expect(try hash(http) != hash(other))
         #expect(try hash(http, at: 2) == first)
-        #expect(http.call("Maintenance/HashKV", [1: 4]).grpcStatus == 11)
-        http.call("KV/Compact", [1: 3])
-        #expect(http.call("Maintenance/HashKV", [1: 2])["grpc-message"]?.hasSuffix("compacted") == true)
-        #expect(try http.response(to: "Maintenance/HashKV", [:]).number(3) == 3)
+        #expect(http.call("Maintenance/HashKV", .hashKV(revision: 4)).grpcStatus == 11)
+        http.call("KV/Compact", .compaction(revision: 3))
+        #expect(
+            http.call("Maintenance/HashKV", .hashKV(revision: 2))["grpc-message"]?.hasSuffix("compacted")
+                == true)
+        #expect(try http.response(to: "Maintenance/HashKV", .empty).hashedCompactRevision == 3)
         #expect(
             http.ask("POST", "/v3/maintenance/hashkv", "{}").text.contains(#""hash":\#(try hash(http)),"#))
     }
@@ -36,17 +38,17 @@ struct MaintenanceTests {
     func snapshot() throws {
         let writer = LocalHTTP2(try LocalNode.leader())
         for key in 0..<3 as Range<UInt8> {
-            writer.call("KV/Put", [1: .bytes([key + 1]), 2: .bytes(writer.node.host.randomBytes(50_000))])
+            writer.call("KV/Put", .put(.bytes([key + 1]), .bytes(writer.node.host.randomBytes(50_000))))
         }
         let http = LocalHTTP2(writer.node, window: 1_000)
-        let stream = http.call("Maintenance/Snapshot", [:])
+        let stream = http.call("Maintenance/Snapshot", .empty)
         #expect(stream.body.count == 1_000)
         #expect(try writer.node.metric("rast_last_backup_timestamp_seconds") == 0)
         http.client.widen(stream, by: 1 << 20)
         let messages = try http.send([], on: stream)
         #expect(stream.grpcStatus == 0)
-        #expect(messages.firstIndex { $0.number(2) == 0 } == messages.count - 1)
-        let file = messages.flatMap { $0.bytes(3) }
+        #expect(messages.firstIndex { $0.remainingBytes == 0 } == messages.count - 1)
+        let file = messages.flatMap { $0.blob }
         #expect(file.count % 512 == 32)
         #expect(Array(file.suffix(32)) == http.node.host.sha256(file.dropLast(32)))
         var decoder = BackupDecoder(digest: http.node.host.beginSHA256())
@@ -61,9 +63,10 @@ struct MaintenanceTests {
     func transfer() throws {
         let cluster = try ThreeNodes()
         let (http, next) = (LocalHTTP2(try #require(cluster.leader)), try #require(cluster.follower))
-        let unknown = http.call("Maintenance/MoveLeader", [1: 9])
+        let unknown = http.call("Maintenance/MoveLeader", .moveLeader(to: 9))
         #expect(unknown["grpc-message"] == "etcdserver: bad leader transferee")
-        let stream = http.call("Maintenance/MoveLeader", [1: .number(next.service.replica.raft.id.rawValue)])
+        let stream = http.call(
+            "Maintenance/MoveLeader", .moveLeader(to: next.service.replica.raft.id.rawValue))
         cluster.run(milliseconds: 200)
         http.run()
         #expect(stream.grpcStatus == 0)
@@ -85,7 +88,7 @@ struct MaintenanceTests {
             ("Alarm", [0, 0, 0]), ("Snapshot", [0, 0, 7]), ("Defragment", [0, 7, 7]), ("HashKV", [0, 7, 7]),
             ("MoveLeader", [0, 7, 7]),
         ] {
-            let message: ProtobufMessage = method == "MoveLeader" ? [1: 1] : [:]
+            let message: ProtobufMessage = method == "MoveLeader" ? .moveLeader(to: 1) : .empty
             let found = ["admin", "backup", "plain"].map {
                 http.call("Maintenance/\(method)", message, [("token", $0)]).grpcStatus ?? -1
             }
@@ -120,10 +123,12 @@ struct GRPCIntakeTests {
     @Test("a message with gzip is executed, also between plain ones and byte by byte")
     func gzip() throws {
         let value = [UInt8](repeating: 7, count: 100_000)
-        #expect(call("KV/Put", sending: compressed(of: [1: "a", 2: .bytes(value)])).grpcStatus == 0)
-        #expect(try http.response(to: "KV/Range", [1: "a"]).message(2)?.bytes(5) == value)
+        #expect(call("KV/Put", sending: compressed(of: .put("a", .bytes(value)))).grpcStatus == 0)
+        #expect(try http.response(to: "KV/Range", .range("a")).kvs.first?.valueBytes == value)
         let stream = http.call("Lease/LeaseKeepAlive")
-        let bytes = compressed(of: [1: 7]) + ([1: 8] as ProtobufMessage).framed + compressed(of: [1: 9])
+        let bytes =
+            compressed(of: .keepAlive(id: 7)) + ProtobufMessage.keepAlive(id: 8).framed
+            + compressed(of: .keepAlive(id: 9))
         for byte in bytes {
             http.client.send([byte], on: stream, isLast: false)
             http.run()
@@ -142,7 +147,7 @@ struct GRPCIntakeTests {
 
     @Test("corrupted gzip is invalid, and the refusal of another compression names gzip")
     func invalid() {
-        var bytes = compressed(of: [1: "a"])
+        var bytes = compressed(of: .range("a"))
         bytes[bytes.count - 6] ^= 1
         #expect(call("KV/Range", sending: bytes).grpcStatus == 3)
         let other = call("KV/Range", sending: [1, 0, 0, 0, 2, 0x78, 0x9C])

@@ -37,10 +37,12 @@ struct ProbeTests {
     @Test("without a leader, a node answers serializable transactions, alarms, hashes and snapshots")
     func localCalls() throws {
         let http = LocalHTTP2(try lastNode())
-        #expect(http.call("KV/Txn", [2: [1: [1: "a", 7: 1]]]).grpcStatus == 0)
-        #expect(http.call("KV/Txn", [2: [1: [1: "a"]]]).grpcStatus != 0)
+        #expect(
+            http.call("KV/Txn", .txn(success: .operation(range: .range("a", serializable: true)))).grpcStatus
+                == 0)
+        #expect(http.call("KV/Txn", .txn(success: .operation(range: .range("a")))).grpcStatus != 0)
         for method in ["Alarm", "HashKV", "Snapshot"] {
-            #expect(http.call("Maintenance/\(method)", [:]).grpcStatus == 0, "\(method)")
+            #expect(http.call("Maintenance/\(method)", .empty).grpcStatus == 0, "\(method)")
         }
     }
 
@@ -66,7 +68,7 @@ struct ProbeTests {
         #expect(try client.ask("GET /readyz").status == 200)
         let status = try client.ask("POST /v3/maintenance/status", "{}")
         #expect(status.text.contains("memberID:\(id) alarm:NOSPACE"))
-        let alarms = try LocalHTTP2(leader).response(to: "Maintenance/Alarm", [:]).messages(2)
+        let alarms = try LocalHTTP2(leader).response(to: "Maintenance/Alarm", .empty).messages(2)
         #expect(alarms.map { [$0.number(1), $0.number(2)] } == [[id.rawValue, 1]])
         #expect(try write("DELETE /kv?all=true", "") == 200)
         cluster.run(milliseconds: 1_500)

@@ -1,5 +1,6 @@
 // Valid requests in any splitting, and malformed ones with their flaws (RFC 9112).
 import RastHTTP
+import TestSupport
 import Testing
 
 /// Valid requests, and their parsed parts.
@@ -313,11 +314,8 @@ func tokenCharacters() {
 
 @Test("randomly changed requests never trap, and errors have valid positions")
 func mutations() {
-    var state: UInt64 = 42
-    func random(_ bound: Int) -> Int {
-        state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-        return Int(state >> 33) % bound
-    }
+    var generator = SplitMix64(seed: 42)
+    func random(_ bound: Int) -> Int { generator.below(bound) }
     for (request, _) in valid {
         for _ in 0..<300 {
             var bytes = wire(request)

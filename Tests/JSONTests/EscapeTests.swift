@@ -1,5 +1,6 @@
 // Escaping of JSON strings, compared with a simple writer that handles one byte at a time.
 import RastJSON
+import TestSupport
 import Testing
 
 /// The text as a JSON string, written byte by byte.
@@ -41,20 +42,6 @@ private func written(_ text: [UInt8], alignment: Int) -> [UInt8] {
     return out
 }
 
-/// Seeded random numbers (xorshift).
-private struct Random {
-    private var state: UInt64
-
-    init(seed: UInt64) { state = seed &* 0x9E37_79B9_7F4A_7C15 | 1 }
-
-    mutating func below(_ bound: Int) -> Int {
-        state ^= state << 13
-        state ^= state >> 7
-        state ^= state << 17
-        return Int(state % UInt64(bound))
-    }
-}
-
 @Suite("Escapes")
 struct EscapeTests {
     private static let parts = [
@@ -65,7 +52,7 @@ struct EscapeTests {
 
     @Test("random texts are escaped, measured and unescaped correctly", arguments: 0..<30)
     func randomTexts(seed: UInt64) throws {
-        var random = Random(seed: seed)
+        var random = SplitMix64(seed: seed)
         for _ in 0..<100 {
             let text = (0..<random.below(12)).flatMap { _ in Self.parts[random.below(Self.parts.count)] }
             let expected = reference(text)
@@ -106,7 +93,7 @@ struct EscapeTests {
 
     @Test("random bytes are escaped and measured correctly, few escapes or many", arguments: 0..<20)
     func randomBytes(seed: UInt64) {
-        var random = Random(seed: seed)
+        var random = SplitMix64(seed: seed)
         for _ in 0..<100 {
             let lettersForEachByte = random.below(20)
             let text = (0..<random.below(150)).map { _ in

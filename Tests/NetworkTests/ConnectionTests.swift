@@ -2,6 +2,7 @@
 import Glibc
 import RastIO
 import RastNetwork
+import TestSupport
 import Testing
 
 @Suite struct ConnectionTests {
@@ -221,12 +222,12 @@ import Testing
     @Test("returns ids in order of their times, and never early")
     func order() {
         var timers = Timers()
-        var seed: UInt64 = 42
+        var random = SplitMix64(seed: 42)
         var times: [UInt64] = []
         for _ in 0..<500 {
-            seed = seed &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-            times.append(seed >> 44)
-            timers.set(seed >> 44, for: seed >> 44)
+            let time = random.next() >> 44
+            times.append(time)
+            timers.set(time, for: time)
         }
         times.sort()
         #expect(timers.next == times.first)

@@ -18,12 +18,9 @@ import Testing
     private func noise(_ count: Int, seed: UInt64) -> [UInt8] {
         var bytes: [UInt8] = []
         bytes.reserveCapacity(count + 8)
-        var state = seed &* 0x9E37_79B9_7F4A_7C15 | 1
+        var random = SplitMix64(seed: seed)
         while bytes.count < count {
-            state ^= state << 13
-            state ^= state >> 7
-            state ^= state << 17
-            withUnsafeBytes(of: state) { bytes.append(contentsOf: $0) }
+            withUnsafeBytes(of: random.next()) { bytes.append(contentsOf: $0) }
         }
         return bytes
     }

@@ -162,12 +162,11 @@ func gunzipped(_ bytes: [UInt8]) -> [UInt8]? {
     @Test("a stream that is read slowly is complete, of one revision, and takes little memory")
     func slowly() throws {
         let node = try TestNode()
-        var state: UInt64 = 1
+        var random = SplitMix64(seed: 1)
         // The values compress by half at most, so the stream is long.
         let noise = (0..<2_000).map { _ in
             (0..<200).reduce(into: "") { text, _ in
-                state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-                text += String(state >> 8, radix: 16)
+                text += String(random.next() >> 8, radix: 16)
             }
         }
         try write(2_000, to: node) { noise[$0] }

@@ -25,11 +25,8 @@ private func inflated(_ bytes: [UInt8], capacity: Int) -> (bytes: [UInt8], isEnd
 
 @Suite struct GzipTests {
     private static func noise(_ count: Int) -> [UInt8] {
-        var state: UInt64 = 7
-        return (0..<count).map { _ in
-            state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407
-            return UInt8(truncatingIfNeeded: state >> 56)
-        }
+        var random = SplitMix64(seed: 7)
+        return random.bytes(count: count)
     }
 
     @Test("parts may be empty, compressible, random, or larger than the output buffer")

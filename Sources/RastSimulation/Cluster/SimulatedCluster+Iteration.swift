@@ -80,7 +80,7 @@ extension SimulatedCluster {
         for effect in hasty { plan.bug?.anticipate(effect, in: &process.replica) }
         try takeReplies(node)
         for task in exchange(&process.service.tasks, with: []) { try carryOut(task, node) }
-        network.flushLinks(of: node)
+        try network.flushLinks(of: node)
         process.frontend.respond(after: &process.service)
         process.frontend.serveWatchers()
         if network.hasPeerConnections { process.checkLeader() }

@@ -30,6 +30,8 @@ final class SimulatedConnection {
     var reader = PipeReader()
     /// A lost packet is not repeated in time, so no further byte arrives in either direction.
     var isStalled = false
+    /// For a stalled request of a node: that node's clock at the last look, and the time that it has waited.
+    var unanswered: (lookedAt: UInt64, time: UInt64)?
     var isDeliveryDue = false
     /// The client has closed it.
     var isClosed = false

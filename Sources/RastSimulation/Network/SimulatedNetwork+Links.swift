@@ -30,7 +30,7 @@ extension SimulatedNetwork {
     static let retransmissionTime = 200 * millisecond
 
     /// Makes the connections that the node asks for, and sends its requests.
-    func flushLinks(of node: SimulatedNode) {
+    func flushLinks(of node: SimulatedNode) throws(Violation) {
         guard let process = node.process else { return }
         process.exchanges.flush()
         for case .connect(let attempt) in exchange(&process.exchanges.events, with: []) {
@@ -42,12 +42,29 @@ extension SimulatedNetwork {
             world.queue.add(
                 .dialed(SimulatedConnection(.peer(link), to: to), isSilent: isSilent), at: world.after(time))
         }
+        for connection in process.links where connection.isStalled { try checkPatience(of: node, connection) }
         process.links.removeAll { connection in
             guard case .peer(let link) = connection.owner else { return true }
             if !link.pipe.written.isEmpty { send(exchange(&link.pipe.written, with: []), on: connection) }
             if link.pipe.hasNodeEnded { close(connection) }
             return link.pipe.hasNodeEnded
         }
+    }
+
+    /// A chunk of a snapshot that gets no response ends its connection within seconds (rule 16).
+    private func checkPatience(of node: SimulatedNode, _ connection: SimulatedConnection) throws(Violation) {
+        guard case .peer(let link) = connection.owner, PeerExchanges.carriesSnapshots(link.attempt.link),
+            !link.pipe.hasNodeEnded,
+            connection.unanswered != nil || !link.pipe.written.isEmpty
+                || !connection.inTransit.isEmpty || !connection.pipe.written.isEmpty
+        else { return }
+        let now = node.clock(at: world.now).nanoseconds
+        let (last, time) = connection.unanswered ?? (now, 0)
+        // A pause or a jump of the clock counts as one iteration.
+        let waited = time + min(now - last, 200 * millisecond)
+        connection.unanswered = (now, waited)
+        guard waited > 10_000 * millisecond else { return }
+        throw Violation("promptness: node \(node.id) awaits the response to a chunk for more than 10 s")
     }
 
     /// The node that a connection reaches. A stale name leads to another one.

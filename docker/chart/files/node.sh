@@ -29,7 +29,9 @@ leave() {
     [ $id -gt $founders ] || return 1
     # The leader makes one change at a time.
     for _ in {1..8}; do
-        if rast members remove $id --endpoints "$endpoints,$(url $id)"; then return; fi
+        rast members remove $id --endpoints "$endpoints,$(url $id)" && return
+        # Status 3: there is no leader. If the others have stopped too, none will come.
+        [ $? -ne 3 ] || is_in_use || return 1
         sleep 0.5
     done
     return 1

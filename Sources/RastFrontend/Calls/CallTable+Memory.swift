@@ -28,8 +28,8 @@ struct ConnectionMemory {
     var pool: BufferPool
     /// Streams that wait for memory for their next chunk.
     fileprivate var starved: [CallID] = []
-    /// The memory that they leave to new requests. A long queue would take all that slow clients lose. It is
-    /// at most what stalled clients hold, so it never keeps the queue waiting for ever.
+    /// Queued streams leave this many bytes to new requests, because a long queue would take all freed
+    /// memory. Stalled clients hold at least as many, so closing them always lets the queue continue.
     fileprivate var spareBytes = 0
     /// The part of ``bytesHeld`` that is taken by events which watchers share.
     fileprivate var eventBytes = 0

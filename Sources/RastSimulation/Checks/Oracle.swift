@@ -1,4 +1,4 @@
-// What the cluster has decided so far. Checks and clients compare each node with it.
+// The oracle holds the committed entries and their state. Checks and clients compare each node with it.
 internal import RaftCore
 internal import RastWire
 

@@ -1,4 +1,4 @@
-// What the network, the faults and the checks can do with the process of a node.
+// The network, the fault injector and the checks control a node's process through this protocol.
 internal import RastIO
 internal import RastJournal
 internal import RastService

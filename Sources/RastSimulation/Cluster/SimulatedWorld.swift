@@ -1,10 +1,10 @@
-// The clock, the chance and the trace of a run.
+// The world holds the clock, the random source, the event queue and the trace of a run.
 internal import RaftCore
 
 /// Simulated time is in nanoseconds.
 let millisecond: UInt64 = 1_000_000
 
-/// Everything that a seed decides passes through here. It knows no node and no client.
+/// All parts of a simulated cluster share this state.
 final class SimulatedWorld {
     var now: UInt64 = 0
     var queue = EventQueue<SimulationEvent>()

@@ -1,4 +1,4 @@
-// What the clients of a run with one lasting fault can reach, and how they are served.
+// This record holds the reachable nodes, the calls and the failover times of a run with one lasting fault.
 internal import RaftCore
 
 /// Measurements during and after a lasting fault.

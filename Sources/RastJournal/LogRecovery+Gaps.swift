@@ -17,7 +17,7 @@ extension LogRecovery {
         var reach: LogIndex? = last.index
         while offset < reader.end, seen < limit ?? .max {
             guard var batch = try reader.announcedBatch(at: offset), batch.head.segment == number,
-                batch.head.sequence > seen, batch.head.sequence <= limit ?? .max
+                batch.head.sequence > seen
             else {
                 offset += UInt64(pageBytes)
                 continue
@@ -29,6 +29,9 @@ extension LogRecovery {
                     continue
                 }
                 reach = lines.flatMap { count in reach.map { $0 + UInt64(count) } }
+            } else if batch.head.sequence > limit ?? .max {
+                // The start that set the limit has read no earlier batch behind this one.
+                return nil
             } else if !isNext {
                 reach = nil
             }

@@ -31,8 +31,8 @@ func target(
 
 /// Tests with much computation are optimised. The others compile in half the time without optimisation.
 enum TestOptimisation { case optimised, unoptimised }
-/// Without the second flag, a further process would expand the macros of all tests again, only for a module
-/// file.
+/// For most tests, and for the commands, which leave all work on users' bytes to other modules. Without the
+/// second flag, a further process would expand the macros of all tests again, only for a module file.
 let unoptimised = SwiftSetting.unsafeFlags(
     ["-Onone", "-no-emit-module-separately-wmo"], .when(configuration: .release))
 
@@ -121,13 +121,19 @@ let package = Package(
         target("RastNetwork", ["CRastLinux", "RastIO", "RastTLS"]),
         target("RastProgram", ["RaftCore", "RastJSON", "RastNetwork", "RastSnapshot", "RastTLS"]),
         target(
+            "RastStorage",
+            [
+                "RastProgram", "RastService", "RastJournal", "RastSnapshot", "RastWire", "RastKeyValue",
+                "RaftCore", "RastNetwork", "RastIO", "CRastLinux",
+                .product(name: "Logging", package: "swift-log"),
+            ]),
+        target(
             "RastServer",
             [
-                "RastProgram",
+                "RastStorage", "RastProgram",
                 "RastAPI", "RastHTTP", "RastJSON", "RastNetwork", "RastJournal", "RastReplica",
                 "RastService", "RastSnapshot", "RastWire", "RaftCore",
                 "RastKeyValue", "RastAccess", "RastFrontend", "RastIO", "RastTLS", "CRastAssets",
-                "CRastLinux",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "DequeModule", package: "swift-collections"),
             ]),
@@ -154,16 +160,17 @@ let package = Package(
                 "RastProgram", "RastBlockingClient", "RastImport", "RastLoad", "RastSnapshot", "RastNetwork",
                 "RastWire", "RastJSON", "RastKeyValue", "RaftCore", "RastAccess", "RastTLS", "CRastLinux",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
-            ]),
+            ], settings: common + [unoptimised]),
         .executableTarget(
             name: "rast",
             dependencies: [
-                "RastServer", "RastCommands", "RastProgram", "RastBlockingClient", "RastSnapshot",
+                "RastServer", "RastStorage", "RastCommands", "RastProgram", "RastBlockingClient",
+                "RastSnapshot",
                 "RastJournal",
                 "RastNetwork", "RastWire", "RastService", "RastJSON", "RastKeyValue", "RaftCore",
                 "RastTLS", "CRastLinux", .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
-            ], swiftSettings: common, plugins: [commitStamp]),
+            ], swiftSettings: common + [unoptimised], plugins: [commitStamp]),
         .executableTarget(
             name: "rast-simulate",
             dependencies: [
@@ -211,7 +218,7 @@ let package = Package(
         tests(
             "Server",
             [
-                "RastServer", "RastProgram",
+                "RastServer", "RastStorage", "RastProgram",
                 "RastAPI", "RastHTTP", "RastJSON", "RastNetwork", "RastJournal", "RastReplica",
                 "RastService", "RastSnapshot", "RastWire", "RaftCore",
                 "RastKeyValue", "RastAccess", "RastTLS", "CRastZlib", "CRastYAML", "ClusterSupport",

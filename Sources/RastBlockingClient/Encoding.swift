@@ -51,6 +51,10 @@ private func hexadecimal(_ byte: UInt8) -> String { (byte < 16 ? "0" : "") + Str
 ///   - charactersMax: the number of characters to show; `…` replaces the rest.
 /// - Returns: the line.
 public func printable(_ bytes: [UInt8], charactersMax: Int = .max) -> String {
+    // Most keys and values have nothing to escape.
+    if bytes.count <= charactersMax, bytes.allSatisfy({ (0x20..<0x7F).contains($0) && $0 != 0x5C }) {
+        return String(decoding: bytes, as: UTF8.self)
+    }
     var text = ""
     var shown = 0
     var rest = bytes[...]

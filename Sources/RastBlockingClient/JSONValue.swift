@@ -26,6 +26,11 @@ public struct JSONValue: Sendable {
         self.range = range
     }
 
+    /// Its part of the text that it was parsed from, as one line. Newlines in JSON are only whitespace.
+    package func line(in text: [UInt8]) -> [UInt8] {
+        text[range].map { $0 == 0x0A || $0 == 0x0D ? 0x20 : $0 }
+    }
+
     /// Parses a text; nil if it is not exactly one JSON value.
     public init?(_ text: [UInt8]) {
         guard let value = try? JSONValue(parsing: text) else { return nil }

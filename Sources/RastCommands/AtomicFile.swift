@@ -129,7 +129,7 @@ final class AtomicFile {
 /// The path of this process's incomplete file, global because a signal handler has no context.
 enum TemporaryFileCleanup {
     /// Read by the signal handler, on any thread.
-    nonisolated(unsafe) private static var path: UnsafeMutablePointer<CChar>?
+    @exclusivity(unchecked) nonisolated(unsafe) private static var path: UnsafeMutablePointer<CChar>?
 
     private static let signals = [SIGINT, SIGTERM, SIGHUP, SIGQUIT]
 

@@ -12,6 +12,7 @@ package protocol CommandFailure: Error, CustomStringConvertible {
 
 extension UsageError: CommandFailure { package var exitStatus: Int32 { 2 } }
 extension StartFailure: CommandFailure { package var exitStatus: Int32 { 1 } }
+extension KeyReadFailure: CommandFailure { package var exitStatus: Int32 { 1 } }
 extension ClientError: CommandFailure {}
 extension LoadFailure: CommandFailure {}
 

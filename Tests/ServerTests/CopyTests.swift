@@ -6,6 +6,7 @@ import RastKeyValue
 import RastReplica
 import RastServer
 import RastSnapshot
+import RastStorage
 import RastWire
 import Testing
 

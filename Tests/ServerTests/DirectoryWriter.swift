@@ -7,6 +7,7 @@ import RastReplica
 import RastServer
 import RastService
 import RastSnapshot
+import RastStorage
 import RastWire
 import Testing
 

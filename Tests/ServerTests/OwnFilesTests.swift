@@ -1,6 +1,7 @@
 // The files that a node may remove or restrict in its data directory, and those that it must leave alone.
 import Glibc
 import RastServer
+import RastStorage
 import Synchronization
 import Testing
 

@@ -7,6 +7,7 @@ import RastProgram
 import RastReplica
 import RastServer
 import RastService
+import RastStorage
 import RastWire
 import Synchronization
 import Testing

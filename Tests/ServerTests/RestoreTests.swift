@@ -7,6 +7,7 @@ import RastKeyValue
 import RastProgram
 import RastServer
 import RastSnapshot
+import RastStorage
 import RastWire
 import Testing
 

@@ -4,6 +4,7 @@ import RaftCore
 import RastNetwork
 import RastProgram
 import RastServer
+import RastStorage
 import Testing
 
 @Suite struct StartTests {

@@ -47,7 +47,8 @@ struct DocumentationTests {
     @Test("log-messages.md quotes existing log messages")
     func logMessages() throws {
         let files = try PackageFiles.shared.get().sources.filter {
-            ["RastServer", "RastService", "RastFrontend", "RastReplica", "RastWire"].contains($0.target)
+            ["RastServer", "RastStorage", "RastService", "RastFrontend", "RastReplica", "RastWire"].contains(
+                $0.target)
         }
         let strings = files.flatMap(\.tokens).filter { $0.kind == .string }.map(\.text)
         // A backslash at the end of a line joins it with the next one.

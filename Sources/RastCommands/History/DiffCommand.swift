@@ -1,6 +1,7 @@
 // `rast diff`: shows how the values of a folder or a key differ between two states.
 internal import ArgumentParser
 internal import RastBlockingClient
+internal import RastImport
 internal import RastJSON
 internal import RastProgram
 
@@ -50,8 +51,7 @@ struct DiffCommand: ParsableCommand {
         var client = try options.client()
         let old = try Self.values(of: keys, at: older, with: &client)
         let new = try Self.values(of: keys, at: newer, with: &client)
-        let differences = Set(old.keys).union(new.keys).sorted { $0.lexicographicallyPrecedes($1) }
-            .compactMap { ValueDifference(of: $0, from: old[$0], to: new[$0]) }
+        let differences = ValueDifference.all(from: old, to: new)
         let diff = UnifiedDiff(oldLabel: older.text, newLabel: newer?.text ?? "now")
         for difference in differences {
             try writeOutput(

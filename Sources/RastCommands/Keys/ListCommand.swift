@@ -75,8 +75,7 @@ struct ListCommand: ParsableCommand {
         var lines: [UInt8] = []
         for entry in entries {
             if output == .json {
-                // JSON strings have no newlines, so these are whitespace between tokens.
-                lines += text[entry.range].map { $0 == 0x0A || $0 == 0x0D ? 0x20 : $0 }
+                lines += entry.line(in: text)
             } else {
                 lines += printable(entry["key"]?.bytes ?? []).utf8
                 if !keys {

@@ -1,5 +1,6 @@
 // Turns keys into the environment variables of `rast exec`, and refuses those that would select code.
 internal import Glibc
+internal import RastBlockingClient
 
 /// The environment of a command, with the origin of its variables.
 struct CommandVariables {

@@ -3,32 +3,6 @@ internal import Glibc
 internal import RastBlockingClient
 internal import RastNetwork
 
-/// The keys of all ranges at one revision.
-struct KeyState: Sendable {
-    /// The keys of each range.
-    let ranges: [[FollowedKey]]
-    let revision: UInt64
-    /// The id of the cluster that has them; nil if the nodes do not show it.
-    var cluster: String?
-
-    /// Reads the ranges. A reader that has read before waits for a change.
-    init(reading readers: inout [KeyReader], by client: inout ClusterClient) throws {
-        let unused = readers
-        var before: [[FollowedKey]]?
-        // Each range needs a request. Keys that two passes agree on have existed together between them.
-        for _ in 0..<10 {
-            readers = unused
-            for index in readers.indices { try readers[index].read(by: &client) }
-            if Set(readers.map(\.revision)).count == 1 || readers.map(\.keys) == before { break }
-            before = readers.map(\.keys)
-        }
-        ranges = readers.map(\.keys)
-        revision = readers.first?.revision ?? 0
-    }
-
-    func isOfOtherCluster(than other: String?) -> Bool { cluster != nil && other != nil && cluster != other }
-}
-
 /// Threads that read the keys after each change. They outlast any outage.
 final class KeyFollower: Sendable {
     private struct FollowerState {
@@ -127,14 +101,13 @@ final class KeyFollower: Sendable {
     }
 
     private func publish(_ found: KeyState) {
-        func values(_ state: KeyState) -> [[UInt8]] { state.ranges.joined().flatMap { [$0.key, $0.value] } }
         state.withLock { state in
             let last = state.latest
             // Another thread has read a later state.
             if found.cluster != nil, found.cluster == last.cluster, found.revision < last.revision { return }
             state.latest = found
-            if found.ranges != last.ranges || found.cluster != last.cluster { state.isNew = true }
-            guard values(found) != values(last) else { return }
+            if !found.hasSameKeys(as: last) || found.cluster != last.cluster { state.isNew = true }
+            if found.hasSameValues(as: last) { return }
             let now = bootNanoseconds()
             state.changes = (state.changes?.first ?? now, now)
         }

@@ -1,4 +1,5 @@
 // Decides which changes of the keys restart the command of `rast exec --restart`.
+internal import RastBlockingClient
 
 /// A command that follows its keys, except through changes that look like a mistake.
 final class RestartedCommand {

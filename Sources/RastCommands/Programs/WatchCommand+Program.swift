@@ -21,7 +21,7 @@ extension WatchCommand {
             var applied: [UInt8]?
             var runs = 0
             while true {
-                let input = Self.object(of: state.ranges[0])
+                let input = state.jsonLine
                 if input != applied {
                     let end = try Self.run(runner, input: input, isFirst: runs == 0)
                     runs += 1
@@ -73,17 +73,5 @@ extension WatchCommand {
             }
             printError("\(text), and have none of the keys: \(runner.name) runs when they have some.")
         }
-    }
-
-    /// One line of JSON: `{"app/a":"1","app/logo":{"base64":"/wD/"}}`.
-    private static func object(of keys: [FollowedKey]) -> [UInt8] {
-        let members = keys.map { entry in
-            var member = jsonString(String(decoding: entry.key, as: UTF8.self)) + ":".utf8
-            if let text = String(validating: entry.value, as: UTF8.self) { return member + jsonString(text) }
-            member += "{\"base64\":\"".utf8
-            member.append(base64: entry.value.span)
-            return member + "\"}".utf8
-        }
-        return Array("{".utf8) + members.joined(separator: ",".utf8) + "}\n".utf8
     }
 }

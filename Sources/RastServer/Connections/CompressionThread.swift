@@ -4,6 +4,7 @@ internal import Glibc
 internal import RastFrontend
 internal import RastIO
 internal import RastNetwork
+internal import RastStorage
 
 /// Receives the chunks for one frontend, and wakes its loop.
 struct ChunkInbox: Sendable {

@@ -9,6 +9,7 @@ internal import RastNetwork
 internal import RastProgram
 internal import RastService
 internal import RastSnapshot
+internal import RastStorage
 internal import RastTLS
 
 /// The parts of a node that all its frontends share.

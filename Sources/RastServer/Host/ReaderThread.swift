@@ -3,6 +3,7 @@ internal import RaftCore
 internal import RastJournal
 internal import RastNetwork
 internal import RastService
+internal import RastStorage
 internal import RastWire
 
 final class ReaderThread: Sendable {

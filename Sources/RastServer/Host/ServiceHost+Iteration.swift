@@ -9,6 +9,7 @@ internal import RastKeyValue
 internal import RastNetwork
 internal import RastReplica
 internal import RastService
+internal import RastStorage
 internal import RastWire
 
 extension ServiceHost {

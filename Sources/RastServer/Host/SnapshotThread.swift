@@ -7,6 +7,7 @@ internal import RastNetwork
 internal import RastReplica
 internal import RastService
 internal import RastSnapshot
+internal import RastStorage
 internal import RastWire
 
 /// Long work, one task after the other.

@@ -3,6 +3,7 @@ internal import Logging
 internal import RastFrontend
 internal import RastNetwork
 internal import RastService
+internal import RastStorage
 
 extension Node {
     mutating func take(signal: Int32) {

@@ -11,6 +11,7 @@ internal import RastNetwork
 internal import RastProgram
 internal import RastReplica
 internal import RastService
+internal import RastStorage
 internal import RastWire
 
 /// Runs a node until it is asked to end (SIGTERM, SIGINT). Blocks.
@@ -257,4 +258,24 @@ extension Node {
         }
         return listener
     }
+}
+
+/// Moves the data aside, and replaces this process by a new one of the same program. That starts with an
+/// empty directory, and gets everything from the leader.
+///
+/// - Throws: `StartFailure` if that is not possible. The operator has to do it then.
+private func startWithoutData(
+    _ directory: DataDirectory, _ log: Logger, _ writer: LogWriter
+) throws(StartFailure) {
+    do throws(DiskFailure) {
+        let folder = try directory.setAside()
+        log.critical("this node's data are kept in \(folder); it starts again without data")
+    } catch {
+        throw StartFailure(
+            "This node's data contradict the cluster's, and could not be moved: \(error.message).")
+    }
+    writer.close()
+    execv("/proc/self/exe", CommandLine.unsafeArgv)
+    throw StartFailure(
+        "Cannot start again without data: \(DataDirectory.errorText(errno)). Restart this node.")
 }

@@ -7,6 +7,7 @@ internal import RastJournal
 internal import RastNetwork
 internal import RastProgram
 internal import RastServer
+internal import RastStorage
 internal import RastWire
 
 struct LogCommand: ParsableCommand {

@@ -7,6 +7,7 @@ internal import RastJournal
 internal import RastKeyValue
 internal import RastServer
 internal import RastService
+internal import RastStorage
 internal import RastWire
 
 struct RecoverCommand: ParsableCommand {

@@ -8,6 +8,7 @@ internal import RastProgram
 internal import RastServer
 internal import RastService
 internal import RastSnapshot
+internal import RastStorage
 internal import RastWire
 
 struct RestoreCommand: ParsableCommand {

@@ -12,7 +12,7 @@ internal import RastJSON
 /// +red
 /// ```
 /// `→` stands for a tab. An absent key is `/dev/null`.
-struct UnifiedDiff {
+package struct UnifiedDiff {
     /// The names of the two states, such as `revision 2`.
     let oldLabel: String
     let newLabel: String
@@ -21,7 +21,9 @@ struct UnifiedDiff {
     /// With more edits, all lines between the first and the last difference count as replaced.
     private static let editsMax = 2_000
 
-    func text(of difference: ValueDifference) -> String {
+    package init(oldLabel: String, newLabel: String) { (self.oldLabel, self.newLabel) = (oldLabel, newLabel) }
+
+    package func text(of difference: ValueDifference) -> String {
         let (key, old, new) = (difference.key, difference.old, difference.new)
         func name(_ value: [UInt8]?) -> String { value == nil ? "/dev/null" : printable(key) }
         let head = "--- \(name(old))\t\(oldLabel)\n+++ \(name(new))\t\(newLabel)\n"

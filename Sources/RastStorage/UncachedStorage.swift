@@ -6,14 +6,14 @@ internal import RastNetwork
 /// A data directory whose files are read by direct I/O. Used by one thread only.
 ///
 /// If the file system has no direct I/O, the page cache is asked to drop the file first. It may not comply.
-final class UncachedStorage: Storage {
+package final class UncachedStorage: Storage {
     private let directory: DataDirectory
     private var isDirect = true
     private var buffer = UnsafeMutableRawBufferPointer(start: nil, count: 0)
     /// The alignment of offsets, lengths and memory that direct I/O needs on every disk.
     private static let alignment = 4_096
 
-    init(_ directory: DataDirectory) { self.directory = directory }
+    package init(_ directory: DataDirectory) { self.directory = directory }
 
     deinit { buffer.deallocate() }
 

@@ -8,7 +8,7 @@ internal import RastWire
 
 /// Carries out the journal's operations in a data directory. Used by one thread only.
 package final class PosixDisk {
-    let directory: DataDirectory
+    package let directory: DataDirectory
     fileprivate struct OpenFile: ~Copyable {
         let file: File
         let descriptor: Descriptor

@@ -1,13 +1,13 @@
 // Throttles long background work while the log is being written.
 internal import Glibc
-internal import RastJournal
+package import RastJournal
 internal import RastNetwork
 
 /// Pauses between the steps of one long task while the log is being written.
 ///
 /// Only the length of the log depends on a snapshot. Without pauses, the snapshots of three nodes on a
 /// machine with two cores halve the rate of writes. All times are nanoseconds.
-final class BackgroundThrottle {
+package final class BackgroundThrottle {
     private let log: DiskThread
     /// The thread's processor time at the beginning of the step.
     private var began: UInt64
@@ -30,7 +30,7 @@ final class BackgroundThrottle {
     ///   - log: the thread whose writes have priority.
     ///   - pausesMax: how long all pauses may take together.
     ///   - isSnapshot: whether the task is a snapshot, for which the log may have to wait.
-    init(for log: DiskThread, pausesMax: UInt64 = .max, isSnapshot: Bool = false) {
+    package init(for log: DiskThread, pausesMax: UInt64 = .max, isSnapshot: Bool = false) {
         self.isSnapshot = isSnapshot
         self.log = log
         left = pausesMax
@@ -39,7 +39,7 @@ final class BackgroundThrottle {
     }
 
     /// A step is done, which has written or read `bytes`. Sleeps if the log was written meanwhile.
-    func pause(after bytes: Int = 0) {
+    package func pause(after bytes: Int = 0) {
         if isSnapshot { log.growthLimit.advance(by: bytes) }
         let taken = threadNanoseconds() - began
         guard taken >= Self.stepTimeMin else { return }
@@ -56,17 +56,21 @@ final class BackgroundThrottle {
 }
 
 /// A data directory that is read with pauses.
-struct ThrottledStorage<Source: Storage>: Storage {
-    let source: Source
-    let throttle: BackgroundThrottle
+package struct ThrottledStorage<Source: Storage>: Storage {
+    private let source: Source
+    private let throttle: BackgroundThrottle
 
-    func logFiles() throws(DiskFailure) -> [(file: File, bytes: UInt64)] { try source.logFiles() }
+    package init(source: Source, throttle: BackgroundThrottle) {
+        (self.source, self.throttle) = (source, throttle)
+    }
 
-    func snapshotFiles() throws(DiskFailure) -> [(file: File, bytes: UInt64)] {
+    package func logFiles() throws(DiskFailure) -> [(file: File, bytes: UInt64)] { try source.logFiles() }
+
+    package func snapshotFiles() throws(DiskFailure) -> [(file: File, bytes: UInt64)] {
         try source.snapshotFiles()
     }
 
-    func read(_ file: File, offset: UInt64, count: Int) throws(DiskFailure) -> [UInt8]? {
+    package func read(_ file: File, offset: UInt64, count: Int) throws(DiskFailure) -> [UInt8]? {
         throttle.pause(after: count)
         return try source.read(file, offset: offset, count: count)
     }

@@ -50,7 +50,7 @@ extension RecoveredNode {
     }
 
     /// The most bytes that a start reads, unless its newest snapshot is corrupted: that, and the log.
-    static func bytesToRead(in directory: DataDirectory) -> UInt64 {
+    package static func bytesToRead(in directory: DataDirectory) -> UInt64 {
         let newest = (try? Journal.snapshots(in: directory))?.first.map(File.snapshot)
         let logs = ((try? directory.logFiles()) ?? []).filter {
             if case .spare = $0.file { false } else { true }
@@ -61,7 +61,7 @@ extension RecoveredNode {
 }
 
 extension StartFailure {
-    init(_ error: RecoveryError, in directory: DataDirectory) {
+    package init(_ error: RecoveryError, in directory: DataDirectory) {
         // The text of a failed call has the file's complete path already.
         if case .disk = error {
             self.init("Cannot start: \(error).")

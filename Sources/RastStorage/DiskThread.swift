@@ -1,20 +1,20 @@
 // The disk thread: carries out the journal's operations in order, and returns their outcomes in batches.
 internal import Glibc
-internal import RastJournal
-internal import RastNetwork
+package import RastJournal
+package import RastNetwork
 internal import RastWire
 internal import Synchronization
 
 /// The outcome of one operation.
-struct DiskOutcome: Sendable {
-    let id: UInt64
-    let failure: DiskFailure?
+package struct DiskOutcome: Sendable {
+    package let id: UInt64
+    package let failure: DiskFailure?
     /// The duration of a synced write; 0 for other operations.
-    var syncNanoseconds: UInt64 = 0
+    package var syncNanoseconds: UInt64 = 0
 }
 
 /// Takes operations and returns outcomes, so that the event loop does not wait for a slow disk.
-final class DiskThread: Sendable {
+package final class DiskThread: Sendable {
     private let operations = Mailbox<DiskOperation>()
     private let outcomes = Mailbox<DiskOutcome>()
     private let wake: LoopWaker
@@ -22,30 +22,30 @@ final class DiskThread: Sendable {
     private let waitsForSpace = Atomic(false)
     private let lastRefusal = Mutex<DiskFailure?>(nil)
     private let isClosed = Atomic(false)
-    let growthLimit = LogGrowthLimit()
+    package let growthLimit = LogGrowthLimit()
 
     /// Whether an operation found no disk space. It is repeated until it succeeds.
-    var isWaitingForSpace: Bool { waitsForSpace.load(ordering: .relaxed) }
+    package var isWaitingForSpace: Bool { waitsForSpace.load(ordering: .relaxed) }
     /// Why that operation failed; nil if none waits.
-    var refusal: DiskFailure? { lastRefusal.withLock { $0 } }
+    package var refusal: DiskFailure? { lastRefusal.withLock { $0 } }
 
     /// The number of synced writes so far.
     var batches: UInt64 { synced.load(ordering: .relaxed) }
 
-    init(wake: LoopWaker) { self.wake = wake }
+    package init(wake: LoopWaker) { self.wake = wake }
 
-    func start(on directory: DataDirectory) throws(SystemError) {
+    package func start(on directory: DataDirectory) throws(SystemError) {
         try Thread(named: "disk") { [self] in run(on: PosixDisk(directory)) }.detach()
     }
 
     /// Takes operations, and empties `batch`.
-    func carryOut(_ batch: inout [DiskOperation]) { operations.put(all: &batch) }
+    package func carryOut(_ batch: inout [DiskOperation]) { operations.put(all: &batch) }
 
     /// Swaps the outcomes since the last call with the empty `taken`.
-    func takeOutcomes(into taken: inout [DiskOutcome]) { outcomes.takeNow(into: &taken) }
+    package func takeOutcomes(into taken: inout [DiskOutcome]) { outcomes.takeNow(into: &taken) }
 
     /// Ends the thread once all operations are done, or have found no space.
-    func close() {
+    package func close() {
         isClosed.store(true, ordering: .relaxed)
         operations.close()
     }

@@ -1,9 +1,7 @@
 // Data that contradict the cluster's are moved aside, and the node starts again without data.
 internal import Glibc
-internal import Logging
-internal import RastJournal
+package import RastJournal
 internal import RastNetwork
-internal import RastProgram
 
 extension DataDirectory {
     static let asideName = "aside"
@@ -16,7 +14,7 @@ extension DataDirectory {
     /// nor campaigns until the leader has readmitted the node.
     ///
     /// - Returns: the path of the data now.
-    func setAside() throws(DiskFailure) -> String {
+    package func setAside() throws(DiskFailure) -> String {
         try checkAside(mkdirat(root.raw, Self.asideName, 0o700), "create", allowing: EEXIST)
         let aside = Descriptor(
             owning: openat(root.raw, Self.asideName, O_RDONLY | O_DIRECTORY | O_CLOEXEC))
@@ -65,24 +63,4 @@ extension DataDirectory {
         guard result != 0, errno != code else { return }
         throw Self.diskFailure("\(verb) \(path)/\(Self.asideName)", errno)
     }
-}
-
-/// Moves the data aside, and replaces this process by a new one of the same program. That starts with an
-/// empty directory, and gets everything from the leader.
-///
-/// - Throws: `StartFailure` if that is not possible. The operator has to do it then.
-func startWithoutData(
-    _ directory: DataDirectory, _ log: Logger, _ writer: LogWriter
-) throws(StartFailure) {
-    do throws(DiskFailure) {
-        let folder = try directory.setAside()
-        log.critical("this node's data are kept in \(folder); it starts again without data")
-    } catch {
-        throw StartFailure(
-            "This node's data contradict the cluster's, and could not be moved: \(error.message).")
-    }
-    writer.close()
-    execv("/proc/self/exe", CommandLine.unsafeArgv)
-    throw StartFailure(
-        "Cannot start again without data: \(DataDirectory.errorText(errno)). Restart this node.")
 }

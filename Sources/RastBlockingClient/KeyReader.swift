@@ -1,22 +1,17 @@
 // Reads the keys of a range with long polls.
-internal import RastBlockingClient
 
-/// A key with its value, as a command gets it.
-struct FollowedKey: Equatable, Sendable {
-    let key: [UInt8]
-    let value: [UInt8]
-    let revision: UInt64
-    /// Whether it has a TTL or a lease.
-    let expires: Bool
+/// A node has refused to list the keys, or has sent no list.
+package struct KeyReadFailure: Error, CustomStringConvertible {
+    package let description: String
 }
 
 /// Reads a range with long polls. Each response has the whole range at one revision.
 ///
 /// So no state shows half of a transaction, and none depends on the nodes' history of events.
-struct KeyReader: Sendable {
+package struct KeyReader: Sendable {
     private var request = ClientRequest.read("/kv".utf8)
     /// The store's revision in the last response. Nil reads without waiting.
-    private(set) var revision: UInt64?
+    package private(set) var revision: UInt64?
     /// The keys in the last response.
     private(set) var keys: [FollowedKey] = []
     private var tag: [UInt8]?
@@ -35,7 +30,7 @@ struct KeyReader: Sendable {
     }
 
     /// Reads the keys that begin with `prefix`, or if `isExact` only that key.
-    init(prefix: [UInt8], isExact: Bool = false) {
+    package init(prefix: [UInt8], isExact: Bool = false) {
         request.addField("Accept", "application/x-ndjson".utf8)
         request.add(isExact ? "start" : "prefix", prefix)
         if isExact { request.add("end", prefix + [0]) }
@@ -43,7 +38,7 @@ struct KeyReader: Sendable {
 
     /// Reads the keys: at once in the first call and after an error, otherwise after a change or a wait.
     ///
-    /// - Throws: `ClientError`, or `CommandError` if a node refuses.
+    /// - Throws: `ClientError`, or `KeyReadFailure` if a node refuses.
     mutating func read(by client: inout ClusterClient) throws {
         var request = request
         if let revision {
@@ -55,7 +50,7 @@ struct KeyReader: Sendable {
         let body = ListBody()
         let response = try client.send(request, to: body)
         guard response.isSuccess || response.status == 304 else {
-            throw CommandError(description: "\(response.endpoint): \(response.errorText)", exitStatus: 1)
+            throw KeyReadFailure(description: "\(response.endpoint): \(response.errorText)")
         }
         if response.isSuccess {
             keys = try Self.keys(in: body.bytes, from: response.endpoint)
@@ -65,14 +60,14 @@ struct KeyReader: Sendable {
     }
 
     /// Leaves out keys that are not UTF-8, which only etcd's API can create.
-    private static func keys(in lines: [UInt8], from node: Endpoint) throws(CommandError) -> [FollowedKey] {
+    private static func keys(in lines: [UInt8], from node: Endpoint) throws(KeyReadFailure) -> [FollowedKey] {
         var keys: [FollowedKey] = []
         for line in lines.split(separator: 0x0A) {
             guard let entry = JSONValue(Array(line)), let revision = entry["revision"]?.number,
                 let text = entry["value"],
                 let value = entry["encoding"]?.string == "base64" ? text.base64 : text.bytes
             else {
-                throw CommandError(description: "\(node): its response is not a list of keys.", exitStatus: 1)
+                throw KeyReadFailure(description: "\(node): its response is not a list of keys.")
             }
             guard entry["keyBase64"] == nil, let key = entry["key"]?.bytes else { continue }
             let expires = entry["ttl"] != nil || entry["lease"] != nil

@@ -1,20 +1,26 @@
 // The two values of a key that `rast diff` or `rast import --diff` reports.
-internal import RastJSON
+package import RastJSON
 
 /// A key whose value differs between two states. A value is nil where the key is absent.
-struct ValueDifference {
-    let key: [UInt8]
+package struct ValueDifference {
+    package let key: [UInt8]
     let old: [UInt8]?
     let new: [UInt8]?
 
     /// Nil if the values are equal.
-    init?(of key: [UInt8], from old: [UInt8]?, to new: [UInt8]?) {
+    package init?(of key: [UInt8], from old: [UInt8]?, to new: [UInt8]?) {
         if old == new { return nil }
         (self.key, self.old, self.new) = (key, old, new)
     }
 
+    /// The differences between two states, in the order of the keys.
+    package static func all(from old: [[UInt8]: [UInt8]], to new: [[UInt8]: [UInt8]]) -> [ValueDifference] {
+        Set(old.keys).union(new.keys).sorted { $0.lexicographicallyPrecedes($1) }
+            .compactMap { ValueDifference(of: $0, from: old[$0], to: new[$0]) }
+    }
+
     /// Writes `key`, `old` and `new`. Values have the fields of a list's entry.
-    func write(to json: inout JSONWriter) {
+    package func write(to json: inout JSONWriter) {
         json.field("key", utf8: key)
         if let old { json.object("old") { Self.write(old, to: &$0) } }
         if let new { json.object("new") { Self.write(new, to: &$0) } }

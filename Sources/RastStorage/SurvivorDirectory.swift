@@ -125,7 +125,7 @@ public final class SurvivorDirectory {
 
 extension DataDirectory {
     /// The node whose data these are; nil if it has never belonged to a cluster.
-    func owner() throws(StartFailure) -> NodeID? {
+    package func owner() throws(StartFailure) -> NodeID? {
         do throws(RecoveryError) {
             return try Journal.owner(of: self)
         } catch {

@@ -136,7 +136,7 @@ public final class DataDirectory: Sendable {
 
     /// Removes the process's id from `lock`, since another process may soon have it. To be called before the
     /// process ends.
-    func leave() { lock.clear() }
+    package func leave() { lock.clear() }
 
     // Creating --------------------------------------------------------------------------------------------
 
@@ -254,7 +254,7 @@ public final class DataDirectory: Sendable {
     }
 
     /// The system's text for an errno.
-    static func errorText(_ code: Int32) -> String { SystemError("", code: code).reason }
+    package static func errorText(_ code: Int32) -> String { SystemError("", code: code).reason }
 }
 
 /// Warnings about a data directory's file system, each of which is logged once.

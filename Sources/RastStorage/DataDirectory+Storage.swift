@@ -3,7 +3,7 @@ internal import Glibc
 internal import RaftCore
 public import RastJournal
 internal import RastNetwork
-internal import RastService
+package import RastService
 
 extension DataDirectory: Storage {
     public func logFiles() throws(DiskFailure) -> [(file: File, bytes: UInt64)] { try files(in: .log) }
@@ -99,7 +99,7 @@ extension DataDirectory: Storage {
     }
 
     /// The present sizes; 0 where they are not known.
-    func usage() -> DiskUsage {
+    package func usage() -> DiskUsage {
         var usage = DiskUsage()
         if let files = try? logFiles() { usage.logBytes = files.reduce(0) { $0 + $1.bytes } }
         if let files = try? snapshotFiles() {

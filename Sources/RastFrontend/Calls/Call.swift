@@ -83,10 +83,6 @@ struct Call: ~Copyable {
 
     /// Whether a peer has checked and forwarded it.
     var isFromPeer: Bool { origin != nil }
-    /// Whether its response is sent as the messages and the status of gRPC.
-    var speaksGRPC: Bool { stream != nil && message.isGRPC }
-    /// Whether its client sends messages while it gets responses.
-    var isDuplex: Bool { speaksGRPC && request.etcdCall?.isDuplex == true }
     /// Whether it has sent the head of a stream that has no end of its own.
     var hasOpenStream: Bool { waiter?.terms != nil }
 
@@ -139,10 +135,9 @@ struct Call: ~Copyable {
         return max(timeout - min(timeout, waited), 1)
     }
 
-    /// The timeout of a transaction does not cover its response, whether it writes or not. A client of gRPC
-    /// has a deadline of its own.
+    /// The timeout of a transaction does not cover its response, whether it writes or not.
     func isTimedOut(at now: UInt64) -> Bool {
-        request.action != .transaction && !message.isGRPC
+        request.action != .transaction && !hasOwnDeadline
             && startedAt + request.timeoutMilliseconds * 1_000_000 <= now
     }
 }

@@ -8,9 +8,11 @@ internal import RastService
 internal import RastWire
 
 /// One call, for the length of a step. It cannot be kept, and leads to no other call.
+///
+/// A request with one response needs only this type. Others also use ``stream`` or ``changes``.
 @safe struct CallContext: ~Copyable {
     private let table: UnsafeMutablePointer<CallTable>
-    private let id: CallID
+    fileprivate let id: CallID
     private let address: UnsafeMutablePointer<Call>
 
     @inline(__always)
@@ -20,14 +22,22 @@ internal import RastWire
         unsafe address = table.pointee.calls.address(of: id)
     }
 
-    @safe private var calls: CallTable {
+    // These must not move to a protocol extension: Swift 6.3 then frees a handler that the call still has.
+    @safe fileprivate var calls: CallTable {
         @inline(__always) unsafeAddress { unsafe UnsafePointer(table) }
         @inline(__always) nonmutating unsafeMutableAddress { unsafe table }
     }
 
-    @safe private var call: Call {
+    @safe fileprivate var call: Call {
         @inline(__always) unsafeAddress { unsafe UnsafePointer(address) }
         @inline(__always) nonmutating unsafeMutableAddress { unsafe address }
+    }
+
+    var stream: CallStream {
+        @inline(__always) _read { yield CallStream(context: unsafe CallContext(table, id)) }
+    }
+    var changes: CallChanges {
+        @inline(__always) _read { yield CallChanges(context: unsafe CallContext(table, id)) }
     }
 
     // The request -----------------------------------------------------------------------------------------
@@ -44,12 +54,10 @@ internal import RastWire
     /// Whether its client prefers an error to a node without a leader.
     var needsLeader: Bool { call.stream?.needsLeader == true }
     var hasClientEnded: Bool { call.sender.isEnding }
-    var hasOpenStream: Bool { call.hasOpenStream }
-    var hasUnsentBytes: Bool { !call.sink.isEmpty }
     var arrival: Instant { calls.arrival(id) }
     /// Its share of an old state of the store.
     var pin: StorePin? { call.pin }
-    var encoder: ResponseEncoder { calls.encoder(id) }
+    var encoder: ResponseEncoder { call.encoder(calls.writer(id)) }
     func idempotencyKey(_ body: ByteSlice) -> IdempotencyKey? { calls.idempotencyKey(body, id) }
 
     /// The API's own state. It gets the further steps of the request.
@@ -66,7 +74,12 @@ internal import RastWire
     var host: any FrontendHost { calls.host }
     var shares: MemoryBudget { calls.shares }
     var now: UInt64 { calls.now }
-    var isLeaving: Bool { calls.phase.isLeaving || calls.phase.isStopping }
+
+    /// The checks of the service, and that of this frontend.
+    func readiness(_ checks: [Readiness.Check]) -> [Readiness.Check] {
+        guard calls.phase.isLeaving || calls.phase.isStopping else { return checks }
+        return checks + [Readiness.Check("stopping", isOK: false, detail: "this node is shutting down")]
+    }
 
     /// The counts of all frontends, including this one's latest.
     func currentCounts() -> FrontendGroup {
@@ -96,9 +109,6 @@ internal import RastWire
     /// Has the client's timeout begin anew, for a further step of a request that lasts.
     func restartTimeout() { call.restartTimeout(at: calls.now) }
 
-    /// Writes a line of the audit log for a batch of a stream's messages.
-    func auditMessages() { calls.audit(id, status: 200) }
-
     // Forward ---------------------------------------------------------------------------------------------
 
     /// The leader, if it is another node. A request that was forwarded already goes no further.
@@ -111,18 +121,13 @@ internal import RastWire
 
     // Respond ---------------------------------------------------------------------------------------------
 
-    /// Writes a complete response. Without memory for a large one, the client gets `429` instead.
+    /// Writes a complete response. Without memory for a large one to a read, the client gets `429` instead.
     @inline(__always)
     func respond(_ write: CallTable.Writing) { calls.respond(id, write) }
-    func respond(_ response: Response) { calls.respond(id, response, isReplaceable: true) }
+    func respond(_ response: Response) { calls.respond(id, response) }
     func respond(_ response: ForwardedResponse) { calls.respond(id, response) }
     /// Has another thread make the response.
     func respond(_ response: BackgroundResponse) { response.begin(id, &calls) }
-
-    /// Writes the response to an applied write, which is never replaced.
-    @inline(__always)
-    func acknowledge(_ write: CallTable.Writing) { calls.acknowledge(id, write) }
-    func acknowledge(_ response: Response) { calls.respond(id, response, isReplaceable: false) }
 
     func refuse(_ refusal: Refusal) { calls.refuse(id, refusal) }
     func fail(_ failure: ServiceFailure) { calls.fail(id, failure) }
@@ -150,74 +155,91 @@ internal import RastWire
 
     /// Charges a large response to the time of this iteration.
     func noteLargeResponse() { calls.budget.noteLargeResponse() }
+}
 
-    // Stream ----------------------------------------------------------------------------------------------
+/// The response of a call, as parts without a total length, and the messages of its client.
+struct CallStream: ~Copyable {
+    fileprivate let context: CallContext
+    private var id: CallID { context.id }
 
-    /// Writes the head of a response in chunks. Returns whether chunks follow: a HEAD has none.
-    func beginChunks(_ head: CallTable.Writing) -> Bool { calls.beginChunks(id, head) }
+    /// Whether ``open(on:_:)`` has begun it.
+    var isOpen: Bool { context.call.hasOpenStream }
+    var hasUnsentBytes: Bool { !context.call.sink.isEmpty }
+    /// Whether the client has ended its half of a duplex call, and all its messages are taken.
+    var hasTakenLastMessage: Bool { context.call.stream.map { $0.hasEnded && $0.body.isEmpty } ?? true }
 
-    /// Sends these lines as fast as the client takes them. They end the response, unless it is an open
-    /// stream.
-    func stream(_ lines: LineStream) { calls.stream(lines, id) }
-
-    /// Whether a stream on these terms, or without them a long poll, may begin. If not, the call is refused.
-    func mayWait(on terms: StreamTerms?) -> Bool { calls.mayWait(on: terms, id) }
+    /// Writes the head of a stream that has an end. Returns whether parts follow: a HEAD has none.
+    func begin(_ head: CallTable.Writing) -> Bool { context.calls.beginChunks(id, head) }
 
     /// Begins a stream that has no end of its own. Returns false if the call is answered otherwise.
-    func openStream(on terms: StreamTerms, _ head: CallTable.Writing) -> Bool {
-        calls.openStream(on: terms, id, head)
+    func open(on terms: StreamTerms, _ head: CallTable.Writing) -> Bool {
+        context.calls.openStream(on: terms, id, head)
     }
 
     /// Frees the head and the body, which an open stream may not need.
-    func releaseRequest() { calls.releaseRequest(id) }
+    func releaseRequest() { context.calls.releaseRequest(id) }
 
-    /// Sends one part of a stream. Over HTTP/1.1, a client may take each chunk for a message.
-    func send(_ part: [UInt8]) { calls.send(part, id) }
+    /// Sends one part. Over HTTP/1.1, a client may take each chunk for a message.
+    func send(_ part: [UInt8]) { context.calls.send(part, id) }
 
     /// Sends events as one part, between these bytes.
     func send(_ portion: EventPortion, opening: [UInt8] = [], closing: StaticString = "") {
-        call.sink.append(portion, opening: opening, closing: closing)
+        context.call.sink.append(portion, opening: opening, closing: closing)
     }
 
-    /// The next complete messages of a duplex call; nil if there are none, or if the client lacks responses.
-    func takeMessages() -> [UInt8]? { calls.takeMessages(id) }
+    /// Sends these lines as fast as the client takes them. They end the stream, unless it is an open one.
+    func send(_ lines: LineStream) { context.calls.stream(lines, id) }
 
-    /// Whether the client has ended its half of a duplex call, and all its messages are taken.
-    var hasTakenLastMessage: Bool { call.stream.map { $0.hasEnded && $0.body.isEmpty } ?? true }
+    /// The next complete messages of a duplex call; nil if there are none, or if the client lacks responses.
+    func takeMessages() -> [UInt8]? { context.calls.takeMessages(id) }
+
+    /// Writes a line of the audit log for the messages that were taken last.
+    func auditMessages() { context.calls.audit(id, status: 200) }
 
     /// Ends a stream that is complete.
-    func endStream() { calls.endStream(id) }
+    func end() { context.calls.endStream(id) }
 
     /// Ends a stream that is not complete, after the parts that are written. Only gRPC can name the reason.
-    func breakStream(_ end: HTTP2Stream.End = .interrupted) { calls.breakStream(id, end) }
+    func interrupt(_ reason: HTTP2Stream.End = .interrupted) { context.calls.breakStream(id, reason) }
+}
 
-    // Subscribe -------------------------------------------------------------------------------------------
+/// The subscriptions of a call at the watch engine, and its wait for a ``CallChange``.
+struct CallChanges: ~Copyable {
+    fileprivate let context: CallContext
+    private var id: CallID { context.id }
+
+    /// Whether a stream on these terms, or without them a long poll, may begin. If not, the call is refused.
+    func mayWait(on terms: StreamTerms?) -> Bool { context.calls.mayWait(on: terms, id) }
 
     /// Subscribes to the events after `cursor`. Without a delivery, the first of them wakes the call.
     @discardableResult
     func subscribe(to keys: WatchedKeys, after cursor: EventID, _ delivery: EventDelivery?) -> Subscription {
-        let hub = calls.watches
-        return hub.subscribe(hub.admit(id, nil, &calls), to: keys, after: cursor, delivery, calls.service)
+        let hub = context.calls.watches
+        return hub.subscribe(
+            hub.admit(id, nil, &context.calls), to: keys, after: cursor, delivery, context.calls.service)
     }
 
-    func unsubscribe(_ subscription: Subscription) { calls.watches.cancel(subscription) }
+    func unsubscribe(_ subscription: Subscription) { context.calls.watches.cancel(subscription) }
 
     /// The position through which a subscriber has everything; nil while it catches up.
     func position(of subscription: Subscription) -> EventID? {
-        subscription.mode == .live ? subscription.sentPosition(served: calls.watches.feed.served) : nil
+        subscription.mode == .live
+            ? subscription.sentPosition(served: context.calls.watches.feed.served) : nil
     }
 
     /// The revision through which all subscriptions have their events. If that is not the store's yet, it
     /// follows as ``CallChange/progress(_:)``.
     func requestProgress() -> Revision? {
-        guard let waiter = call.waiter else { return nil }
-        return calls.watches.progress(of: waiter, atLeast: service.revision, allowsAhead: !isDuplex, &calls)
+        guard let waiter = context.call.waiter else { return nil }
+        return context.calls.watches.progress(
+            of: waiter, atLeast: context.calls.service.revision, allowsAhead: !context.call.isDuplex,
+            &context.calls)
     }
 
-    /// Waits for a ``CallChange``, at most until this moment. The subscriptions of a call without an open
+    /// Waits for a change, at most until this moment. The subscriptions of a call without an open
     /// stream end with that.
     func listen(until deadline: UInt64, takesMessages: Bool = true) {
-        calls.listen(id, until: deadline, takesMessages: takesMessages)
+        context.calls.listen(id, until: deadline, takesMessages: takesMessages)
     }
 }
 

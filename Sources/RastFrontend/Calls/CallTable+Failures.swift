@@ -62,52 +62,9 @@ extension CallTable {
         if calls[id].handler?.hasLastingWrite == true { calls[id].phase.noteEarlierWrite() }
         let failure = calls[id].phase.failure(failure.cause)
         let isLast = closing || calls[id].message.isUnreadable
-        if calls[id].message.isGRPC {
-            let isStream = calls[id].speaksGRPC && calls[id].message.isDuplex
-            append(id, Response(grpc: failure, isStream: isStream))
-        } else {
-            appendHTTP(failure, id, closing: isLast)
-        }
+        noteResponse(id, status: calls[id].append(failure, writer(id, closing: isLast)))
         if let handler = calls[id].handler { withCall(id) { handler.cancel($0) } }
         if isLast { stopReading(id) } else { finish(id) }
-    }
-
-    private mutating func appendHTTP(_ failure: CallFailure, _ id: CallID, closing: Bool) {
-        let (message, request) = (calls[id].message, calls[id].request)
-        if invitesBody(before: failure, message) {
-            MessageWriter.appendContinue(to: &calls[id].sink.buffer.bytes)
-        }
-        let mayRedirect = request.mayRedirect && !calls[id].isFromPeer
-        append(id, closing: closing) { writer, out in
-            switch failure.cause {
-            case .notLeader(let leader, let url?, _) where mayRedirect:
-                message.bytes.withSpan {
-                    writer.appendRedirect(
-                        leader: leader.rawValue, url: Array(url.utf8).span, head: message.head, in: $0,
-                        to: &out)
-                }
-            case .notLeader(_, _, let noLeader), .noLeader(let noLeader): writer.append(noLeader, to: &out)
-            case .timedOut(let outcome):
-                writer.appendTimeout(request.action.traits.contains(.read) ? nil : outcome, to: &out)
-            case .storeFull(let bytes, let bytesMax):
-                writer.appendStoreFull(bytes: UInt64(bytes), bytesMax: UInt64(bytesMax), to: &out)
-            case .refused(let refusal) where refusal.code == .unauthorized:
-                writer.appendUnauthorized(
-                    refusal, offersBasic: message.field(named: "x-requested-with") == nil, to: &out)
-            case .refused(let refusal): writer.append(refusal, to: &out)
-            }
-        }
-    }
-
-    /// Without `100 Continue` before a failure, Java 17's HttpClient never returns. Other clients see the
-    /// failure at the same moment, and stop sending. For a very large body it is left out, so that none is
-    /// sent.
-    private func invitesBody(before failure: CallFailure, _ message: RequestMessage) -> Bool {
-        guard message.awaitsContinue else { return false }
-        if case .length(let length) = message.head.framing, length > 8 << 20 { return false }
-        // A caller without access is not invited, unless it would hang otherwise.
-        guard case .refused(let refusal) = failure.cause, refusal.deniesAccess else { return true }
-        return message.field(named: "user-agent")?.starts(with: "Java".utf8) == true
     }
 
     /// Drops the request, and ends the connection or the stream after the responses that are written.

@@ -19,19 +19,9 @@ extension CallTable {
         calls[id].tokenCheck = TokenCheck(generation: access.generation)
         var (isParsed, unknownToken) = (false, Refusal?.none)
         do throws(Refusal) {
-            let isFromPeer = calls[id].isFromPeer
-            let isChecked = calls[id].caller != nil || isFromPeer || access.isClosedByCluster
+            let isChecked = calls[id].caller != nil || calls[id].isFromPeer || access.isClosedByCluster
             if isChecked { unknownToken = try authenticate(id) }
-            let (bytes, range) = (calls[id].message.bytes.bytes, calls[id].message.bytes.range)
-            if calls[id].message.isGRPC {
-                calls[id].request = try Request(
-                    grpc: calls[id].message.head, in: bytes.span.extracting(range), limits: limits.requests,
-                    within: millisecondsLeft(id))
-            } else {
-                calls[id].request = try Request(
-                    calls[id].message.head, in: bytes.span.extracting(range),
-                    limits: isFromPeer ? limits.forwardedRequests : limits.requests, scratch: &scratch)
-            }
+            try calls[id].readRequest(limits, at: now, scratch: &scratch)
             (isParsed, calls[id].hasRequest) = (true, true)
             if isChecked, unknownToken == nil { try authorize(id) }
             if isChecked, calls[id].message.head.framing == .chunked { limitChunks(id) }
@@ -56,12 +46,6 @@ extension CallTable {
         }
         calls[id].request.bodyBytesMax = min(
             calls[id].request.bodyBytesMax, AccessControl.visitorBodyBytesMax)
-    }
-
-    /// The time until the deadline that a client of gRPC has set; 0 without one.
-    private func millisecondsLeft(_ id: CallID) -> UInt64 {
-        if calls[id].isFromPeer { return calls[id].message.forwardedTimeout ?? 0 }
-        return calls[id].expiresAt == .max ? 0 : (calls[id].expiresAt - now) / 1_000_000 + 1
     }
 
     /// Only peers and probes are served beyond the limits of connections and streams.

@@ -14,66 +14,34 @@ extension CallTable {
 
     /// The writer of a call's response.
     func writer(_ id: CallID, closing: Bool = false) -> ResponseWriter {
-        var options = ResponseOptions(
-            for: calls[id].route, isHead: calls[id].message.isHead, isGRPC: calls[id].message.isGRPC)
-        // The node that the client has asked adds the rest.
-        if calls[id].isFromPeer || options.isForGRPC {
-            return ResponseWriter(.bare, options, now: service.clusterTime)
-        }
         // After a response that announces the end of the connection, no request that has arrived may be
         // carried out (RFC 9112 §9.6).
         let isLast = closing || phase.isStopping || phase.isLeaving && calls[id].message.surplus <= 0
-        options.keepAlive = !isLast && calls[id].message.hasHead && calls[id].message.head.keepAlive
-        options.isVersion10 = calls[id].sink.framing == .untilClose
-        if case .watch = calls[id].request.route { return writer(forBrowser: id, options) }
-        if limits.requests.originPolicy != nil { return writer(forBrowser: id, options) }
-        return ResponseWriter(responses.commonFields, options, now: service.clusterTime)
-    }
-
-    func encoder(_ id: CallID) -> ResponseEncoder {
-        ResponseEncoder(writer: writer(id), speaksGRPC: calls[id].speaksGRPC)
-    }
-
-    /// Adapts a writer to an `EventSource`, and to a web page that --allow-origin accepts.
-    @inline(never)
-    private func writer(forBrowser id: CallID, _ options: ResponseOptions) -> ResponseWriter {
-        let message = calls[id].message
-        var (options, fields) = (options, responses.commonFields)
-        message.bytes.withSpan {
-            if message.hasHead, case .watch = calls[id].request.route {
-                options.isForEventSource = ResponseOptions.isEventSource(message.head, in: $0)
-            }
-            guard let policy = limits.requests.originPolicy else { return }
-            fields =
-                message.hasHead
-                ? policy.fields(fields, for: message.head, in: $0) : policy.fields(fields, forIncomplete: $0)
-        }
-        return ResponseWriter(fields, options, now: service.clusterTime)
+        return calls[id].writer(
+            responses.commonFields, isLast: isLast, limits.requests.originPolicy, now: service.clusterTime)
     }
 
     // Complete responses ----------------------------------------------------------------------------------
 
-    /// Writes a complete response. Without memory for a large one, the client gets `429` instead.
+    /// Writes a complete response. Without memory for a large one to a read, the client gets `429` instead.
     mutating func respond(_ id: CallID, _ write: Writing) {
         let start = calls[id].sink.buffer.bytes.count
         let status = write(writer(id), &calls[id].sink.buffer.bytes)
-        guard reserve(ifLarge: calls[id].sink.buffer.bytes.count - start, for: id) else {
+        guard mayRespond(id, bytes: calls[id].sink.buffer.bytes.count - start) else {
             calls[id].sink.buffer.truncate(from: start)
             return refuse(id, .bodyMemoryFull)
         }
-        noteResponse(id, status: status)
-        finish(id)
-        sendIfLarge(id)
+        complete(id, status: status)
     }
 
-    /// The same for a response that is a value. One that `isReplaceable` may be refused for lack of memory.
-    mutating func respond(_ id: CallID, _ response: Response, isReplaceable: Bool) {
-        if isReplaceable, !reserve(ifLarge: response.bytes, for: id) {
-            return refuse(id, .bodyMemoryFull)
-        }
-        append(id, response)
-        finish(id)
-        sendIfLarge(id)
+    /// The same for a response that is a value.
+    mutating func respond(_ id: CallID, _ response: Response) {
+        guard mayRespond(id, bytes: response.bytes) else { return refuse(id, .bodyMemoryFull) }
+        let status =
+            if let status = calls[id].append(bare: response) { status } else {
+                calls[id].append(response, writer(id))
+            }
+        complete(id, status: status)
     }
 
     /// Passes on the leader's response.
@@ -83,43 +51,23 @@ extension CallTable {
         if count > TimeBudget.largeBytes, !reserve(shares.required(for: count), for: id) {
             return refuse(id, .bodyMemoryFull)
         }
-        if calls[id].speaksGRPC { return respond(id, Response(grpc: response), isReplaceable: false) }
-        let (bytes, writer) = (response.bytes.bytes, writer(id))
-        writer.append(
-            forwarded: bytes.span.extracting(response.bytes.range), to: &calls[id].sink.buffer.bytes)
-        noteResponse(id, status: response.status)
+        complete(id, status: calls[id].append(response, writer(id)))
+    }
+
+    /// The response to a write is never replaced: it is the only record of the write's result.
+    @inline(__always)
+    private mutating func mayRespond(_ id: CallID, bytes: Int) -> Bool {
+        calls[id].phase.mayHaveWritten || reserve(ifLarge: bytes, for: id)
+    }
+
+    @inline(__always)
+    private mutating func complete(_ id: CallID, status: Int) {
+        noteResponse(id, status: status)
         finish(id)
         sendIfLarge(id)
     }
 
-    /// Writes the response to an applied write, which is never replaced.
-    mutating func acknowledge(_ id: CallID, _ write: Writing) {
-        append(id, write)
-        finish(id)
-    }
-
-    /// Writes a response or its head, and counts it.
-    mutating func append(_ id: CallID, closing: Bool = false, _ write: Writing) {
-        let status = write(writer(id, closing: closing), &calls[id].sink.buffer.bytes)
-        noteResponse(id, status: status)
-    }
-
-    mutating func append(_ id: CallID, _ response: Response) {
-        switch response {
-        case .message(let message, _) where calls[id].speaksGRPC:
-            calls[id].sink.buffer.append(whole: message.joined)
-            calls[id].stream?.end = .success
-            noteResponse(id, status: 200)
-        case .message(let message, let written):
-            append(id) { $0.append(message: message.joined, written: written, to: &$1) }
-        case .http, .error:
-            let encoded = encoder(id).encode(response)
-            calls[id].sink.buffer.append(whole: encoded.text.joined)
-            calls[id].stream?.end = encoded.end
-            noteResponse(id, status: encoded.status)
-        }
-    }
-
+    /// Counts a response, or its head, that is in the sink.
     mutating func noteResponse(_ id: CallID, status: Int) {
         count(id, status: status)
         flushLater(id)

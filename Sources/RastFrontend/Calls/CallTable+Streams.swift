@@ -16,12 +16,7 @@ extension CallTable {
     }
 
     private mutating func beginBody(_ id: CallID, _ head: Writing) -> Bool {
-        if calls[id].speaksGRPC {
-            calls[id].stream?.owesHead = true
-            noteResponse(id, status: 200)
-            return true
-        }
-        append(id, head)
+        noteResponse(id, status: calls[id].append(streamHead: head, writer(id)))
         guard calls[id].message.isHead else { return true }
         finishStream(id)
         return false
@@ -58,7 +53,7 @@ extension CallTable {
     mutating func mayWait(on terms: StreamTerms?, _ id: CallID) -> Bool {
         switch watches.refusal(of: terms, self) {
         case nil: return true
-        case .leaderless: respond(id, .leaderless, isReplaceable: false)
+        case .leaderless: respond(id, .leaderless)
         case .failure(let cause): reject(id, calls[id].phase.failure(cause))
         }
         return false
@@ -84,20 +79,17 @@ extension CallTable {
         breakStream(id, HTTP2Stream.End(end))
     }
 
-    /// Ends a stream that is not complete, after the parts that are written. Only gRPC can name the reason.
+    /// Ends a stream that is not complete, after the parts that are written.
     mutating func breakStream(_ id: CallID, _ end: HTTP2Stream.End) {
-        if calls[id].speaksGRPC { calls[id].stream?.end = end }
+        calls[id].append(reason: end)
         stopReading(id)
         setDeadline(id, after: settings.idleTime)
     }
 
     /// The same at once, whatever the client has read.
     mutating func cutOff(_ id: CallID, _ end: StreamEnd) {
-        if calls[id].speaksGRPC {
-            calls[id].stream?.end = HTTP2Stream.End(end)
-            // Flush first: unsent bytes would reset the stream and lose the gRPC status.
-            _ = calls[id].sink.send()
-        }
+        // Flush first: unsent bytes would reset the stream and lose the reason.
+        if calls[id].append(reason: HTTP2Stream.End(end)) { _ = calls[id].sink.send() }
         close(id)
     }
 

@@ -47,16 +47,6 @@ struct RequestMessage {
             && slice(head.path).withSpan { Route.find(method: $0) != nil }
     }
 
-    /// Whether it is a call of gRPC with messages in both directions. The request may not have been checked.
-    var isDuplex: Bool {
-        hasHead && slice(head.path).withSpan { EtcdCall.find(method: $0)?.isDuplex == true }
-    }
-
-    /// The milliseconds that the client of a forwarded gRPC call still waits, if that is longer than usual.
-    var forwardedTimeout: UInt64? {
-        field(named: "rast-timeout").flatMap { UInt64(String(decoding: $0, as: UTF8.self)) }
-    }
-
     var isHead: Bool { hasHead && head.method == .head }
 
     /// The route of a request that may not have been checked.

@@ -72,7 +72,13 @@ private final class EtcdHealthCheck: CallHandler {
     func checkRights(_ call: borrowing CallContext) {}
 
     func receive(_ result: ServiceResult, _ call: borrowing CallContext) {
-        if case .readiness(let checks) = result { call.respondToProbe(checks) }
+        guard case .readiness(let serviceChecks) = result else { return }
+        let (checks, probe) = (call.readiness(serviceChecks), call.request.probe)
+        if call.message.isGRPC {
+            call.respond(Response(message: EtcdResponses.health(isServing: Readiness(checks).isReady)))
+        } else {
+            call.respond { $0.appendEtcdHealth(problem: probe.healthProblem(checks), to: &$1) }
+        }
     }
 }
 
@@ -123,20 +129,20 @@ extension CallContext {
             refuse(.badRequest("A stream cannot be forwarded."))
             return false
         }
-        return openStream(on: message.isGRPC ? .sound(needsLeader: needsLeader) : .healthy) {
+        return stream.open(on: message.isGRPC ? .sound(needsLeader: needsLeader) : .healthy) {
             $0.appendEtcdStreamHead(to: &$1)
         }
     }
 
     /// Parses the next messages of a duplex call, and writes them to the audit log. Nil if there are none.
     func takeRequest(_ procedure: EtcdCall) throws(EtcdError) -> (request: EtcdRequest, body: [UInt8])? {
-        guard let body = takeMessages() else { return nil }
+        guard let body = stream.takeMessages() else { return nil }
         let request = try EtcdRequest(procedure, body: body.span, coding: .protobuf, limits: etcdLimits)
         if settings.access.isAudited, let caller, !request.permissions.isEmpty {
             caller.unaudited = Caller.AuditDetails(lease: request.lease.map { "\(Int64(bitPattern: $0))" })
             // The call has the right for leases since it began.
             try? authorize(request)
-            auditMessages()
+            stream.auditMessages()
         }
         return (request, body)
     }

@@ -23,10 +23,12 @@ final class EtcdKeepAliveCall: CallHandler {
     }
 
     func begin(_ call: borrowing CallContext) {
-        if call.isDuplex, !call.hasOpenStream {
+        if call.isDuplex, !call.stream.isOpen {
             if call.openMessages() { takeNextBatch(call) }
         } else if call.executesAsLeader(body, isWrite: false) {
-            call.ask(.read(.keepAlives(leases, since: call.arrival), .onLeader))
+            let renewal = ServiceOperation.read(.keepAlives(leases, since: call.arrival), .onLeader)
+            // A lack of memory must not replace the response, or the client would lose its leases.
+            if call.stream.isOpen { call.ask(renewal) } else { call.write(renewal) }
         }
     }
 
@@ -36,12 +38,12 @@ final class EtcdKeepAliveCall: CallHandler {
             let header = call.header(at: revision)
             var messages: [UInt8] = []
             for (id, lease) in zip(leases, found) { messages += header.keptAlive(id, lease) }
-            guard call.hasOpenStream else { return call.acknowledge(Response(message: messages)) }
-            call.send(messages)
+            guard call.stream.isOpen else { return call.respond(Response(message: messages)) }
+            call.stream.send(messages)
         case .leaderResponse(let response):
-            guard call.hasOpenStream else { return call.respond(response) }
-            guard response.status == 200 else { return call.breakStream() }
-            call.send(response.body.copied)
+            guard call.stream.isOpen else { return call.respond(response) }
+            guard response.status == 200 else { return call.stream.interrupt() }
+            call.stream.send(response.body.copied)
         default: return
         }
         takeNextBatch(call)
@@ -60,10 +62,10 @@ final class EtcdKeepAliveCall: CallHandler {
                 return begin(call)
             }
             (leases, body) = ([], ByteSlice([]))
-            if call.hasTakenLastMessage { return call.endStream() }
-            call.listen(until: call.now + etcdReviewTime)
+            if call.stream.hasTakenLastMessage { return call.stream.end() }
+            call.changes.listen(until: call.now + etcdReviewTime)
         } catch {
-            call.breakStream(.failure(error, cause: nil))
+            call.stream.interrupt(.failure(error, cause: nil))
         }
     }
 }

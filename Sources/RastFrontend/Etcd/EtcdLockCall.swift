@@ -57,7 +57,7 @@ final class EtcdLockCall: CallHandler {
                 return call.write(.transact(candidate.entry, nil))
             case .written(.transacted(let reply), _):
                 candidate.entered(reply)
-                if call.isFromPeer { return call.acknowledge(Response(message: candidate.receipt)) }
+                if call.isFromPeer { return call.respond(Response(message: candidate.receipt)) }
             case .written(let reply, _): throw EtcdError(reply)
             case .leaderResponse(let response):
                 guard response.status == 200 else { return call.respond(response) }
@@ -98,8 +98,8 @@ final class EtcdLockCall: CallHandler {
         if let before {
             standing = .queued((own, before))
             if call.hasClientEnded { return call.close() }
-            call.subscribe(to: .key(before.key), after: .end(of: store.revision), nil)
-            return call.listen(until: call.now + etcdReviewTime)
+            call.changes.subscribe(to: .key(before.key), after: .end(of: store.revision), nil)
+            return call.changes.listen(until: call.now + etcdReviewTime)
         }
         guard case .queued = standing else {
             return call.respond(Response(message: candidate.victory(own, call.header(at: store.revision))))

@@ -53,7 +53,7 @@ final class EtcdMaintenanceCall: CallHandler {
         switch result {
         case .status(let status):
             call.respond(Response(message: call.header(at: call.service.revision).alarms(status)))
-        case .members: call.acknowledge(Response(message: call.header(at: call.service.revision).done))
+        case .members: call.respond(Response(message: call.header(at: call.service.revision).done))
         case .leaderResponse(let response): call.respond(response)
         case .store(let store, _): respondHash(of: store, call)
         case .backup(let metadata, let store, _):

@@ -17,13 +17,13 @@ final class EtcdObserveCall: CallHandler, EventReceiver {
     }
 
     func begin(_ call: borrowing CallContext) {
-        call.ask(.read(.store, call.hasOpenStream ? .confirmed(isLocal: false) : .current))
+        call.ask(.read(.store, call.stream.isOpen ? .confirmed(isLocal: false) : .current))
     }
 
     func receive(_ result: ServiceResult, _ call: borrowing CallContext) {
         guard case .store(let store, _) = result, !call.postpone() else { return }
         defer { call.noteLargeResponse() }
-        if !call.hasOpenStream {
+        if !call.stream.isOpen {
             do throws(EtcdError) { try EtcdCandidate.checkCount(below: prefix, in: store) } catch {
                 return call.respond(.error(error.reported(by: .observe)))
             }
@@ -31,14 +31,14 @@ final class EtcdObserveCall: CallHandler, EventReceiver {
         }
         let cursor = EventID.end(of: store.revision)
         if let leader = EtcdCandidate.oldest(below: prefix, in: store) {
-            call.send(call.header(at: store.revision).leader(leader))
+            call.stream.send(call.header(at: store.revision).leader(leader))
             let delivery = EventDelivery(
                 receiver: self, coding: EtcdEventCoding(call.coding, .leader), grouping: .single)
-            subscription = call.subscribe(to: .key(leader.key), after: cursor, delivery)
+            subscription = call.changes.subscribe(to: .key(leader.key), after: cursor, delivery)
         } else {
-            subscription = call.subscribe(to: .prefix(prefix), after: cursor, nil)
+            subscription = call.changes.subscribe(to: .prefix(prefix), after: cursor, nil)
         }
-        call.listen(until: call.now + etcdReviewTime)
+        call.changes.listen(until: call.now + etcdReviewTime)
     }
 
     func changed(_ change: CallChange, _ call: borrowing CallContext) {
@@ -48,8 +48,8 @@ final class EtcdObserveCall: CallHandler, EventReceiver {
         case .clientEnded, .woken, .timeIsOver:
             if call.hasClientEnded { return call.close() }
             // A client that does not read gets no further leaders meanwhile.
-            guard subscription?.mode == .ended, !call.hasUnsentBytes else {
-                return call.listen(until: call.now + etcdReviewTime)
+            guard subscription?.mode == .ended, !call.stream.hasUnsentBytes else {
+                return call.changes.listen(until: call.now + etcdReviewTime)
             }
             call.restartTimeout()
             begin(call)
@@ -59,12 +59,12 @@ final class EtcdObserveCall: CallHandler, EventReceiver {
     func send(_ portion: EventPortion, through position: EventID, _ call: borrowing CallContext) {
         guard portion.last.kind == .put else { return fellBehind(after: position, call) }
         envelope.enclose(.leader, bytes: portion.bytes.count, call.header(at: portion.revision))
-        call.send(portion, opening: envelope.opening, closing: envelope.closing)
+        call.stream.send(portion, opening: envelope.opening, closing: envelope.closing)
     }
 
     /// The leader's key is gone, or may be. The store tells who leads now.
     func fellBehind(after position: EventID, _ call: borrowing CallContext) {
-        if let subscription { call.unsubscribe(subscription) }
-        call.listen(until: call.now)
+        if let subscription { call.changes.unsubscribe(subscription) }
+        call.changes.listen(until: call.now)
     }
 }

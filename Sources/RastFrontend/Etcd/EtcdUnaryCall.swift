@@ -103,7 +103,7 @@ final class EtcdUnaryCall: CallHandler {
         let header = call.header(at: revision)
         guard case .transacted(let transaction) = reply, transaction.answerBytes >= TimeBudget.largeBytes
         else {
-            return call.acknowledge(Response(reply, to: procedure, header, written: revision))
+            return call.respond(Response(reply, to: procedure, header, written: revision))
         }
         if case .write(let written) = request { call.pin?.pastRevision = written.pastRevision }
         call.respondInParts(.write, bytes: transaction.answerBytes) { [procedure] _ in

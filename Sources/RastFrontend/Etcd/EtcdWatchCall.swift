@@ -37,7 +37,7 @@ final class EtcdWatchCall: CallHandler {
 
     func begin(_ call: borrowing CallContext) {
         guard call.isDuplex else { return call.ask(.read(.events(after: nil), .current)) }
-        if call.hasOpenStream || open(call) { proceed(call) }
+        if call.stream.isOpen || open(call) { proceed(call) }
     }
 
     private func open(_ call: borrowing CallContext) -> Bool {
@@ -47,13 +47,13 @@ final class EtcdWatchCall: CallHandler {
 
     /// The store is as current as it can be.
     func receive(_ result: ServiceResult, _ call: borrowing CallContext) {
-        guard call.hasOpenStream || open(call) else { return }
+        guard call.stream.isOpen || open(call) else { return }
         executeCommands(call)
         proceed(call)
     }
 
     func recovers(from failure: ServiceFailure, _ call: borrowing CallContext) -> Bool {
-        guard call.hasOpenStream else { return false }
+        guard call.stream.isOpen else { return false }
         if exchange(&awaitsLeader, with: false) {
             call.ask(.read(.events(after: nil), .local(atLeast: Revision(0))))
             return true
@@ -86,9 +86,9 @@ final class EtcdWatchCall: CallHandler {
         if call.now >= notifiesAt {
             // Patroni overlooks the cancellation of a watch, and would keep a stale cache. It notices the end
             // of the response. That comes only now, so that a client which repeats its request does not spin.
-            if !call.isDuplex, watches.isEmpty { return call.endStream() }
+            if !call.isDuplex, watches.isEmpty { return call.stream.end() }
             notifiesAt = call.now + etcdReviewTime
-            if hasNotifiedWatches, !call.hasUnsentBytes {
+            if hasNotifiedWatches, !call.stream.hasUnsentBytes {
                 for watch in orderedWatches where watch.request.wantsProgress { watch.sendProgress(call) }
             }
         }
@@ -97,14 +97,16 @@ final class EtcdWatchCall: CallHandler {
                 commands = further
             }
         } catch {
-            return call.breakStream(.failure(error, cause: nil))
+            return call.stream.interrupt(.failure(error, cause: nil))
         }
         guard commands.contains(where: \.needsCurrentStore) else {
             executeCommands(call)
-            return call.listen(until: notifiesAt)
+            return call.changes.listen(until: notifiesAt)
         }
         awaitsLeader = call.service.hasLeader
-        if call.needsLeader, !awaitsLeader { return call.listen(until: notifiesAt, takesMessages: false) }
+        if call.needsLeader, !awaitsLeader {
+            return call.changes.listen(until: notifiesAt, takesMessages: false)
+        }
         call.restartTimeout()
         call.ask(.read(.events(after: nil), nextGuarantee(at: call.now)))
     }
@@ -124,7 +126,7 @@ final class EtcdWatchCall: CallHandler {
         guard exchange(&checkedToken, with: token) !== token else { return }
         for watch in orderedWatches where !watch.request.isAllowed(for: token) {
             remove(watch, call)
-            call.send(call.header(at: call.service.revision).canceled(watch.id, reason: .denied))
+            call.stream.send(call.header(at: call.service.revision).canceled(watch.id, reason: .denied))
         }
     }
 
@@ -135,18 +137,22 @@ final class EtcdWatchCall: CallHandler {
         let header = call.header(at: call.service.revision)
         for command in exchange(&commands, with: []) {
             switch command {
-            case .create(let request): call.send(create(request, header, call))
+            case .create(let request): call.stream.send(create(request, header, call))
             case .cancel(let id):
                 guard let watch = watches[id] else { continue }
                 remove(watch, call)
-                call.send(header.canceled(id))
+                call.stream.send(header.canceled(id))
             case .progress:
                 progressRequests = min(progressRequests + 1, EtcdLimits.messagesMax)
                 // Those of a gRPC batch are answered together, since each may look at all watches.
-                if !call.isDuplex, let revision = call.requestProgress() { answerProgress(revision, call) }
+                if !call.isDuplex, let revision = call.changes.requestProgress() {
+                    answerProgress(revision, call)
+                }
             }
         }
-        if progressRequests > 0, let revision = call.requestProgress() { answerProgress(revision, call) }
+        if progressRequests > 0, let revision = call.changes.requestProgress() {
+            answerProgress(revision, call)
+        }
     }
 
     /// Returns the response.
@@ -171,7 +177,7 @@ final class EtcdWatchCall: CallHandler {
     }
 
     fileprivate func remove(_ watch: EtcdWatcher, _ call: borrowing CallContext) {
-        if let subscription = watch.subscription { call.unsubscribe(subscription) }
+        if let subscription = watch.subscription { call.changes.unsubscribe(subscription) }
         watches[watch.id] = nil
         if created.count > 2 * watches.count { created = orderedWatches }
         _ = hold(-watch.request.memoryBytes, call)
@@ -188,7 +194,7 @@ final class EtcdWatchCall: CallHandler {
     /// Go resumes each watch after this revision, also one that was to start later.
     private func answerProgress(_ revision: Revision, _ call: borrowing CallContext) {
         let message = call.header(at: revision).progress()
-        for _ in 0..<exchange(&progressRequests, with: 0) { call.send(message) }
+        for _ in 0..<exchange(&progressRequests, with: 0) { call.stream.send(message) }
     }
 }
 
@@ -223,7 +229,7 @@ private final class EtcdWatcher: EventReceiver {
             grouping: grouping, omitsPuts: request.omitsPuts, omitsDeletes: request.omitsDeletes,
             // Before format 3, no event has its previous record.
             needsPrevious: request.hasPrevious && (call.isDuplex || call.service.previousFloor != nil))
-        subscription = call.subscribe(to: request.keys, after: .end(of: omitted), delivery)
+        subscription = call.changes.subscribe(to: request.keys, after: .end(of: omitted), delivery)
     }
 
     func send(_ portion: EventPortion, through position: EventID, _ call: borrowing CallContext) {
@@ -235,21 +241,21 @@ private final class EtcdWatcher: EventReceiver {
         stream.envelope.enclose(
             .events(watch: id, isFragment: !portion.endsRevision), bytes: portion.bytes.count,
             call.header(at: max(reported, portion.revision)))
-        call.send(portion, opening: stream.envelope.opening, closing: stream.envelope.closing)
+        call.stream.send(portion, opening: stream.envelope.opening, closing: stream.envelope.closing)
     }
 
     func sendProgress(_ call: borrowing CallContext) {
-        guard let subscription, let position = call.position(of: subscription), position.isEnd,
+        guard let subscription, let position = call.changes.position(of: subscription), position.isEnd,
             position.revision <= call.service.revision
         else { return }
         resumesAt = position.revision
-        call.send(call.header(at: position.revision).progress(id))
+        call.stream.send(call.header(at: position.revision).progress(id))
     }
 
     func fellBehind(after position: EventID, _ call: borrowing CallContext) {
         let previousFloor = request.hasPrevious ? call.service.previousFloor ?? .empty : .empty
         let floor = max(call.service.historyFloor, previousFloor, position.completeRevision)
         stream.remove(self, call)
-        call.send(call.header(at: floor).compacted(id, oldest: floor.next))
+        call.stream.send(call.header(at: floor).compacted(id, oldest: floor.next))
     }
 }

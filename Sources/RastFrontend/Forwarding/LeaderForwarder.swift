@@ -34,8 +34,8 @@ final class LeaderForwarder {
     ) {
         if calls[id].phase.isClosed { return }
         let milliseconds = calls[id].remainingMilliseconds(at: calls.now)
-        // The target of a gRPC call has no place for its timeout.
-        let isExtended = calls[id].message.isGRPC && milliseconds > Request.procedureTimeoutMilliseconds
+        // Any other timeout is in the request's target.
+        let isExtended = calls[id].hasOwnDeadline && milliseconds > Request.procedureTimeoutMilliseconds
         let request = Self.request(
             calls[id].message, line, body, calls[id].request, calls[id].caller?.token, calls.service.format,
             timeout: isExtended && calls.service.format >= .forwardedDeadlines ? milliseconds : nil)
@@ -179,6 +179,6 @@ final class LeaderForwarder {
 }
 
 extension FormatVersion {
-    /// A forwarded call of gRPC has the field `Rast-Timeout`.
+    /// A forwarded request may have the field `Rast-Timeout`.
     fileprivate static var forwardedDeadlines: Self { Self(5) }
 }

@@ -10,7 +10,7 @@ extension CallContext {
         as wrap: ((any ChunkSource) -> any ChunkSource)? = nil
     ) {
         if !message.isHead, !currentCounts().beginBackup() { return refuse(.tooManyBackups) }
-        guard beginChunks(head) else { return }
+        guard stream.begin(head) else { return }
         let time = Timestamp(seconds: Int(host.clocks.wallClockMilliseconds / 1_000))
         let source = BackupSource(metadata, store, at: time)
         let chunkBytes = BackupSource.chunkBytes / 3 * (wrap == nil ? 3 : 4)

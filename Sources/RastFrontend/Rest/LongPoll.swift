@@ -13,7 +13,7 @@ final class LongPoll: RestHandler {
     func begin(_ call: borrowing CallContext) {
         if isOver { return RestAPI.read(call) }
         call.handler = self
-        guard call.mayWait(on: nil) else { return }
+        guard call.changes.mayWait(on: nil) else { return }
         guard call.reserve(parsedBytes: 0, isLasting: true) else { return call.refuse(.bodyMemoryFull) }
         let mayRedirect = call.request.mayRedirect
         // The revision to wait for is known, or may be this node's. Otherwise the current one is read first.
@@ -49,8 +49,8 @@ final class LongPoll: RestHandler {
         // A request that a peer has forwarded does not wait.
         if call.isFromPeer { return end(call) }
         let keys = call.request.listing?.watchedKeys ?? .key(call.key.copied)
-        call.subscribe(to: keys, after: .end(of: revision), nil)
-        call.listen(until: call.now + wait.milliseconds * 1_000_000)
+        call.changes.subscribe(to: keys, after: .end(of: revision), nil)
+        call.changes.listen(until: call.now + wait.milliseconds * 1_000_000)
     }
 
     /// The client's timeout begins here.

@@ -55,7 +55,7 @@ extension RestAPI {
         if !call.message.isHead, !call.reserve(bytes) {
             return call.refuse(.bodyMemoryFull)
         }
-        let hasChunks = call.beginChunks {
+        let hasChunks = call.stream.begin {
             $0.appendStreamHead(tag, staleness: staleness, isGzip: isGzip, to: &$1)
         }
         guard hasChunks else { return }
@@ -63,7 +63,7 @@ extension RestAPI {
         let keys = store.forNewCluster()
         guard isGzip else {
             var walk = ListWalk(listing)
-            return call.stream(
+            return call.stream.send(
                 LineStream { _, lines in
                     walk.appendLines(from: keys, now: now, bytesMax: LineStream.chunkBytes, to: &lines)
                     return walk.isOver

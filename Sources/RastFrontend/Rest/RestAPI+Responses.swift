@@ -11,7 +11,7 @@ extension RestAPI {
         switch result {
         case .written(.none, _) where call.request.action == .changeTokens:
             let name = call.key.copied
-            call.acknowledge { $0.append(revokedToken: name, to: &$1) }
+            call.respond { $0.append(revokedToken: name, to: &$1) }
         case .written(.transacted(let reply), _) where call.request.action == .terraform:
             respondTerraform(reply, call)
         case .written(let reply, let revision): respond(to: reply, revision, call)
@@ -49,7 +49,10 @@ extension RestAPI {
         case .status(var status):
             status.watchers = UInt64(call.currentCounts().watchers)
             call.respond { $0.append(status, to: &$1) }
-        case .readiness(let checks): call.respondToProbe(checks)
+        case .readiness(let checks):
+            let probe = call.request.probe
+            let readiness = probe.readiness(call.readiness(checks))
+            call.respond { $0.append(readiness, isVerbose: probe.isVerbose, to: &$1) }
         case .memberChange(let response): call.respond { $0.append(response, to: &$1) }
         case .members(let members): call.respond { $0.append(members: members, to: &$1) }
         case .metrics(var metrics):
@@ -83,7 +86,7 @@ extension RestAPI {
         if key.count > Command.shortKeyBytesMax, case .deleted(0, _) = reply, route == .key {
             return call.refuse(.keyTooLong(key.count))
         }
-        call.acknowledge { writer, out in
+        call.respond { writer, out in
             let bytes = key.bytes
             return writer.appendReply(
                 reply, key: bytes.span.extracting(key.range), route: route, storeRevision: revision,

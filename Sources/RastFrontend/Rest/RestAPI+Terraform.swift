@@ -30,7 +30,7 @@ extension RestAPI {
     static func respondTerraform(_ reply: TransactionReply, _ call: borrowing CallContext) {
         // The grants may have changed since the write, so they are not checked again.
         guard let request = try? terraformRequest(call) else { return call.fail(.timedOut(.unknown)) }
-        call.acknowledge { $0.append(reply, for: request, to: &$1) }
+        call.respond { $0.append(reply, for: request, to: &$1) }
     }
 
     /// Warns about responses of the route, also about a refusal of the head, and that of the leader.

@@ -14,7 +14,7 @@ private final class TokenCreation: RestHandler {
 
     func receive(_ result: ServiceResult, _ call: borrowing CallContext) {
         guard case .written(.none, _) = result else { return RestAPI.receive(result, call) }
-        call.acknowledge { $0.append(created: token, secret: secret, to: &$1) }
+        call.respond { $0.append(created: token, secret: secret, to: &$1) }
     }
 }
 

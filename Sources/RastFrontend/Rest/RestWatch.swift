@@ -20,7 +20,7 @@ final class RestWatch: RestHandler, EventReceiver {
 
     /// Asks where the watch begins. Every node serves watches from its own history.
     static func begin(_ call: borrowing CallContext) {
-        guard let start = call.request.watch?.start, call.mayWait(on: .healthy) else { return }
+        guard let start = call.request.watch?.start, call.changes.mayWait(on: .healthy) else { return }
         let local = ReadGuarantee.local(atLeast: Revision(0))
         switch start {
         // Without events that were acknowledged before the request.
@@ -40,19 +40,19 @@ final class RestWatch: RestHandler, EventReceiver {
         _ call: borrowing CallContext
     ) {
         guard let request = call.request.watch,
-            call.openStream(
+            call.stream.open(
                 on: .healthy, { $0.appendWatchHead(request.form, storeRevision: revision, to: &$1) })
         else { return }
         let watch = RestWatch(request, after: cursor)
         call.handler = watch
-        call.releaseRequest()
+        call.stream.releaseRequest()
         guard let store else {
             watch.send(call) { request.form.appendProgress(cursor, isOpening: true, to: &$0) }
             return watch.subscribe(call)
         }
         watch.send(call) { request.form.appendRetry(to: &$0) }
         // The history would keep replaced records alive.
-        call.stream(watch.lines(of: store.forNewCluster()))
+        call.stream.send(watch.lines(of: store.forNewCluster()))
     }
 
     /// The current keys. They end early if the history has lost the events that follow them.
@@ -68,14 +68,14 @@ final class RestWatch: RestHandler, EventReceiver {
 
     private func subscribe(_ call: borrowing CallContext) {
         let delivery = EventDelivery(receiver: self, coding: request.form, grouping: .any)
-        subscription = call.subscribe(to: request.keys, after: start, delivery)
-        call.listen(until: call.now + Self.progressTime)
+        subscription = call.changes.subscribe(to: request.keys, after: start, delivery)
+        call.changes.listen(until: call.now + Self.progressTime)
     }
 
     private func send(_ call: borrowing CallContext, _ write: (inout [UInt8]) -> Void) {
         var lines: [UInt8] = []
         write(&lines)
-        call.send(lines)
+        call.stream.send(lines)
     }
 
     func changed(_ change: CallChange, _ call: borrowing CallContext) {
@@ -88,9 +88,9 @@ final class RestWatch: RestHandler, EventReceiver {
             subscribe(call)
         case .timeIsOver:
             sendProgress(call)
-            call.listen(until: call.now + Self.progressTime)
+            call.changes.listen(until: call.now + Self.progressTime)
         // The client may be gone: an early progress event tells.
-        case .clientEnded: call.listen(until: call.now + 1_000_000_000)
+        case .clientEnded: call.changes.listen(until: call.now + 1_000_000_000)
         // So the client resumes at a revision that other nodes still have.
         case .streamEnds: if call.service.historyFloor > start.revision { sendProgress(call) }
         case .woken, .turnHasCome, .progress: return
@@ -98,20 +98,22 @@ final class RestWatch: RestHandler, EventReceiver {
     }
 
     private func sendProgress(_ call: borrowing CallContext) {
-        guard !call.hasUnsentBytes, let subscription, let position = call.position(of: subscription) else {
+        guard !call.stream.hasUnsentBytes, let subscription,
+            let position = call.changes.position(of: subscription)
+        else {
             return
         }
         send(call) { request.form.appendProgress(position, isOpening: false, to: &$0) }
     }
 
     func send(_ portion: EventPortion, through position: EventID, _ call: borrowing CallContext) {
-        call.send(portion)
+        call.stream.send(portion)
     }
 
     func fellBehind(after position: EventID, _ call: borrowing CallContext) {
         let oldest = call.service.historyFloor
         send(call) { request.form.appendLagging(position, oldest: oldest, to: &$0) }
-        call.breakStream()
+        call.stream.interrupt()
     }
 }
 

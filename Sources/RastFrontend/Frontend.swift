@@ -91,6 +91,9 @@ public struct Frontend: ~Copyable {
     /// last chunk.
     public var needsHistory: Bool { calls.watches.needsHistory(calls.service) }
 
+    /// Whether the history has overtaken a subscriber, so that the whole store is needed too.
+    public var needsStore: Bool { calls.watches.needsStore }
+
     /// Whether there are more events to find though no write comes. That may need the history.
     public var hasHistoryWork: Bool { calls.watches.hasWork(calls.service) }
 
@@ -101,7 +104,9 @@ public struct Frontend: ~Copyable {
     public mutating func take(_ events: [Event]) { calls.watches.take(events, calls) }
 
     /// Continues subscribers that are behind. The history ends at the revision of the service's last state.
-    public mutating func readHistory(_ history: EventHistory) { calls.watches.read(history, &calls) }
+    public mutating func readHistory(_ history: EventHistory, of store: Store?) {
+        calls.watches.read(history, of: store, &calls)
+    }
 
     /// Sends the new events to their subscribers.
     public mutating func serveWatchers() {
@@ -136,7 +141,9 @@ public struct Frontend: ~Copyable {
         if !service.replica.progress.newEvents.isEmpty {
             take(Swift.exchange(&service.replica.progress.newEvents, with: []))
         }
-        if needsHistory { readHistory(service.replica.store.history) }
+        if needsHistory {
+            readHistory(service.replica.store.history, of: needsStore ? service.replica.store : nil)
+        }
         flush()
         requestEvents(of: &service)
     }

@@ -114,7 +114,7 @@ public struct Service: ~Copyable {
         state.revision = replica.store.revision
         state.historyFloor = replica.store.history.floor
         state.previousFloor = replica.store.history.previousFloor
-        state.isCompacted = replica.store.history.lastCompaction ?? .empty > .empty
+        state.lastCompaction = replica.store.history.lastCompaction ?? Revision(0)
         state.leaderlessReason =
             state.hasLeader ? nil : replica.obstacle.map(NoLeaderReason.init) ?? .election
         // The entries that were just applied may be stamped by another clock, with a later time.

@@ -68,6 +68,40 @@ struct WatchEngineTests {
         }
     }
 
+    /// Writes `a` at revision 2 and `b` at 3. A purge then drops the events through revision 4.
+    private func purgeAfterWrites() {
+        for key in ["a", "b", "secret", "secret"] { put([key]) }
+        #expect(http.ask("DELETE", "/kv/secret?history").status == 200)
+    }
+
+    @Test("a watch of etcd's API resumes before the history, unless it has missed an event")
+    func resumesQuietWatch() throws {
+        purgeAfterWrites()
+        let stream = http.call("Watch/Watch")
+        let messages = try http.send([creation("a", from: 3), creation("b", from: 3)], on: stream)
+        #expect(messages.map { [$0.watchID, $0.compactRevision] } == [[0, 0], [1, 0], [1, 5]])
+        put(["a"])
+        #expect(try http.send([], on: stream).flatMap(events) == ["a@6"])
+    }
+
+    @Test("no watch of etcd's API begins at a revision that a client has compacted")
+    func compactedQuietWatch() throws {
+        for key in ["a", "b", "b", "b"] { put([key]) }
+        #expect(http.ask("POST", "/v3/kv/compaction", #"{"revision":5}"#).status == 200)
+        #expect(
+            try http.send([creation("a", from: 3)], on: http.call("Watch/Watch")).last?.compactRevision == 5)
+    }
+
+    @Test(
+        "/watch resumes before the history, unless it has missed an event",
+        arguments: [("a", 200), ("b", 410)])
+    func resumesQuietStream(key: String, status: Int) {
+        purgeAfterWrites()
+        let stream = http.client.open("GET", "/watch?key=\(key)", [("last-event-id", "2")])
+        http.run()
+        #expect(stream.status == status)
+    }
+
     @Test("an event gives a turn only to the watches that match it")
     func cost() throws {
         let stream = http.call("Watch/Watch")

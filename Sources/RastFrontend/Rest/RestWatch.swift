@@ -20,9 +20,9 @@ final class RestWatch: RestHandler, EventReceiver {
 
     /// Asks where the watch begins. Every node serves watches from its own history.
     static func begin(_ call: borrowing CallContext) {
-        guard let start = call.request.watch?.start, call.changes.mayWait(on: .healthy) else { return }
+        guard let request = call.request.watch, call.changes.mayWait(on: .healthy) else { return }
         let local = ReadGuarantee.local(atLeast: Revision(0))
-        switch start {
+        switch request.start {
         // Without events that were acknowledged before the request.
         case .now: call.ask(.read(.watch(after: nil), .current))
         case .currentKeys: call.ask(.read(.currentState, .current))
@@ -30,7 +30,7 @@ final class RestWatch: RestHandler, EventReceiver {
         case .resume(let event):
             // If this node has no such event, it may be behind, or the event is of another cluster.
             let isKnown = event <= .end(of: call.service.revision)
-            call.ask(.read(.resumedWatch(after: event), isKnown ? local : .current))
+            call.ask(.read(.resumedWatch(after: event, keys: request.keys.range), isKnown ? local : .current))
         }
     }
 

@@ -19,13 +19,15 @@ final class EventDelivery {
     let omitsDeletes: Bool
     /// The subscriber falls behind at an event without its previous record.
     let needsPrevious: Bool
+    /// It ends if it begins before the history, even if its keys have had none of the dropped events.
+    let needsHistory: Bool
     /// Deliveries of the same form make the same small portions of a backlog.
     let form: Int
 
     init(
         receiver: any EventReceiver, coding: any EventCoding, grouping: EventGrouping,
         omitsPuts: Bool = false,
-        omitsDeletes: Bool = false, needsPrevious: Bool = false
+        omitsDeletes: Bool = false, needsPrevious: Bool = false, needsHistory: Bool = false
     ) {
         self.receiver = receiver
         self.coding = coding
@@ -33,6 +35,7 @@ final class EventDelivery {
         self.omitsPuts = omitsPuts
         self.omitsDeletes = omitsDeletes
         self.needsPrevious = needsPrevious
+        self.needsHistory = needsHistory
         let kind =
             switch grouping {
             case .any: 0
@@ -53,6 +56,8 @@ final class Subscription {
         /// It waits for a scan of the history.
         case queued
         case scanning
+        /// The history no longer reaches its cursor. The kept versions tell whether it has missed an event.
+        case overtaken
         case ended
     }
 

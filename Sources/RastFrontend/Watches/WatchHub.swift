@@ -9,6 +9,8 @@ final class WatchHub {
     var index = TopicIndex()
     var feed = LiveFeed()
     var scan = HistoryScan()
+    /// The subscriptions in that mode, oldest first. Some may have ended.
+    private var overtaken: Deque<Subscription> = []
     /// The number of subscriptions.
     private(set) var count = 0
     /// Oldest first. Up to half of them may have ended.
@@ -35,12 +37,15 @@ final class WatchHub {
 
     /// Whether events wait that only the history has.
     func needsHistory(_ service: ServiceState) -> Bool {
-        count > 0 && (scan.hasWork || feed.hasGap(through: service.revision))
+        count > 0 && (scan.hasWork || needsStore || feed.hasGap(through: service.revision))
     }
+
+    /// Whether subscribers wait for a look at the kept versions.
+    var needsStore: Bool { !overtaken.isEmpty }
 
     /// Whether there is something to do though no write comes.
     func hasWork(_ service: ServiceState) -> Bool {
-        count > 0 && (scan.hasWork || feed.hasWork(through: service.revision))
+        count > 0 && (scan.hasWork || needsStore || feed.hasWork(through: service.revision))
     }
 
     // Beginning -------------------------------------------------------------------------------------------
@@ -96,8 +101,8 @@ final class WatchHub {
         if count > 0 { feed.take(events, bytesMax: calls.shares.queuedEventBytesMax) }
     }
 
-    /// Continues the feed across a gap, and the subscribers that are behind.
-    func read(_ history: EventHistory, _ calls: inout CallTable) {
+    /// Continues the feed across a gap, and the subscribers that are behind. `store` is that of the history.
+    func read(_ history: EventHistory, of store: Store?, _ calls: inout CallTable) {
         let revision = calls.service.revision
         guard calls.service.endOfStreams?.lacksOnlyLeader != false else { return }
         if feed.hasGap(through: revision), history.holds(after: .end(of: feed.served)) {
@@ -111,6 +116,7 @@ final class WatchHub {
             }
             feed.skip(to: revision)
         }
+        if let store { reviewOvertaken(in: store, &calls) }
         let (found, lost) = scan.advance(in: history, through: feed.served, index)
         for subscription in found {
             if subscription.cursor >= .end(of: feed.served) { beginLive(subscription) }
@@ -119,8 +125,37 @@ final class WatchHub {
                 continueLater(subscription, &calls)
             }
         }
-        for subscription in lost { lose(subscription, &calls) }
+        for subscription in lost {
+            guard subscription.delivery?.needsHistory == false else {
+                lose(subscription, &calls)
+                continue
+            }
+            subscription.mode = .overtaken
+            overtaken.append(subscription)
+        }
     }
+
+    /// Lets subscribers skip the dropped events if none of them was theirs. So a quiet watch outlasts any
+    /// time without its node, and a purge of other keys.
+    private func reviewOvertaken(in store: Store, _ calls: inout CallTable) {
+        var effort = 0
+        while effort < Self.reviewEffortMax, let subscription = overtaken.popFirst() {
+            guard subscription.mode == .overtaken else { continue }
+            effort += Self.effortOfReview
+            if store.hasNoDroppedEvent(
+                in: subscription.topic.range, after: subscription.cursor, effort: &effort)
+            {
+                subscription.cursor = max(subscription.cursor, .end(of: store.history.floor))
+                scan.add(subscription)
+            } else {
+                lose(subscription, &calls)
+            }
+        }
+    }
+
+    /// The keys that an iteration looks at, and the number that each subscriber counts as besides its own.
+    private static let reviewEffortMax = 8_192
+    private static let effortOfReview = 64
 
     // Ending ----------------------------------------------------------------------------------------------
 
@@ -132,7 +167,7 @@ final class WatchHub {
         index.leave(subscription.topic)
         count -= 1
         if count == 0 {
-            scan = HistoryScan()
+            (scan, overtaken) = (HistoryScan(), [])
             feed.skip(to: feed.served)
         }
         let waiter = subscription.waiter

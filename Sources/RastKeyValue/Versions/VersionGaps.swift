@@ -28,9 +28,12 @@ struct VersionGaps: Sendable {
     /// In the order of their first keys. The value is the last key. The version is 1 if the gap covers
     /// other folders than that of its first key. They may overlap.
     private var merged: [Record] = []
+    /// The revision of the latest gap.
+    private(set) var latest = Revision(0)
 
     private static let recentCountMin = 256
 
+    var count: Int { merged.count + recent.count }
     var marks: [Record] { merged + recent.all(in: .all) }
 
     func gaps(in range: KeyRange) -> [VersionGap] {
@@ -46,6 +49,7 @@ struct VersionGaps: Sendable {
     }
 
     mutating func add(_ key: Span<UInt8>, _ cause: GapCause, at moment: WriteMoment) {
+        latest = max(latest, moment.revision)
         recent.put(key) { present in
             if let present, present.revision >= moment.revision { return present }
             return Record(gap: cause, from: key, through: Span(), at: moment)
@@ -54,6 +58,7 @@ struct VersionGaps: Sendable {
 
     /// Adds the next of the ``marks`` of another store. Returns false if it is out of order.
     mutating func restore(_ mark: Record) -> Bool {
+        latest = max(latest, mark.revision)
         guard mark.valueCount > 0 else { return recent.put(mark) == nil }
         guard merged.last.map({ !mark.precedes($0) }) ?? true else { return false }
         merged.append(mark)
@@ -200,6 +205,15 @@ extension Versions {
     func latest(_ cause: GapCause, in range: KeyRange, or moment: WriteMoment) -> WriteMoment {
         gaps(cause, in: range).reduce(moment) { $1.last.revision > $0.revision ? $1.last : $0 }
     }
+
+    /// Whether a key of a range may have changed after a revision without a trace in its versions.
+    func hasGap(in range: KeyRange, after revision: Revision) -> Bool {
+        GapCause.allCases.contains { cause in gaps(cause, in: range).contains { $0.last.revision > revision }
+        }
+    }
+
+    /// The revision of the last import from format 5 on; 0 without one.
+    var lastImport: Revision { gaps[Int(GapCause.imported.rawValue)].latest }
 
     /// All gaps of format 5, for a snapshot.
     public var gapMarks: [Record] { gaps.flatMap(\.marks) }

@@ -26,6 +26,8 @@ struct ServiceOutput: Sendable {
     var events: [Event] = []
     /// The history up to the revision of ``state``; nil unless the frontend needs it.
     var history: EventHistory?
+    /// The store of that history; nil unless the frontend needs it too.
+    var store: Store?
     /// A reason to end streams since the last take. It may be over by now.
     var endOfStreams: NoLeader?
     var phase = ServicePhase()
@@ -36,7 +38,7 @@ struct ServiceOutput: Sendable {
         swap(&events, &taken.events)
         swap(&connections, &taken.connections)
         taken.endOfStreams = endOfStreams.take()
-        (taken.state, taken.history, taken.phase) = (state, history, phase)
+        (taken.state, taken.history, taken.store, taken.phase) = (state, history, store, phase)
     }
 }
 
@@ -56,10 +58,11 @@ struct FrontendOutput: Sendable {
 struct EventNeeds: Equatable, Sendable {
     var newEvents = false
     var history = false
+    var store = false
 
     init() {}
     init(of frontend: borrowing Frontend) {
-        (newEvents, history) = (frontend.needsEvents, frontend.needsHistory)
+        (newEvents, history, store) = (frontend.needsEvents, frontend.needsHistory, frontend.needsStore)
     }
 }
 

@@ -70,7 +70,9 @@ struct FrontendLoop: ~Copyable {
         // The service works on the requests while this thread sends responses.
         sendOutput()
         meter.note(.events)
-        if frontend.needsHistory, let history = input.history { frontend.readHistory(history) }
+        if frontend.needsHistory, let history = input.history {
+            frontend.readHistory(history, of: input.store)
+        }
         meter.note(.watchers)
         frontend.flush()
         meter.note(.responses)
@@ -84,10 +86,10 @@ struct FrontendLoop: ~Copyable {
 
     /// When the next iteration is due though no event comes.
     private func nextIteration() -> UInt64 {
-        // Without the history, the doorbell tells when it has come.
-        if frontend.hasWork || frontend.hasHistoryWork && (!frontend.needsHistory || input.history != nil) {
-            return 0
-        }
+        // Without the history or the store, the doorbell tells when they have come.
+        let isWaiting =
+            frontend.needsHistory && input.history == nil || frontend.needsStore && input.store == nil
+        if frontend.hasWork || frontend.hasHistoryWork && !isWaiting { return 0 }
         if EventNeeds(of: frontend) != needs || !channel.frontendBell.beginSleep() { return 0 }
         return min(frontend.wakeAt, frontend.now + Self.sleepMax)
     }
@@ -103,7 +105,7 @@ struct FrontendLoop: ~Copyable {
 
     private mutating func takeInput() {
         // This may free many records, which must not happen under the lock.
-        input.history = nil
+        (input.history, input.store) = (nil, nil)
         channel.toFrontend.withLock { $0.move(to: &input) }
         let now = monotonicNanoseconds()
         meter.begin(at: now)

@@ -98,6 +98,7 @@ struct IOThreads: ~Copyable {
             threads[index].told = (host.service.state.revision, needs)
             threads[index].connectionsSent += accepted[index].count
             var history = needs.history ? host.service.replica.store.history : nil
+            var store = needs.store ? host.service.replica.store : nil
             var hasNewLeader = false
             channel.toFrontend.withLock {
                 hasNewLeader = host.service.state.hasLeader && !$0.state.hasLeader
@@ -105,8 +106,9 @@ struct IOThreads: ~Copyable {
                 $0.connections.append(moving: &accepted[index])
                 if needs.newEvents { $0.events += host.service.replica.progress.newEvents }
                 $0.state = host.service.state
-                // The previous one is released outside of the lock.
+                // The previous ones are released outside of the lock.
                 swap(&$0.history, &history)
+                swap(&$0.store, &store)
                 if let reason = host.service.state.endOfStreams { $0.endOfStreams = reason }
             }
             if hasWork || hasNewLeader || needs.newEvents && hasEvents { channel.frontendBell.ring() }

@@ -27,8 +27,9 @@ public struct ServiceState: Sendable {
     public internal(set) var historyFloor = Revision.empty
     /// The events after this revision have their previous records; nil before format 3.
     public internal(set) var previousFloor: Revision?
-    /// Whether a client of etcd's API has ever compacted the history.
-    public internal(set) var isCompacted = false
+    /// The revision before which a client of etcd's API has compacted the history; 0 if none has.
+    public internal(set) var lastCompaction = Revision(0)
+    public var isCompacted: Bool { lastCompaction > .empty }
     /// For the remaining lives of keys.
     public internal(set) var clusterTime = ClusterTime.zero
     /// The reason why no watch and no long poll goes on at this node (rule 37); nil if they do.

@@ -1,6 +1,7 @@
 // The watches of a client for Go. They give up exactly where Go's do, which must have a cause (rule 42).
 internal import RastFrontend
 internal import RastKeyValue
+internal import RastReplica
 internal import RastService
 
 /// One watch of the keys that clients write, and many of keys that never change, on one stream.
@@ -95,6 +96,11 @@ final class GoWatches {
             let floor = channel.process?.service.state.historyFloor ?? .largest
             if isLive || next[id] > floor.rawValue {
                 site.fail("streams: \(name) cancels a watch that has kept up")
+            }
+            // A restored cluster knows nothing of earlier revisions.
+            let known = channel.process?.service.replica.store.versions.summary?.start.revision ?? .largest
+            if id > 0, next[id] > known.rawValue {
+                site.fail("streams: \(name) cancels a watch of a key that has never changed")
             }
             next[id] = 0
             return false

@@ -322,6 +322,10 @@ public enum Mutant: String, CaseIterable, Sendable {
     case removedNodeKeepsClients
     /// A node that stops does not tell quiet watches their progress (rule 42).
     case quietWatchLeftBehind
+    /// A watch behind the history ends, although its keys have had none of the dropped events (rule 24).
+    case quietWatchCanceled
+    /// A watch behind the history continues, although it has missed an event (rule 24).
+    case droppedEventSkipped
     /// Live watches get their events only from the history, which a purge has shortened by then (rule 24).
     case purgeOvertakesWatches
     /// Each event gives all watches a turn (rule 24).

@@ -33,6 +33,8 @@ public final class ReceivedStream {
 
     public var output = Array("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n".utf8)
     public var answersPings = true
+    /// The size of all bodies that it has received.
+    public private(set) var bodyBytes = 0
     /// The payloads of its own pings that the node has answered.
     public private(set) var answeredPings: [[UInt8]] = []
     public private(set) var goAways: [(lastStream: UInt32, code: UInt32)] = []
@@ -140,6 +142,7 @@ public final class ReceivedStream {
             }
             stream.window -= payload.count
             stream.body += payload
+            bodyBytes += payload.count
             stream.isComplete = flags & 1 == 1
         case .headers, .continuation:
             let fields = inflate(Array(payload), isLast: flags & 4 != 0)

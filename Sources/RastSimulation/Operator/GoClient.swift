@@ -15,6 +15,9 @@ final class GoChannel {
     fileprivate var isDraining = false
     /// Since when it takes calls, though its node is removed.
     fileprivate var misleadingSince: UInt64?
+    /// The number of its pings, and when it has sent the last one.
+    fileprivate var pings: (count: Int, sentAt: UInt64) = (0, 0)
+    fileprivate var awaitsPingAnswer: Bool { http.answeredPings.count < pings.count }
 
     fileprivate init(to machine: Machine) { (self.machine, generation) = (machine, machine.generation) }
 
@@ -65,6 +68,7 @@ final class GoClient {
             }
         }
         channels.forEach(checkRemoval)
+        channels.forEach(checkPing)
         if watches.channel == nil, let channel = pick() { watches.open(on: channel) }
         if random.happens(150_000), let channel = pick() { put(checker.beginWrite(), on: channel) }
         if random.happens(30_000), let channel = pick() { purge(on: channel) }
@@ -103,7 +107,13 @@ final class GoClient {
 
     private func receive(_ bytes: [UInt8], on channel: GoChannel) {
         guard channel.connection != nil else { return }
+        let bodyBytes = channel.http.bodyBytes
         channel.http.receive(bytes)
+        // gRPC follows each body with a ping, to measure the bandwidth.
+        if channel.http.bodyBytes > bodyBytes, !channel.awaitsPingAnswer {
+            channel.http.send(.ping, [UInt8](repeating: 1, count: 8))
+            channel.pings = (channel.pings.count + 1, site.now)
+        }
         if let problem = channel.http.problem {
             site.fail("http2: n\(channel.machine.number) sends \(problem)")
         }
@@ -124,6 +134,14 @@ final class GoClient {
         channel.misleadingSince = isMisleading ? channel.misleadingSince ?? site.now : nil
         guard let since = channel.misleadingSince, site.now > since + 500 * millisecond else { return }
         site.fail("streams: the removed n\(channel.machine.number) keeps a client of gRPC")
+    }
+
+    /// An answer may wait 25 ms for other frames (decision 30). The network takes at most 12 ms.
+    private func checkPing(_ channel: GoChannel) {
+        guard channel.isReady, channel.process != nil, channel.awaitsPingAnswer,
+            site.now > channel.pings.sentAt + 50 * millisecond
+        else { return }
+        site.fail("http2: n\(channel.machine.number) does not answer a ping")
     }
 
     // Writes ------------------------------------------------------------------------------------------------

@@ -105,3 +105,9 @@ public func jsonObject(_ members: KeyValuePairs<String, [UInt8]?>) -> [UInt8] {
     for pair in pairs { text += text.count > 1 ? [UInt8(ascii: ",")] + pair : pair }
     return text + "}".utf8
 }
+
+/// The length of the longest prefix that all these keys have.
+package func commonPrefixCount(of keys: [[UInt8]]) -> Int {
+    let first = keys.first ?? []
+    return keys.reduce(first.count) { count, key in zip(first.prefix(count), key).prefix { $0 == $1 }.count }
+}

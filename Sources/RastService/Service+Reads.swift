@@ -180,7 +180,7 @@ extension Service {
         _ token: SlotToken, _ ticket: Ticket, after failure: RequestFailure
     ) -> Bool {
         guard waitingReads.contains(token), replica.stateIntegrity == .trusted,
-            case .resumedWatch(let id, _) = waitingReads[Int(token.slot)].query,
+            case .resumedWatch(let id) = waitingReads[Int(token.slot)].query,
             waitingReads[Int(token.slot)].deadline > now
         else { return false }
         let deadline = waitingReads[Int(token.slot)].deadline
@@ -217,7 +217,13 @@ extension Service {
             let isKnown = replica.store.history.holds(after: .end(of: since))
             reply(isKnown ? .hasEvents(since: since) : .changed, to: ticket)
         case .watch(let known): answerWatch(after: known ?? .end(of: revision), for: ticket)
-        case .resumedWatch(let known, let keys): answerWatch(resuming: keys, after: known, for: ticket)
+        case .resumedWatch(let known):
+            if known > .end(of: revision) {
+                let oldest = replica.store.history.floor
+                reply(.unknownEvent(known, oldest: oldest, revision: revision), to: ticket)
+            } else {
+                answerWatch(after: known, for: ticket)
+            }
         case .currentState: reply(pinning: .currentState(replica.store), to: ticket)
         case .store: reply(pinning: .store(replica.store, staleness: isLocal ? staleness : nil), to: ticket)
         case .backup:
@@ -234,17 +240,6 @@ extension Service {
         case .leases, .keepAlives:
             reply(.leases(replica.store, LeaseTimes(replica.remainingTimes)), to: ticket)
         }
-    }
-
-    private mutating func answerWatch(resuming keys: KeyRange, after id: EventID, for ticket: SlotToken) {
-        let (revision, floor) = (replica.store.revision, replica.store.history.floor)
-        if id > .end(of: revision) {
-            return reply(.unknownEvent(id, oldest: floor, revision: revision), to: ticket)
-        }
-        var effort = 0
-        let skipsToFloor =
-            id < .end(of: floor) && replica.store.hasNoDroppedEvent(in: keys, after: id, effort: &effort)
-        answerWatch(after: skipsToFloor ? .end(of: floor) : id, for: ticket)
     }
 
     private mutating func answerWatch(after id: EventID, for ticket: SlotToken) {

@@ -4,13 +4,14 @@ import Testing
 
 @Suite("Quiet keys")
 struct QuietKeysTests {
-    private func isQuiet(_ prefix: String, after revision: Revision, in model: Modelled) -> Bool {
+    /// The revision after which a watcher of a folder continues.
+    private func skipped(_ prefix: String, after revision: Revision, in model: Modelled) -> Revision? {
         var effort = 0
-        return model.store.hasNoDroppedEvent(
-            in: Modelled.folder(prefix), after: .end(of: revision), effort: &effort)
+        return model.store.skipQuietRevisions(
+            of: Modelled.folder(prefix), after: .end(of: revision), effort: &effort)?.revision
     }
 
-    @Test("no range with a dropped event counts as quiet", arguments: [4, 5], [0, 3_000, 1 << 20])
+    @Test("a watcher skips no event of its range", arguments: [4, 5], [0, 3_000, 1 << 20])
     func neverWrong(format: Int, budget: Int) throws {
         var random = SplitMix64(seed: UInt64(format + budget))
         var model = Modelled(events: 6, budget: budget, format: format)
@@ -34,12 +35,13 @@ struct QuietKeysTests {
             let floor = model.store.history.floor
             for prefix in [key, String(key.prefix(2)), "\(random.below(6))/\(random.below(4))"] {
                 let cursor = Revision(floor.rawValue - min(floor.rawValue, UInt64(1 + random.below(30))))
-                guard isQuiet(prefix, after: cursor, in: model) else { continue }
+                guard let end = skipped(prefix, after: cursor, in: model) else { continue }
+                #expect(end >= floor)
                 quietCount += 1
-                let dropped = events.reversed().prefix { $0.revision > cursor }.filter {
-                    $0.revision <= floor
+                let passed = events.reversed().prefix { $0.revision > cursor }.filter {
+                    $0.revision <= end
                 }
-                #expect(!dropped.contains { $0.key.starts(with: prefix.utf8) }, "step \(step): \(prefix)")
+                #expect(!passed.contains { $0.key.starts(with: prefix.utf8) }, "step \(step): \(prefix)")
             }
         }
         #expect(quietCount > 100)
@@ -54,25 +56,27 @@ struct QuietKeysTests {
         for value in ["1", "2"] { model.put("locks/a", value, .ttl(milliseconds: 1_000)) }
         for value in ["1", "2"] { model.put("secret", value) }
         model.apply { Command.appendForget(Modelled.folder("secret"), at: $0, to: &$1) }
+        let purged = model.store.revision
         for key in ["app/changed", "app/new"] { model.put(key, "2") }
         model.delete(prefix: "app/deleted")
         #expect(model.store.history.floor > cursor)
-        #expect(isQuiet("app/", after: cursor, in: model))
-        #expect(!isQuiet("locks/", after: cursor, in: model))
-        #expect(!isQuiet("secret", after: cursor, in: model))
+        #expect(skipped("app/", after: cursor, in: model) == purged)
+        #expect(skipped("app/same", after: cursor, in: model) == model.store.revision)
+        #expect(skipped("locks/", after: cursor, in: model) == nil)
+        #expect(skipped("secret", after: cursor, in: model) == nil)
     }
 
-    @Test("no key is quiet across an import, also in a copy from a snapshot")
-    func acrossImport() throws {
+    @Test("no key is quiet across an import, also in a copy from a snapshot", arguments: [0, 1])
+    func acrossImport(keyCount: Int) throws {
         var model = Modelled(events: 1, budget: 1 << 20)
         model.put("a", "1")
         let before = model.store.revision
-        let key = KeyImport.CopiedKey(Array("b".utf8), value: [])
-        model.apply { Command.append(KeyImport(after: Revision(100), keys: [key]), at: $0, to: &$1) }
+        let keys = Array(repeating: KeyImport.CopiedKey(Array("b".utf8), value: []), count: keyCount)
+        model.apply { Command.append(KeyImport(after: Revision(100), keys: keys), at: $0, to: &$1) }
         let after = model.store.revision
         for value in ["1", "2", "3"] { model.put("c", value) }
         try model.reload()
-        #expect(!isQuiet("a", after: before, in: model))
-        #expect(isQuiet("a", after: after, in: model))
+        #expect(skipped("a", after: before, in: model) == nil)
+        #expect(skipped("a", after: after, in: model) == model.store.revision)
     }
 }

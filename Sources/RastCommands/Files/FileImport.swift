@@ -241,7 +241,7 @@ struct FileImport: ParsableArguments {
 
     private func writeDiff(of changes: [EntryChange]) throws {
         let diff = UnifiedDiff(oldLabel: "cluster", newLabel: "source")
-        for change in changes.sorted(by: { $0.entry.key.lexicographicallyPrecedes($1.entry.key) }) {
+        for change in changes.sorted(by: { compareBytes($0.entry.key.span, $1.entry.key.span) < 0 }) {
             if let difference = change.difference {
                 try writeOutput(Array(diff.text(of: difference).utf8))
             } else {

@@ -76,7 +76,7 @@ struct KeyFolder {
     private static func isVariableWithLineFeed(_ entry: FileEntry) -> Bool {
         let name = entry.key.split(separator: slash).last ?? []
         return name.allSatisfy { $0 &- 0x41 < 26 || $0 &- 0x30 < 10 || $0 == UInt8(ascii: "_") }
-            && entry.value.firstIndex(of: 0x0A) == entry.value.count - 1
+            && entry.value.last == 0x0A && memchr(entry.value, 0x0A, entry.value.count - 1) == nil
     }
 
     /// The absolute path without symbolic links, with a slash at its end.

@@ -28,9 +28,7 @@ enum KeySelection {
     /// The innermost folder that has all these keys, but no shorter than their known prefix.
     init(folderOf keys: [[UInt8]], below prefix: [UInt8]) {
         let first = keys.first ?? []
-        let shared = keys.reduce(first.count) { count, key in
-            zip(first.prefix(count), key).prefix { $0 == $1 }.count
-        }
+        let shared = commonPrefixCount(of: keys)
         // A command line has only text.
         let text = zip(first.prefix(shared), String(decoding: first, as: UTF8.self).utf8).prefix { $0 == $1 }
         let end = first.prefix(text.count).lastIndex(of: UInt8(ascii: "/"))

@@ -122,7 +122,9 @@ struct EnvironmentBuilder {
         if isProtected, !allowed.contains(name) {
             return "\(name) controls which code runs or whom it trusts. To set it, add --allow \(name)"
         }
-        if value.contains(0) { return "its value has a NUL byte, which a variable cannot hold" }
+        if memchr(value, 0, value.count) != nil {
+            return "its value has a NUL byte, which a variable cannot hold"
+        }
         if name.utf8.count + value.count + 2 > Self.variableBytesMax {
             return "its value has \(value.count) bytes, and a variable holds at most 128 KiB"
         }

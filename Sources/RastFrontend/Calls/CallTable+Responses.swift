@@ -54,7 +54,7 @@ extension CallTable {
         complete(id, status: calls[id].append(response, writer(id)))
     }
 
-    /// The response to a write is never replaced: it is the only record of the write's result.
+    /// This node's own response to a write is never replaced: it is the only record of the write's result.
     @inline(__always)
     private mutating func mayRespond(_ id: CallID, bytes: Int) -> Bool {
         calls[id].phase.mayHaveWritten || reserve(ifLarge: bytes, for: id)

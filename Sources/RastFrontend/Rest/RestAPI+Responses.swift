@@ -24,7 +24,7 @@ extension RestAPI {
         case .currentState(let store):
             RestWatch.open(after: .end(of: store.revision), at: store.revision, keysOf: store, call)
         case .compacted(let oldest, let revision):
-            call.respond { $0.appendCompacted(oldest: oldest, storeRevision: revision, to: &$1) }
+            RestWatch.beginBeforeHistory(oldest: oldest, at: revision, call)
         case .unknownEvent(let event, let oldest, let revision):
             call.respond {
                 $0.appendUnknownEvent(event, oldest: oldest, storeRevision: revision, to: &$1)
@@ -34,8 +34,11 @@ extension RestAPI {
         case .store(let store, _) where call.request.action == .terraform: admitTerraform(in: store, call)
         case .store(let store, let staleness):
             if call.postpone() { return }
-            let isQuery = call.request.action == .transaction
-            if isQuery { evaluate(in: store, call) } else { read(from: store, staleness, call) }
+            switch call.request.action {
+            case .transaction: evaluate(in: store, call)
+            case .watch: RestWatch.resume(in: store, call)
+            default: read(from: store, staleness, call)
+            }
         case .backup(let metadata, let store, let staleness):
             call.sendBackup(
                 metadata, store,

@@ -20,9 +20,9 @@ final class RestWatch: RestHandler, EventReceiver {
 
     /// Asks where the watch begins. Every node serves watches from its own history.
     static func begin(_ call: borrowing CallContext) {
-        guard let request = call.request.watch, call.changes.mayWait(on: .healthy) else { return }
+        guard let start = call.request.watch?.start, call.changes.mayWait(on: .healthy) else { return }
         let local = ReadGuarantee.local(atLeast: Revision(0))
-        switch request.start {
+        switch start {
         // Without events that were acknowledged before the request.
         case .now: call.ask(.read(.watch(after: nil), .current))
         case .currentKeys: call.ask(.read(.currentState, .current))
@@ -30,7 +30,24 @@ final class RestWatch: RestHandler, EventReceiver {
         case .resume(let event):
             // If this node has no such event, it may be behind, or the event is of another cluster.
             let isKnown = event <= .end(of: call.service.revision)
-            call.ask(.read(.resumedWatch(after: event, keys: request.keys.range), isKnown ? local : .current))
+            call.ask(.read(.resumedWatch(after: event), isKnown ? local : .current))
+        }
+    }
+
+    /// The history does not reach the start. A resumed watch may have missed nothing, which the store tells.
+    static func beginBeforeHistory(oldest: Revision, at revision: Revision, _ call: borrowing CallContext) {
+        if case .resume = call.request.watch?.start { return RestAPI.readAgain(call) }
+        call.respond { $0.appendCompacted(oldest: oldest, storeRevision: revision, to: &$1) }
+    }
+
+    static func resume(in store: Store, _ call: borrowing CallContext) {
+        guard let request = call.request.watch, case .resume(let event) = request.start else { return }
+        var effort = 0
+        let cursor = store.skipQuietRevisions(of: request.keys.range, after: event, effort: &effort)
+        call.noteLargeResponse()
+        if let cursor { return open(after: cursor, at: store.revision, call) }
+        call.respond {
+            $0.appendCompacted(oldest: store.history.floor, storeRevision: store.revision, to: &$1)
         }
     }
 

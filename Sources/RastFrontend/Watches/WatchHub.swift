@@ -142,10 +142,9 @@ final class WatchHub {
         while effort < Self.reviewEffortMax, let subscription = overtaken.popFirst() {
             guard subscription.mode == .overtaken else { continue }
             effort += Self.effortOfReview
-            if store.hasNoDroppedEvent(
-                in: subscription.topic.range, after: subscription.cursor, effort: &effort)
-            {
-                subscription.cursor = max(subscription.cursor, .end(of: store.history.floor))
+            let (range, cursor) = (subscription.topic.range, subscription.cursor)
+            if let later = store.skipQuietRevisions(of: range, after: cursor, effort: &effort) {
+                subscription.cursor = later
                 scan.add(subscription)
             } else {
                 lose(subscription, &calls)
@@ -155,7 +154,7 @@ final class WatchHub {
 
     /// The keys that an iteration looks at, and the number that each subscriber counts as besides its own.
     private static let reviewEffortMax = 8_192
-    private static let effortOfReview = 64
+    private static let effortOfReview = 16
 
     // Ending ----------------------------------------------------------------------------------------------
 

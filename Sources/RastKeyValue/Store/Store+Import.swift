@@ -65,6 +65,10 @@ extension Store {
         if kept.isPerFolder {
             versions = kept
             for key in keys { versions.endPast(of: key.key.span, at: start) }
+            // Only a gap records the import for watches.
+            if keys.isEmpty, case let least = [UInt8(0)] {
+                versions.addGap(.imported, of: least.span, at: start)
+            }
         } else {
             (summary.start, summary.floor) = (start, start)
             versions.summary = summary

@@ -4,55 +4,52 @@ extension Store {
     /// A range with more keys, or with the versions of more keys, is not examined.
     private static let quietKeysMax = 10_000
 
-    /// Whether a range has certainly had no event after `cursor` that the history lacks. Its watcher can then
-    /// continue at the history's floor.
+    /// The position at which a watcher can continue, although the history does not reach its cursor.
     ///
     /// - Parameters:
     ///   - range: the watched keys.
     ///   - cursor: a position before the floor of the history.
     ///   - effort: grows by the number of keys and gaps that are looked at.
-    /// - Returns: false also if that is not known.
-    public func hasNoDroppedEvent(in range: KeyRange, after cursor: EventID, effort: inout Int) -> Bool {
-        let (known, floor) = (cursor.completeRevision, history.floor)
-        effort += versions.gaps.reduce(0) { $0 + $1.count }
+    /// - Returns: the position before the range's next event, or the present one. Nil if the history may have
+    ///   dropped an event of the range.
+    public func skipQuietRevisions(of range: KeyRange, after cursor: EventID, effort: inout Int) -> EventID? {
+        let known = cursor.completeRevision
         // The revisions before an import are those of its source, which has had other keys.
-        guard let summary = versions.summary, known >= max(summary.start.revision, summary.floor.revision),
-            known >= versions.lastImport, !versions.hasGap(in: range, after: known)
-        else { return false }
+        guard let summary = versions.summary,
+            known >= max(summary.start.revision, summary.floor.revision, versions.lastImport)
+        else { return nil }
         let (keyCount, listCount) = (tree.count(in: range), versions.slots.count(in: range))
-        guard max(keyCount, listCount) <= Self.quietKeysMax else { return false }
+        guard max(keyCount, listCount) <= Self.quietKeysMax,
+            !versions.hasGap(in: range, after: known, effort: &effort)
+        else { return nil }
         effort += keyCount + listCount
-        var isQuiet = true
+        var next = revision.next
+        func isQuiet(_ versions: [Record]) -> Bool {
+            next = min(next, Self.nextChange(in: versions, after: known))
+            return next > history.floor
+        }
         tree.forEach(in: range) { record in
-            guard record.revision > known else { return true }
-            let earlier = record.withKey { versions.list(of: $0) }.entries
-            isQuiet = Self.isUnchanged(earlier + [record], from: known, through: floor)
-            return isQuiet
+            record.revision <= known || isQuiet(record.withKey { versions.list(of: $0) }.entries + [record])
         }
-        guard isQuiet else { return false }
         versions.forEachList(in: range) { list in
-            if list.entries[0].withKey({ tree.record($0) }) != nil { return true }
-            isQuiet = Self.isUnchanged(list.entries, from: known, through: floor)
-            return isQuiet
+            list.entries[0].withKey { tree.record($0) } != nil || isQuiet(list.entries)
         }
-        return isQuiet
+        return next > history.floor ? .end(of: Revision(next.rawValue - 1)) : nil
     }
 
-    /// Whether the versions of one key, oldest first, show that it has not changed between two revisions.
-    private static func isUnchanged(
-        _ versions: [Record], from known: Revision, through floor: Revision
-    ) -> Bool {
+    /// The earliest revision after `known` at which a key may have changed, by its versions, oldest first.
+    private static func nextChange(in versions: [Record], after known: Revision) -> Revision {
         guard let index = versions.firstIndex(where: { $0.revision > known }) else {
-            return versions.last?.mark != .lost
+            return versions.last?.mark == .lost ? known.next : .largest
         }
-        let next = versions[index]
-        guard next.revision > floor else { return false }
-        // Without a version before it, only a key's first version shows that none is missing.
-        guard index > 0 else { return next.version == 1 }
-        switch versions[index - 1].mark {
-        case nil: return true
-        case .deleted, .expired: return next.version == 1
-        case .lost, .expiring: return false
-        }
+        let isFirstVersion = versions[index].version == 1
+        // Without a value before it, only a key's first version shows that none is missing.
+        let isNext =
+            switch index == 0 ? VersionMark.deleted : versions[index - 1].mark {
+            case nil: true
+            case .deleted, .expired: isFirstVersion
+            case .lost, .expiring: false
+            }
+        return isNext ? versions[index].revision : known.next
     }
 }

@@ -33,7 +33,7 @@ struct VersionGaps: Sendable {
 
     private static let recentCountMin = 256
 
-    var count: Int { merged.count + recent.count }
+    var mergedCount: Int { merged.count }
     var marks: [Record] { merged + recent.all(in: .all) }
 
     func gaps(in range: KeyRange) -> [VersionGap] {
@@ -207,9 +207,14 @@ extension Versions {
     }
 
     /// Whether a key of a range may have changed after a revision without a trace in its versions.
-    func hasGap(in range: KeyRange, after revision: Revision) -> Bool {
-        GapCause.allCases.contains { cause in gaps(cause, in: range).contains { $0.last.revision > revision }
+    func hasGap(in range: KeyRange, after revision: Revision, effort: inout Int) -> Bool {
+        var found = vanished.gaps(in: range) + ended.gaps(in: range)
+        for ofCause in gaps where ofCause.latest > revision {
+            found += ofCause.gaps(in: range)
+            effort += ofCause.mergedCount / 4
         }
+        effort += found.count
+        return found.contains { $0.last.revision > revision }
     }
 
     /// The revision of the last import from format 5 on; 0 without one.

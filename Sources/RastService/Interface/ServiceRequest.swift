@@ -145,9 +145,8 @@ public enum ReadQuery: Sendable {
     /// Where a watch begins that knows all up to this event, or up to now; answered by `.watch` or
     /// `.compacted`.
     case watch(after: EventID?)
-    /// As `.watch`, for a client that has received this event; also answered by `.unknownEvent`. It may
-    /// begin before the history, if its keys have had none of the dropped events.
-    case resumedWatch(after: EventID, keys: KeyRange)
+    /// As `.watch`, for a client that has received this event; also answered by `.unknownEvent`.
+    case resumedWatch(after: EventID)
     /// The state that a watch begins with; answered by `.currentState`.
     case currentState
     /// The whole store, for a page or a stream of lines; answered by `.store`.

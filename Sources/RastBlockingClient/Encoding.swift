@@ -111,3 +111,11 @@ package func commonPrefixCount(of keys: [[UInt8]]) -> Int {
     let first = keys.first ?? []
     return keys.reduce(first.count) { count, key in zip(first.prefix(count), key).prefix { $0 == $1 }.count }
 }
+
+/// A key in quotes, for messages.
+package func quoted(_ key: [UInt8]) -> String { "\"\(printable(key, charactersMax: 100))\"" }
+
+/// The first keys in quotes, for messages.
+package func keyNames(_ keys: [[UInt8]]) -> String {
+    (keys.prefix(10).map(quoted) + (keys.count > 10 ? ["…"] : [])).joined(separator: ", ")
+}

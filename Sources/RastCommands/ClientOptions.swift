@@ -145,14 +145,6 @@ func keyBytes(_ text: String, isWritten: Bool = false) throws(UsageError) -> [UI
     return bytes
 }
 
-/// A key in quotes, for messages.
-func quoted(_ key: [UInt8]) -> String { "\"\(printable(key, charactersMax: 100))\"" }
-
-/// The first keys in quotes, for messages.
-func keyNames(_ keys: [[UInt8]]) -> String {
-    (keys.prefix(10).map(quoted) + (keys.count > 10 ? ["…"] : [])).joined(separator: ", ")
-}
-
 /// Warns of a prefix such as `shop`, whose slash was probably forgotten.
 func warnOfMissingSlash(after prefix: [UInt8], _ consequence: @autoclosure () -> String) {
     guard let last = String(decoding: prefix, as: UTF8.self).last, last.isLetter || last.isNumber else {

@@ -1,4 +1,5 @@
 // Names environment variables after keys, for `rast exec` and `rast export --format env`.
+internal import RastBlockingClient
 
 enum VariableNames {
     /// The name for each key: the key without the prefix. The caller checks whether a name is valid.

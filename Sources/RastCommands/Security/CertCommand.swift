@@ -1,5 +1,6 @@
 // `rast cert`: creates a CA, certificates for nodes and clients, and the peers' secret.
 internal import ArgumentParser
+internal import RastBlockingClient
 internal import RastJSON
 internal import RastProgram
 internal import RastTLS

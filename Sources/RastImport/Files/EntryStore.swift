@@ -119,7 +119,7 @@ public struct EntryStore {
         }
         let index = position ?? (batch.count == 1 ? 0 : -1)
         guard batch.indices.contains(index) else { return EntryError("\(response.endpoint): \(text)") }
-        return EntryError("\(response.endpoint) refuses \(quotedKey(batch[index].entry.key)): \(text)")
+        return EntryError("\(response.endpoint) refuses \(quoted(batch[index].entry.key)): \(text)")
     }
 
     private static func malformed(_ response: ClientResponse) -> EntryError {

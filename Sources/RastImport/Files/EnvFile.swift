@@ -1,4 +1,5 @@
 // Reads `.env` files (files.md).
+internal import RastBlockingClient
 
 /// Takes the lines on which docker compose and python-dotenv agree, and the quoting of a shell.
 struct EnvFile {
@@ -215,11 +216,11 @@ struct EnvFile {
         guard let value = positions[name].map({ contents.entries[$0].value }) else {
             if let fallback { return fallback.utf8 }
             throw error(
-                "no earlier line sets \(quotedKey(name)), and rast does not read the environment: "
+                "no earlier line sets \(quoted(name)), and rast does not read the environment: "
                     + "set it above, or write ${\(String(decoding: name, as: UTF8.self)):-default}")
         }
         if let fallback, value.isEmpty ? !fallback.isEmpty : fallback.contains("{") {
-            throw error("readers differ on this default, because \(quotedKey(name)) is set: write the value")
+            throw error("readers differ on this default, because \(quoted(name)) is set: write the value")
         }
         expandedBytes += value.count
         guard expandedBytes <= SourceText.expansionBytesMax else {

@@ -1,4 +1,5 @@
 // Writes `.env` files that a shell, docker compose, python-dotenv and rast read alike (files.md).
+internal import RastBlockingClient
 internal import RastJSON
 
 /// Every line is safe to `source`, and exact for a shell and for rast. A value that another reader gets wrong
@@ -25,7 +26,7 @@ public struct EnvWriter {
     public var warnings: [String] {
         misread
             + (lastLines.count < 2 ? [] : lastLines).map {
-                "\(quotedKey($0.key)) ends with a backslash, which old versions of python-dotenv misread."
+                "\(quoted($0.key)) ends with a backslash, which old versions of python-dotenv misread."
             }
     }
 
@@ -38,7 +39,7 @@ public struct EnvWriter {
     public mutating func add(_ entry: FileEntry, as name: [UInt8]) throws(EntryError) {
         try check(entry, name: name)
         let (spelling, obstacle) = Self.spelling(of: entry.value)
-        if let obstacle { misread.append("\(quotedKey(entry.key)) has \(obstacle) will read another value.") }
+        if let obstacle { misread.append("\(quoted(entry.key)) has \(obstacle) will read another value.") }
         let line = name + "=".utf8 + spelling + [0x0A]
         if entry.value.last == UInt8(ascii: "\\") {
             lastLines.append((entry.key, line))
@@ -49,7 +50,7 @@ public struct EnvWriter {
 
     private func check(_ entry: FileEntry, name: [UInt8]) throws(EntryError) {
         func refusal(_ reason: String) -> EntryError {
-            EntryError("\(quotedKey(entry.key)) cannot be a variable: \(reason).")
+            EntryError("\(quoted(entry.key)) cannot be a variable: \(reason).")
         }
         guard let first = name.first, first > UInt8(ascii: "9"),
             name.allSatisfy({ Unicode.Scalar($0).isWordCharacter })
@@ -58,7 +59,7 @@ public struct EnvWriter {
                 name.dropFirst().dropLast().contains { "/.-".utf8.contains($0) }
                 ? ". --upper writes db/host as DB_HOST" : ""
             throw refusal(
-                "\(quotedKey(name)) is not a letter or _, followed by letters, digits and _\(advice)")
+                "\(quoted(name)) is not a letter or _, followed by letters, digits and _\(advice)")
         }
         let variable = String(decoding: name, as: UTF8.self)
         if Self.evaluatedNames.contains(variable) || ["BASH", "LD_"].contains(where: variable.hasPrefix),

@@ -57,5 +57,3 @@ func textString(_ bytes: [UInt8]) -> [UInt8] {
     text.append(jsonString: bytes.span)
     return text
 }
-
-func quotedKey(_ key: [UInt8]) -> String { "\"\(printable(key, charactersMax: 100))\"" }

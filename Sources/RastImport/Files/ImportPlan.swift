@@ -56,12 +56,12 @@ public struct ImportPlan {
         for entry in entries {
             guard (1...exportedKeyBytesMax).contains(entry.key.count) else {
                 throw EntryError(
-                    "the key \(quotedKey(entry.key)) has \(entry.key.count) bytes, not 1 to \(keyBytesMax)",
+                    "the key \(quoted(entry.key)) has \(entry.key.count) bytes, not 1 to \(keyBytesMax)",
                     in: file, line: entry.line)
             }
             if let first = lines.updateValue(entry.line, forKey: entry.key) {
                 throw EntryError(
-                    "\(quotedKey(entry.key)) is given twice, first in line \(first)", in: file,
+                    "\(quoted(entry.key)) is given twice, first in line \(first)", in: file,
                     line: entry.line)
             }
         }
@@ -87,7 +87,7 @@ public struct ImportPlan {
         for entry in wanted { try compare(entry, with: present[entry.key]) }
         if let long = changes.first(where: { $0.entry.key.count > Self.keyBytesMax })?.entry {
             throw EntryError(
-                "the key \(quotedKey(long.key)) has \(long.key.count) bytes, not 1 to \(Self.keyBytesMax). "
+                "the key \(quoted(long.key)) has \(long.key.count) bytes, not 1 to \(Self.keyBytesMax). "
                     + "Only etcd's clients and `rast restore` write longer ones",
                 in: "the source", line: long.line)
         }
@@ -119,7 +119,7 @@ public struct ImportPlan {
             unchangedCount += 1
         } else if let lease = old.lease {
             throw EntryError(
-                "\(quotedKey(old.key)) belongs to lease \(lease), and the import would make it permanent. "
+                "\(quoted(old.key)) belongs to lease \(lease), and the import would make it permanent. "
                     + "Delete that key, or remove it from the source.")
         } else {
             changes.append(EntryChange(kind: .change, entry: new, oldValue: old.value))

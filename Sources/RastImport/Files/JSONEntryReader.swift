@@ -154,10 +154,10 @@ extension JSONValue {
         var seen: Set<String> = []
         for name in members.map(\.name) {
             guard allowed?.contains(name) != false else {
-                throw EntryError("\(quotedKey(Array(name.utf8))) is no member of an entry")
+                throw EntryError("\(quoted(Array(name.utf8))) is no member of an entry")
             }
             guard seen.insert(name).inserted else {
-                throw EntryError("\(quotedKey(Array(name.utf8))) is given twice")
+                throw EntryError("\(quoted(Array(name.utf8))) is given twice")
             }
         }
     }

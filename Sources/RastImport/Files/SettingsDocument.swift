@@ -1,4 +1,5 @@
 // Writes keys as one nested object in JSON or YAML, which the import reads back (files.md).
+internal import RastBlockingClient
 internal import RastJSON
 
 /// Keys as nested settings.
@@ -14,7 +15,7 @@ public struct SettingsDocument {
         let named = entries.map { (name: $0.key.dropFirst(prefix.count), entry: $0) }
         for (name, entry) in named where name.isEmpty || !isUTF8(Array(name).span) {
             let problem = name.isEmpty ? "is the prefix itself, so it has no name" : "has no name in UTF-8"
-            throw EntryError("\(quotedKey(entry.key)) \(problem): use --format jsonl.")
+            throw EntryError("\(quoted(entry.key)) \(problem): use --format jsonl.")
         }
         self.entries = entries
         root = SettingsNode(nesting: named)
@@ -23,7 +24,7 @@ public struct SettingsDocument {
     /// - Throws: if a value is not text.
     public func json() throws(EntryError) -> [UInt8] {
         if let binary = entries.first(where: { !isUTF8($0.value.span) }) {
-            throw EntryError("the value of \(quotedKey(binary.key)) is not text: use --format yaml or jsonl.")
+            throw EntryError("the value of \(quoted(binary.key)) is not text: use --format yaml or jsonl.")
         }
         return root.json(indent: 0) + [0x0A]
     }

@@ -72,7 +72,7 @@ enum SettingsNode {
         for setting in settings {
             var entry = FileEntry(key: path + setting.name, value: [], line: setting.line)
             func refusal(_ problem: String) -> EntryError {
-                source.error("\(quotedKey(entry.key)) \(problem)", line: setting.line)
+                source.error("\(quoted(entry.key)) \(problem)", line: setting.line)
             }
             if setting.name.isEmpty { throw source.error("a name is empty", line: setting.line) }
             if entry.key.count > ImportPlan.exportedKeyBytesMax { throw refusal("is too long for a key") }

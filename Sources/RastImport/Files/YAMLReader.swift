@@ -171,7 +171,7 @@ struct YAMLReader {
         let name = String(tag.trimmingPrefix(Self.tagPrefix))
         guard Self.standardTags.contains(name) else {
             throw source.error(
-                "rast cannot evaluate the YAML tag \(quotedKey(Array(tag.utf8))): write the value, "
+                "rast cannot evaluate the YAML tag \(quoted(Array(tag.utf8))): write the value, "
                     + "or put the text in quotes", line: event.line)
         }
         return name
@@ -237,7 +237,7 @@ struct YAMLReader {
                 merged += try settings(toMerge: value.node, line: event.line)
             } else if let first = lines.updateValue(event.line, forKey: name) {
                 throw source.error(
-                    "\(quotedKey(name)) is given twice, first in line \(first)", line: event.line)
+                    "\(quoted(name)) is given twice, first in line \(first)", line: event.line)
             } else {
                 own.append(SettingsNode.Setting(name: name, value: value.node, line: event.line))
             }

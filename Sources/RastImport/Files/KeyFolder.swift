@@ -1,12 +1,13 @@
 // Reads a folder's files as keys, and writes keys as files, without leaving the folder (files.md).
 internal import Glibc
 internal import RastBlockingClient
-internal import RastImport
 internal import RastNetwork
 
 /// A folder whose files are keys. Names are bytes, because neither keys nor files need to be UTF-8.
-struct KeyFolder {
-    let path: String
+package struct KeyFolder {
+    private let path: String
+
+    package init(path: String) { self.path = path }
 
     private static let slash = UInt8(ascii: "/")
     private static let nameBytesMax = 255
@@ -42,7 +43,7 @@ struct KeyFolder {
     ///   files that may be settings, with a warning.
     /// - Returns: the entries, and the names that were left out.
     /// - Throws: if a file cannot be read.
-    func contents(hidden: Bool?) throws(EntryError) -> SourceContents {
+    package func contents(hidden: Bool?) throws(EntryError) -> SourceContents {
         var contents = SourceContents([])
         try read(below: [], ancestors: [try resolved([])], hidden: hidden, into: &contents)
         func warn(_ names: [[UInt8]], _ text: String) {
@@ -76,7 +77,7 @@ struct KeyFolder {
     private static func isVariableWithLineFeed(_ entry: FileEntry) -> Bool {
         let name = entry.key.split(separator: slash).last ?? []
         return name.allSatisfy { $0 &- 0x41 < 26 || $0 &- 0x30 < 10 || $0 == UInt8(ascii: "_") }
-            && entry.value.last == 0x0A && memchr(entry.value, 0x0A, entry.value.count - 1) == nil
+            && entry.value.firstIndex(of: 0x0A) == entry.value.count - 1
     }
 
     /// The absolute path without symbolic links, with a slash at its end.
@@ -151,7 +152,7 @@ struct KeyFolder {
     // MARK: Writing
 
     /// Writes a file for each entry, named by its key without the prefix. All names are checked first.
-    func write(_ entries: [FileEntry], without prefix: [UInt8]) throws(EntryError) {
+    package func write(_ entries: [FileEntry], without prefix: [UInt8]) throws(EntryError) {
         let names = entries.map { Array($0.key.dropFirst(prefix.count)) }
         let files = Set(names)
         for name in names {

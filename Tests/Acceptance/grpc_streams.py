@@ -88,6 +88,22 @@ def check_purges(cluster: Cluster, leader: int) -> None:
         stream.cancel()
 
 
+def check_resumption(cluster: Cluster, leader: int) -> None:
+    """A watch resumes before the history on all threads of all nodes, unless it has missed an event."""
+    client = Client(cluster.ports[leader])
+    start = client.call("Put", key=b"idle").header.revision + 1
+    for key in (b"missed", b"secret", b"secret"):
+        client.call("Put", key=key)
+    cluster.ask(leader, "/kv/secret?history", "DELETE")
+    streams = [watch(cluster, node, b"idle", start_revision=start) for node in NODES for _ in range(2)]
+    revision = client.call("Put", key=b"idle").header.revision
+    for stream in streams:
+        expect_event(stream, revision)
+        stream.send(create_request={"key": b"missed", "start_revision": start})
+        expect(stream.receive().created and stream.receive().compact_revision > start, "a watch skips an event")
+        stream.cancel()
+
+
 def check_transfers(cluster: Cluster) -> None:
     """Streams that need a leader outlast its change, and may begin during one."""
     streams = [watch(cluster, node, b"moved") for node in NODES]
@@ -120,6 +136,7 @@ def check_streams(cluster: Cluster) -> None:
     for node in NODES:
         check_keepalives(cluster, leader, node)
     check_purges(cluster, leader)
+    check_resumption(cluster, leader)
     check_transfers(cluster)
     leader = cluster.leader()
     check_removal(cluster, leader, next(node for node in NODES if node != leader))

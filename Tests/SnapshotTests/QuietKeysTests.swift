@@ -66,6 +66,23 @@ struct QuietKeysTests {
         #expect(skipped("secret", after: cursor, in: model) == nil)
     }
 
+    @Test("a range with over 10,000 keys is refused without a look at them")
+    func tooManyKeys() {
+        var model = Modelled(events: 1, budget: 1 << 20)
+        for number in 0..<10_000 { model.put("app/\(number)", "1") }
+        let before = model.store.revision
+        for value in ["1", "2", "3"] { model.put("other", value) }
+        #expect(skipped("app/", after: before, in: model) == model.store.revision)
+        model.put("app/last", "1")
+        let cursor = EventID.end(of: model.store.revision)
+        for value in ["1", "2", "3"] { model.put("other", value) }
+        var effort = 0
+        let found = model.store.skipQuietRevisions(
+            of: Modelled.folder("app/"), after: cursor, effort: &effort)
+        #expect(found == nil)
+        #expect(effort == 0)
+    }
+
     @Test("no key is quiet across an import, also in a copy from a snapshot", arguments: [0, 1])
     func acrossImport(keyCount: Int) throws {
         var model = Modelled(events: 1, budget: 1 << 20)

@@ -230,7 +230,7 @@ private final class EtcdWatcher: EventReceiver {
             // Before format 3, no event has its previous record.
             needsPrevious: request.hasPrevious && (call.isDuplex || call.service.previousFloor != nil),
             // As in etcd, no watch begins at a revision that a client has compacted.
-            needsHistory: omitted.next < call.service.lastCompaction)
+            endsBehindHistory: omitted.next < call.service.lastCompaction)
         subscription = call.changes.subscribe(to: request.keys, after: .end(of: omitted), delivery)
     }
 

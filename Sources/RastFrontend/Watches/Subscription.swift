@@ -20,14 +20,14 @@ final class EventDelivery {
     /// The subscriber falls behind at an event without its previous record.
     let needsPrevious: Bool
     /// It ends if it begins before the history, even if its keys have had none of the dropped events.
-    let needsHistory: Bool
+    let endsBehindHistory: Bool
     /// Deliveries of the same form make the same small portions of a backlog.
     let form: Int
 
     init(
         receiver: any EventReceiver, coding: any EventCoding, grouping: EventGrouping,
         omitsPuts: Bool = false,
-        omitsDeletes: Bool = false, needsPrevious: Bool = false, needsHistory: Bool = false
+        omitsDeletes: Bool = false, needsPrevious: Bool = false, endsBehindHistory: Bool = false
     ) {
         self.receiver = receiver
         self.coding = coding
@@ -35,7 +35,7 @@ final class EventDelivery {
         self.omitsPuts = omitsPuts
         self.omitsDeletes = omitsDeletes
         self.needsPrevious = needsPrevious
-        self.needsHistory = needsHistory
+        self.endsBehindHistory = endsBehindHistory
         let kind =
             switch grouping {
             case .any: 0

@@ -9,7 +9,7 @@ final class WatchHub {
     var index = TopicIndex()
     var feed = LiveFeed()
     var scan = HistoryScan()
-    /// The subscriptions in that mode, oldest first. Some may have ended.
+    /// The subscriptions that the history has overtaken, oldest first. Some may have ended.
     private var overtaken: Deque<Subscription> = []
     /// The number of subscriptions.
     private(set) var count = 0
@@ -126,7 +126,7 @@ final class WatchHub {
             }
         }
         for subscription in lost {
-            guard subscription.delivery?.needsHistory == false else {
+            guard subscription.delivery?.endsBehindHistory == false else {
                 lose(subscription, &calls)
                 continue
             }
@@ -135,8 +135,8 @@ final class WatchHub {
         }
     }
 
-    /// Lets subscribers skip the dropped events if none of them was theirs. So a quiet watch outlasts any
-    /// time without its node, and a purge of other keys.
+    /// Lets subscribers skip the dropped events if none of them was theirs. So a quiet watch can resume
+    /// after a purge of other keys, or after many writes to them.
     private func reviewOvertaken(in store: Store, _ calls: inout CallTable) {
         var effort = 0
         while effort < Self.reviewEffortMax, let subscription = overtaken.popFirst() {
@@ -152,8 +152,9 @@ final class WatchHub {
         }
     }
 
-    /// The keys that an iteration looks at, and the number that each subscriber counts as besides its own.
+    /// An iteration looks at about this many keys and gaps.
     private static let reviewEffortMax = 8_192
+    /// Each subscriber counts as this many further keys.
     private static let effortOfReview = 16
 
     // Ending ----------------------------------------------------------------------------------------------

@@ -19,6 +19,11 @@ extension Operator {
         checkEvents()
         if plan.faults.contains(.leaderSuspected) { then { [self] in misleadFollowers() } }
         if plan.faults.contains(.processKilled) { then { [self] in killLeader() } }
+        if plan.faults.contains(.partitioned) {
+            // A node that has just started trusts no heartbeat, and so shares no read (rule 31).
+            wait(1_000...1_100)
+            then { [self] in checkWatchBurst() }
+        }
         then { [site] in site.proxyErrors = proxyErrors }
     }
 

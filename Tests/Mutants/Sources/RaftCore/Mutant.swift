@@ -322,6 +322,10 @@ public enum Mutant: String, CaseIterable, Sendable {
     case removedNodeKeepsClients
     /// A node that stops does not tell quiet watches their progress (rule 42).
     case quietWatchLeftBehind
+    /// Each watch of a burst takes its own round to the quorum (rule 42).
+    case watchReadsAlone
+    /// The watches of a stream share their first read for ever (rule 42).
+    case sharedReadNeverEnds
     /// A watch behind the history ends, although its keys have had none of the dropped events (rule 24).
     case quietWatchCanceled
     /// A watch behind the history continues, although it has missed an event (rule 24).

@@ -53,8 +53,6 @@ public struct ReconnectingWatch {
     /// The keys that were reported and exist, if the current keys are sent first.
     private var keys = ReportedKeys()
 
-    /// Nodes send progress every 15 s. A connection that is silent for 20 s is closed.
-    private static let idleTimeoutNanoseconds: UInt64 = 20_000_000_000
     private static let reconnectDelayNanoseconds: UInt64 = 100_000_000
 
     /// - Parameters:
@@ -97,7 +95,7 @@ public struct ReconnectingWatch {
         while true {
             var client = ClusterClient(
                 Array(endpoints[first...] + endpoints[..<first]), timeoutNanoseconds: timeoutNanoseconds)
-            client.idleTimeoutNanoseconds = Self.idleTimeoutNanoseconds
+            client.idleTimeoutNanoseconds = WatchPosition.silentSecondsMax * 1_000_000_000
             client.agreement = agreement
             defer { agreement = client.agreement }
             if comparesClusters, try !compareCluster(&client), undecidedComparisons < 50 {

@@ -10,6 +10,9 @@ package struct WatchPosition: Sendable {
     /// The last event or progress notification; nil until the cluster is known to have reached the start.
     package private(set) var id: [UInt8]?
 
+    /// Nodes send progress every 15 s. After a longer silence than this, a watch resumes elsewhere.
+    package static let silentSecondsMax: UInt64 = 20
+
     package init(after start: [UInt8]?) { self.start = start }
 
     /// The revision of ``id``, as 11 for `11.0`.

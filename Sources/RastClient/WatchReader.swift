@@ -23,9 +23,6 @@ actor WatchReader {
     private var snapshot: [RastEntry] = []
     private var reconnectsAt = CallDeadline.now
 
-    /// A node sends `progress` every 15 s.
-    private static let silenceMax = Duration.seconds(35)
-
     init(_ watch: RastWatch) {
         self.watch = watch
         position = WatchPosition(after: watch.revision.map { Array("\($0)".utf8) })
@@ -77,7 +74,7 @@ actor WatchReader {
 
     /// Waits for more bytes, and returns whether the stream continues.
     private func receive(from connection: NodeConnection) async -> Bool {
-        let deadline = CallDeadline.now + Self.silenceMax
+        let deadline = CallDeadline.now + .seconds(WatchPosition.silentSecondsMax)
         while let parts = try? await connection.receive(
             until: min(deadline, .now + watch.transport.attemptTime))
         {

@@ -1,11 +1,6 @@
 // Inputs and outputs of consensus: events that happen to a member, and its requests to the replica.
 
 /// Identifies a peer's request that the shell keeps open until it is answered. RaftCore only passes it on.
-///
-/// ```swift
-/// let input = RaftInput.received(message, exchange: Exchange(17))
-/// print(Exchange(17).rawValue, Exchange(17).description)  // 17 #17
-/// ```
 public struct Exchange: Hashable, Sendable, CustomStringConvertible {
     /// The number, for storage and messages.
     public let rawValue: UInt64
@@ -16,11 +11,6 @@ public struct Exchange: Hashable, Sendable, CustomStringConvertible {
 }
 
 /// Identifies a waiting read. The caller chooses the number.
-///
-/// ```swift
-/// let input = RaftInput.read(ReadID(1))
-/// print(ReadID(1).rawValue, ReadID(1).description)  // 1 r1
-/// ```
 public struct ReadID: Hashable, Sendable, CustomStringConvertible {
     /// The number, for storage and messages.
     public let rawValue: UInt64
@@ -58,11 +48,6 @@ public struct WriteID: Hashable, Comparable, Sendable, CustomStringConvertible {
 
 /// Term and vote, which must be durable (§5.1). `count` increases with each change, to recognise a late
 /// completion.
-///
-/// ```swift
-/// let initial = HardState(term: .zero, vote: nil, count: 0)
-/// let record = [initial.term.rawValue, initial.vote?.rawValue ?? 0, initial.count]
-/// ```
 public struct HardState: Hashable, Sendable {
     /// The latest term that this node has seen.
     public let term: Term

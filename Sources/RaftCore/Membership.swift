@@ -49,17 +49,9 @@ public struct Membership: Hashable, Sendable {
     }
 
     /// Whether the node is a voter or a learner.
-    ///
-    /// ```swift
-    /// let isMember = raft.membership.contains(raft.id)
-    /// ```
     public func contains(_ id: NodeID) -> Bool { isVoter(id) || learners.contains(id) }
 
     /// Whether the node votes, in joint consensus in either set.
-    ///
-    /// ```swift
-    /// let isVoter = raft.membership.isVoter(raft.id)
-    /// ```
     public func isVoter(_ id: NodeID) -> Bool { voters.contains(id) || outgoing.contains(id) }
 
     /// Whether the voters for which `holds` is true are a majority of each set of voters.
@@ -103,11 +95,6 @@ public struct Membership: Hashable, Sendable {
 }
 
 /// A membership and the index of its log entry. The last configuration in the log is in force (rule 19).
-///
-/// ```swift
-/// let initial = ClusterConfiguration(index: .zero, membership: Membership(voters: [NodeID(1)]))
-/// print(initial.membership.voters, "vote from entry", initial.index)
-/// ```
 public struct ClusterConfiguration: Hashable, Sendable {
     /// The index of the entry that holds the membership; 0 for the initial one from `--peers`.
     public let index: LogIndex

@@ -84,11 +84,6 @@ public struct Message: Hashable, Sendable {
     }
 
     /// Consecutive entries of one term. `count` is positive.
-    ///
-    /// ```swift
-    /// let run = Message.Run(term: Term(2), count: 100)
-    /// let terms = repeatElement(run.term, count: Int(run.count))
-    /// ```
     public struct Run: Hashable, Sendable {
         /// The term of all these entries.
         public let term: Term

@@ -1,11 +1,6 @@
 // Identifiers and units of Raft: nodes, terms, indexes, entries, incarnations, times.
 
 /// The id of a member: a positive integer, at most 2^53−1.
-///
-/// ```swift
-/// let voters = [1, 2, 3].map(NodeID.init)
-/// print(voters[0] < voters[1], voters[1].rawValue, voters[2].description)  // true 2 3
-/// ```
 public struct NodeID: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The number, for storage and messages.
     public let rawValue: UInt64
@@ -18,11 +13,6 @@ public struct NodeID: Hashable, Comparable, Sendable, CustomStringConvertible {
 }
 
 /// A Raft term (§5.1): 0 before the first election, at most 2^53−1.
-///
-/// ```swift
-/// let isOutdated = message.term < raft.term
-/// print(Term.zero.next.rawValue, Term(7).description)  // 1 7
-/// ```
 public struct Term: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The number, for storage and messages.
     public let rawValue: UInt64
@@ -39,13 +29,6 @@ public struct Term: Hashable, Comparable, Sendable, CustomStringConvertible {
 }
 
 /// A position in the replicated log, at most 2^53−1. The first entry has index 1, and 0 means before it.
-///
-/// ```swift
-/// let uncommittedCount = raft.log.lastIndex - raft.commit
-/// var applied = LogIndex.zero
-/// while applied < raft.commit { applied = applied.next }
-/// print((LogIndex(5) + 2).rawValue, LogIndex(5).previous.description)  // 7 4
-/// ```
 public struct LogIndex: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The number, for storage and messages.
     public let rawValue: UInt64
@@ -71,11 +54,6 @@ public struct LogIndex: Hashable, Comparable, Sendable, CustomStringConvertible 
 ///
 /// Two entries with the same id are the same entry, and so are all entries before them (Log Matching, §5.3).
 /// The order is the one that votes use (§5.4.1): the later term is greater, then the higher index.
-///
-/// ```swift
-/// let entry = EntryID(term: Term(2), index: LogIndex(9))
-/// print(entry.term, entry.index, entry.description, EntryID.zero < entry)  // 2 9 2.9 true
-/// ```
 public struct EntryID: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The term of the leader that appended the entry.
     public let term: Term
@@ -96,18 +74,9 @@ public struct EntryID: Hashable, Comparable, Sendable, CustomStringConvertible {
 
 /// The largest integer that every JSON parser represents exactly: 2^53−1. Terms, indexes, revisions and
 /// incarnations must not exceed it.
-///
-/// ```swift
-/// let hasValidTerm = message.term.rawValue <= maxSafeInteger
-/// ```
 public let maxSafeInteger: UInt64 = (1 << 53) - 1
 
 /// One start of a node, called boot id in messages and files. Each start durably stores a higher number.
-///
-/// ```swift
-/// let ofNextStart = Incarnation(raft.incarnation.rawValue + 1)
-/// print("next start:", ofNextStart.description, raft.incarnation < ofNextStart)
-/// ```
 public struct Incarnation: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The number, for storage and messages.
     public let rawValue: UInt64
@@ -120,12 +89,6 @@ public struct Incarnation: Hashable, Comparable, Sendable, CustomStringConvertib
 }
 
 /// A time of the node's own monotonic clock, in nanoseconds from an arbitrary start.
-///
-/// ```swift
-/// let start = Instant(nanoseconds: 1)
-/// let nextTick = start + .milliseconds(10)
-/// print(nextTick.nanoseconds, start < nextTick, (nextTick - start).milliseconds)  // 10000001 true 10
-/// ```
 public struct Instant: Hashable, Comparable, Sendable {
     /// The reading of the clock.
     public let nanoseconds: UInt64
@@ -144,21 +107,12 @@ public struct Instant: Hashable, Comparable, Sendable {
 }
 
 /// A duration in nanoseconds. It is cheaper than `Duration`, whose arithmetic is 128 bits wide.
-///
-/// ```swift
-/// let delay = Interval(nanoseconds: 2_500_000)
-/// print(delay.nanoseconds, delay.milliseconds, delay < .milliseconds(3))  // 2500000 2 true
-/// ```
 public struct Interval: Hashable, Comparable, Sendable {
     /// The exact length.
     public let nanoseconds: UInt64
     /// An interval of this length.
     @inlinable public init(nanoseconds: UInt64) { self.nanoseconds = nanoseconds }
     /// An interval of whole milliseconds.
-    ///
-    /// ```swift
-    /// let second = Interval.milliseconds(1_000)
-    /// ```
     @inlinable public static func milliseconds(_ count: UInt64) -> Self {
         Self(nanoseconds: count &* 1_000_000)
     }

@@ -102,10 +102,6 @@ public struct PeerProgress: Hashable, Sendable {
 
     /// ``match``, if the leader has learned it from this incarnation. A new leader does not know how far a
     /// silent peer is.
-    ///
-    /// ```swift
-    /// let positions = raft.leadership?.peers.map(\.knownMatch)
-    /// ```
     public var knownMatch: LogIndex? { match > .zero || state == .snapshot ? match : nil }
 
     /// Returns to one append at a time, starting at an index that is certain.

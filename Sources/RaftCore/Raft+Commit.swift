@@ -47,11 +47,6 @@ extension Raft {
     ///
     /// Without this call, a follower learns of a commit with the next append or regular heartbeat. Call it
     /// after ``RaftInput/iterationEnded``, whose appends may carry the commit index already.
-    ///
-    /// ```swift
-    /// var outputs: [RaftOutput] = []
-    /// raft.announceCommit(into: &outputs)
-    /// ```
     public mutating func announceCommit(
         to isChosen: (NodeID) -> Bool = { _ in true }, into out: inout [RaftOutput]
     ) {

@@ -19,10 +19,6 @@ public enum DiskSpaceLevel: Hashable, Sendable {
 extension Raft {
     /// Whether a leader must not propose: its own disk is full, or so many others are that the proposal might
     /// never be committed.
-    ///
-    /// ```swift
-    /// let mayPropose = raft.role == .leader && !raft.lacksDiskSpace
-    /// ```
     public var lacksDiskSpace: Bool { leadership?.lacksDiskSpace ?? (diskSpace != .plenty) }
 
     mutating func setDiskSpace(_ diskSpace: DiskSpaceLevel) {

@@ -2,10 +2,6 @@
 
 extension Raft {
     /// Traps if the state is inconsistent. Tests call it after each step.
-    ///
-    /// ```swift
-    /// raft.checkInvariants()
-    /// ```
     public func checkInvariants() {
         log.checkInvariants()
         precondition(durable <= submitted && submitted <= log.lastIndex, "durable ≤ submitted ≤ last")

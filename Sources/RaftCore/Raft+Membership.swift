@@ -5,10 +5,6 @@ extension Raft {
     public var configuration: ClusterConfiguration { configurations[configurations.count - 1] }
 
     /// The configuration in force at an index, which must not precede the first known configuration.
-    ///
-    /// ```swift
-    /// let ofSnapshot = raft.configuration(at: raft.commit)
-    /// ```
     public func configuration(at index: LogIndex) -> ClusterConfiguration {
         configurations.last { $0.index <= index } ?? configurations[0]
     }
@@ -65,10 +61,6 @@ extension Raft {
 
     /// Whether the learner's last round was short, and its current one is not longer than an election timeout
     /// (thesis §4.2.1).
-    ///
-    /// ```swift
-    /// let promotable = raft.membership.learners.filter(raft.isCaughtUp)
-    /// ```
     public func isCaughtUp(_ learner: NodeID) -> Bool {
         for peer in leadership?.peers ?? [] where peer.id == learner {
             let isOnTime =

@@ -102,10 +102,6 @@ extension Raft {
     public var readRoundDeadline: Instant? { leadership?.rounds.deadline }
 
     /// Makes the next tick send heartbeats, so that the leader soon knows which members answer.
-    ///
-    /// ```swift
-    /// raft.advanceHeartbeat()
-    /// ```
     public mutating func advanceHeartbeat() { leadership?.nextHeartbeat = now }
 
     /// Sends a heartbeat to all peers, which is a read round too.

@@ -23,10 +23,6 @@ extension Raft {
     // The leader's side ------------------------------------------------------------------------------------
 
     /// Whether this peer waits for a snapshot, or is receiving one.
-    ///
-    /// ```swift
-    /// let receivers = raft.membership.all.filter(raft.needsSnapshot)
-    /// ```
     public func needsSnapshot(_ peer: NodeID) -> Bool {
         guard let leadership, let at = leadership.position(of: peer) else { return false }
         return leadership.peers[at].state == .snapshot

@@ -16,11 +16,6 @@ extension Raft {
     ///
     /// A successor is elected once a majority has made this call. Make it only on this node's own evidence,
     /// and then end an iteration at ``successionDeadline``. A wrong call costs at most an election.
-    ///
-    /// ```swift
-    /// var outputs: [RaftOutput] = []
-    /// raft.leaderEnded(into: &outputs)
-    /// ```
     public mutating func leaderEnded(into out: inout [RaftOutput]) {
         guard let leader, leader != id else { return }
         guard now >= campaignsFrom else { return becomeFollower(of: nil, in: term, into: &out) }
@@ -30,10 +25,6 @@ extension Raft {
 
     /// The time by which an iteration must end, so that an election after ``leaderEnded(into:)`` does not
     /// wait for a silent voter.
-    ///
-    /// ```swift
-    /// let wakeAt = raft.successionDeadline ?? raft.now + raft.settings.heartbeat
-    /// ```
     public var successionDeadline: Instant? { election?.succession?.unanimousUntil }
 
     /// Whether a voter that has not granted its pre-vote may still turn out to be the better candidate.

@@ -1,21 +1,12 @@
 // A deterministic random generator: election timeouts depend only on a seed (§5.2).
 
 /// SplitMix64 (Steele, Lea and Flood, 2014): small and fast, with a good sequence for every seed.
-///
-/// ```swift
-/// var random = Random(seed: 7)
-/// ```
 public struct Random: Sendable {
     private var state: UInt64
     /// Equal seeds give equal sequences.
     public init(seed: UInt64) { state = seed }
 
     /// The next 64 bits. They are not suitable for secrets.
-    ///
-    /// ```swift
-    /// var random = Random(seed: 7)
-    /// print(random.next(), random.next(below: 6))
-    /// ```
     public mutating func next() -> UInt64 {
         state &+= 0x9e37_79b9_7f4a_7c15
         var z = state
@@ -25,11 +16,6 @@ public struct Random: Sendable {
     }
 
     /// A number from 0 to `bound`, without `bound` itself. Precondition: `bound > 0`.
-    ///
-    /// ```swift
-    /// var random = Random(seed: 7)
-    /// print(random.next(), random.next(below: 6))
-    /// ```
     public mutating func next(below bound: UInt64) -> UInt64 {
         next().multipliedFullWidth(by: bound).high
     }

@@ -3,10 +3,6 @@
 extension Message: CustomStringConvertible {
     /// For example `1→2 term 3: append after 2.4 [3.5] commit 4`. The incarnation follows the term, unless it
     /// is 1.
-    ///
-    /// ```swift
-    /// let line = "received " + message.description
-    /// ```
     public var description: String { "\(from)→\(to) \(contentText)" }
 
     /// The message without sender and receiver.
@@ -18,10 +14,6 @@ extension Message: CustomStringConvertible {
 
 extension Message.Body: CustomStringConvertible {
     /// The text in logs and transcripts.
-    ///
-    /// ```swift
-    /// let line = "dropped " + message.body.description
-    /// ```
     public var description: String {
         switch self {
         case .append(let append): "append \(append)"
@@ -48,10 +40,6 @@ extension Message.Body: CustomStringConvertible {
 extension Message.Append: CustomStringConvertible {
     /// For example `after 1.1 [1.2–1.3 2.4] commit 1`, followed by `recovery 4 for 2` if the recovery index
     /// is known.
-    ///
-    /// ```swift
-    /// if case .append(let append) = message.body { print(append.description) }
-    /// ```
     public var description: String {
         var text = "after \(after) ["
         // Uses wrapping arithmetic: a peer's message may describe more entries than there are indexes.
@@ -76,10 +64,6 @@ private func entryRange(from first: LogIndex, to last: LogIndex, of term: Term) 
 
 extension HardState: CustomStringConvertible {
     /// The text in logs and transcripts.
-    ///
-    /// ```swift
-    /// let line = "starting with " + raft.hardState.description
-    /// ```
     public var description: String {
         guard let vote else { return "term \(term)" }
         return "term \(term) for \(vote)"
@@ -88,10 +72,6 @@ extension HardState: CustomStringConvertible {
 
 extension Membership: CustomStringConvertible {
     /// For example `voters 1 2 3 outgoing 1 2 learners 4 rising 4`, without empty lists.
-    ///
-    /// ```swift
-    /// let line = "members: " + raft.membership.description
-    /// ```
     public var description: String {
         var text = "voters"
         for id in voters { text += " \(id)" }
@@ -106,19 +86,11 @@ extension Membership: CustomStringConvertible {
 
 extension ClusterConfiguration: CustomStringConvertible {
     /// The text in logs and transcripts.
-    ///
-    /// ```swift
-    /// let history = raft.configurations.map(\.description)
-    /// ```
     public var description: String { "\(index): \(membership)" }
 }
 
 extension MembershipChange: CustomStringConvertible {
     /// The text in logs and transcripts.
-    ///
-    /// ```swift
-    /// let line = "requested: " + MembershipChange.promote(NodeID(4)).description
-    /// ```
     public var description: String {
         switch self {
         case .learner(let id, let rises): rises ? "learner \(id) rising" : "learner \(id)"
@@ -134,10 +106,6 @@ extension MembershipChange: CustomStringConvertible {
 
 extension Raft.VotingStatus: CustomStringConvertible {
     /// The text in logs and transcripts.
-    ///
-    /// ```swift
-    /// let line = "status: " + raft.votingStatus.description
-    /// ```
     public var description: String {
         switch self {
         case .healthy: "healthy"
@@ -151,10 +119,6 @@ extension Raft.VotingStatus: CustomStringConvertible {
 
 extension RaftInput: CustomStringConvertible {
     /// The text in logs and transcripts.
-    ///
-    /// ```swift
-    /// func trace(_ inputs: [RaftInput]) -> [String] { inputs.map(\.description) }
-    /// ```
     public var description: String {
         switch self {
         case .tick(let now): "tick \(now.nanoseconds / 1_000_000)ms"
@@ -185,10 +149,6 @@ extension RaftInput: CustomStringConvertible {
 
 extension RaftOutput: CustomStringConvertible {
     /// The text in logs and transcripts.
-    ///
-    /// ```swift
-    /// func trace(_ outputs: [RaftOutput]) -> [String] { outputs.map(\.description) }
-    /// ```
     public var description: String {
         switch self {
         case .appended(let first, let count, let term):
@@ -237,10 +197,6 @@ extension RaftOutput: CustomStringConvertible {
 
 extension MembershipChangeRefusal: CustomStringConvertible {
     /// The text in logs and transcripts.
-    ///
-    /// ```swift
-    /// let line = "refused: " + MembershipChangeRefusal.atRisk.description
-    /// ```
     public var description: String {
         switch self {
         case .notLeader: "this node does not lead"
@@ -257,10 +213,6 @@ extension MembershipChangeRefusal: CustomStringConvertible {
 
 extension ProposalRefusal: CustomStringConvertible {
     /// The text in logs and transcripts.
-    ///
-    /// ```swift
-    /// let line = "refused: " + ProposalRefusal.transferring.description
-    /// ```
     public var description: String {
         switch self {
         case .notLeader(let leader?): "\(leader) leads"

@@ -26,11 +26,6 @@ public struct RastValue: Hashable, Sendable, ExpressibleByStringInterpolation {
     }
 
     /// A text value.
-    ///
-    /// ```swift
-    /// let address: RastValue = "10.0.0.7:\(8080)"
-    /// let values = ["a", "b"].map { RastValue(stringLiteral: $0) }
-    /// ```
     public init(stringLiteral text: String) {
         self.init(bytes: text.utf8, contentType: "text/plain; charset=utf-8")
     }

@@ -61,29 +61,16 @@ public struct RastWatch: AsyncSequence, Sendable {
     var isReached = false
 
     /// Reads the events of a watch over one connection at a time.
-    ///
-    /// ```swift
-    /// var events: RastWatch.AsyncIterator = try await client.watch(key: "job").makeAsyncIterator()
-    /// ```
     public struct AsyncIterator: AsyncIteratorProtocol {
         var changes: WatchWithPrevious.AsyncIterator
 
         /// Waits for the next event. It returns nil only after it has thrown.
-        ///
-        /// ```swift
-        /// var events = try await client.watch(key: "job").makeAsyncIterator()
-        /// let change = try await events.next()
-        /// ```
         public nonisolated(nonsending) mutating func next() async throws -> RastEvent? {
             try await changes.next()?.event
         }
     }
 
     /// Each iterator begins at the start of the watch.
-    ///
-    /// ```swift
-    /// var events = try await client.watch(prefix: "jobs/").makeAsyncIterator()
-    /// ```
     public func makeAsyncIterator() -> AsyncIterator {
         AsyncIterator(changes: .init(reader: WatchReader(self)))
     }

@@ -33,8 +33,16 @@ struct RequestFields {
     /// Prepares for the next block.
     mutating func clear() {
         bytes.removeAll(keepingCapacity: !isLarge)
-        (method, scheme, authority, path, linesStart, contentLength) = (nil, nil, nil, nil, nil, nil)
-        (hasFlaw, hasContentType, isGRPC, metadata) = (false, false, false, GRPCMetadata())
+        method = nil
+        scheme = nil
+        authority = nil
+        path = nil
+        linesStart = nil
+        contentLength = nil
+        hasFlaw = false
+        hasContentType = false
+        isGRPC = false
+        metadata = GRPCMetadata()
     }
 
     // Reading ---------------------------------------------------------------------------------------------

@@ -12,7 +12,10 @@ extension LogRecovery {
     mutating func skipGap(
         at offset: UInt64, _ reader: inout LogReader<some Storage>, number: UInt64, limit: UInt64?
     ) throws(RecoveryError) -> UInt64? {
-        var (offset, end, seen, commit) = (offset, offset, sequence, recordedCommit)
+        var offset = offset
+        var end = offset
+        var seen = sequence
+        var commit = recordedCommit
         // The highest index that the gap can contain; nil if that is not known.
         var reach: LogIndex? = last.index
         while offset < reader.end, seen < limit ?? .max {

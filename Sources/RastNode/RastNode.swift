@@ -81,10 +81,6 @@ public struct RastNode: Sendable {
     ///
     /// It completes in a cancelled task too, and may be called again.
     ///
-    /// ```swift
-    /// try await node.stop()
-    /// ```
-    ///
     /// - Throws: ``RastNodeError`` if the node has ended with a failure.
     public func stop() async throws {
         server.requestStop()

@@ -152,7 +152,10 @@ public struct PinLedger {
 
     /// The memory that some of the copies hold together, and the most that one of them holds.
     private func held(by isIncluded: (Int) -> Bool) -> (sum: Int, largest: Int) {
-        var (sum, past, largest, unclaimed) = (0, 0, 0, 0)
+        var sum = 0
+        var past = 0
+        var largest = 0
+        var unclaimed = 0
         // Each record counts for the newest included copy that can have it.
         for index in copies.indices.reversed() {
             unclaimed += copies[index].exclusive

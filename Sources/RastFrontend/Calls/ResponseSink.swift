@@ -88,7 +88,10 @@ struct ResponseSink: ~Copyable {
 
     /// Drops all unsent bytes, and their memory.
     mutating func discard() {
-        (buffer, peerRequests, largePortions, blockedSince) = (SendBuffer(), PeerRequestQueue(), [], nil)
+        buffer = SendBuffer()
+        peerRequests = PeerRequestQueue()
+        largePortions = []
+        blockedSince = nil
     }
 
     /// Takes the response to a peer's request. Returns false if there is no such request.

@@ -94,8 +94,14 @@ struct TimeBudget {
 
     /// An iteration begins.
     mutating func begin(at start: UInt64) {
-        (largeEnd, end, steps, streamRequests) = (start + Self.largeTime, start + Self.time, 0, 0)
-        (isPastLargeEnd, hasMadeLarge, hasReadLarge, isOver) = (false, false, false, false)
+        largeEnd = start + Self.largeTime
+        end = start + Self.time
+        steps = 0
+        streamRequests = 0
+        isPastLargeEnd = false
+        hasMadeLarge = false
+        hasReadLarge = false
+        isOver = false
     }
 
     /// Whether a further large response is left to a later iteration. Each iteration makes one at least.

@@ -16,7 +16,10 @@ struct JSONEntryReader {
 
     init(_ source: SourceText) throws(EntryError) {
         self.source = source
-        var (start, depth, isInString, isEscaped) = (0, 0, false, false)
+        var start = 0
+        var depth = 0
+        var isInString = false
+        var isEscaped = false
         for (offset, byte) in source.bytes.enumerated() {
             if byte == 0x0A { lineEnds.append(offset) }
             if isInString {

@@ -109,7 +109,10 @@ package struct UnifiedDiff {
             if let last = ranges.last, start <= last.upperBound { start = ranges.removeLast().lowerBound }
             ranges.append(start..<min(lines.count, index + 1 + contextLines))
         }
-        var (text, oldBefore, newBefore, counted) = ("", 0, 0, 0)
+        var text = ""
+        var oldBefore = 0
+        var newBefore = 0
+        var counted = 0
         for range in ranges {
             oldBefore += lines[counted..<range.lowerBound].count { $0.sign != "+" }
             newBefore += lines[counted..<range.lowerBound].count { $0.sign != "-" }

@@ -30,7 +30,10 @@ public struct KeyImport: Equatable, Sendable {
         public var numbers: SourceNumbers?
 
         public init(_ key: [UInt8], value: [UInt8]?, lease: UInt64 = 0, numbers: SourceNumbers? = nil) {
-            (self.key, self.value, self.lease, self.numbers) = (key, value, lease, numbers)
+            self.key = key
+            self.value = value
+            self.lease = lease
+            self.numbers = numbers
         }
     }
 

@@ -11,7 +11,10 @@ public struct Grant: Equatable, Sendable {
     public var isExact: Bool
 
     public init(prefix: [UInt8], mayRead: Bool, mayWrite: Bool, isExact: Bool = false) {
-        (self.prefix, self.mayRead, self.mayWrite, self.isExact) = (prefix, mayRead, mayWrite, isExact)
+        self.prefix = prefix
+        self.mayRead = mayRead
+        self.mayWrite = mayWrite
+        self.isExact = isExact
     }
 
     fileprivate var keys: KeyRange { isExact ? KeyRange(key: prefix) : KeyRange(prefix: prefix) }
@@ -63,8 +66,14 @@ public final class AccessToken: Sendable {
         name: String, hash: [UInt8], certificate: String? = nil, grants: [Grant] = [], isAdmin: Bool = false,
         mayBackUp: Bool = false, expires: Timestamp? = nil, origin: Origin = .file, fingerprint: UInt64? = nil
     ) {
-        (self.name, self.hash, self.certificate, self.origin) = (name, hash, certificate, origin)
-        (self.grants, self.isAdmin, self.mayBackUp, self.expires) = (grants, isAdmin, mayBackUp, expires)
+        self.name = name
+        self.hash = hash
+        self.certificate = certificate
+        self.origin = origin
+        self.grants = grants
+        self.isAdmin = isAdmin
+        self.mayBackUp = mayBackUp
+        self.expires = expires
         self.fingerprint = fingerprint ?? Self.fingerprint(of: hash)
         readable = KeyCoverage(isAdmin ? [.all] : grants.filter(\.mayRead).map(\.keys))
         writable = KeyCoverage(isAdmin ? [.all] : grants.filter(\.mayWrite).map(\.keys))

@@ -52,7 +52,11 @@ struct TokenReader {
     }
 
     private mutating func token(as form: AccessToken.Form) throws(TokenFileError) -> AccessToken {
-        var (name, hash, grants, isAdmin, mayBackUp) = ("", [UInt8](), [Grant](), false, false)
+        var name = ""
+        var hash: [UInt8] = []
+        var grants: [Grant] = []
+        var isAdmin = false
+        var mayBackUp = false
         var (certificate, expires, origin) = (String?.none, Timestamp?.none, AccessToken.Origin.file)
         var (known, seen) = (["name", "grants", "admin", "backup", "certificate", "expires"], [String]())
         if form != .visible { known += form == .stored ? ["sha256", "origin"] : ["sha256"] }

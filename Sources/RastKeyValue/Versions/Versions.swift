@@ -210,7 +210,10 @@ extension Versions {
         change(slot) { $0 = VersionList() }
         freeSlots.append(slot)
         guard slots.count == 0 else { return }
-        (lists, freeSlots, slotCount, order) = ([], [], 0, SlotOrder())
+        lists = []
+        freeSlots = []
+        slotCount = 0
+        order = SlotOrder()
         olderOrder = SlotOrder()
     }
 

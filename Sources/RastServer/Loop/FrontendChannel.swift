@@ -38,7 +38,10 @@ struct ServiceOutput: Sendable {
         swap(&events, &taken.events)
         swap(&connections, &taken.connections)
         taken.endOfStreams = endOfStreams.take()
-        (taken.state, taken.history, taken.store, taken.phase) = (state, history, store, phase)
+        taken.state = state
+        taken.history = history
+        taken.store = store
+        taken.phase = phase
     }
 }
 

@@ -82,7 +82,10 @@ final class Machine {
     }
 
     func kill() {
-        (process, peers, contactsVersion, nextTick) = (nil, [], 0, .max)
+        process = nil
+        peers = []
+        contactsVersion = 0
+        nextTick = .max
         (generation, changedAt) = (generation + 1, site.now)
         for connection in exchange(&connections, with: []) { site.transmit(connection) }
     }

@@ -64,7 +64,10 @@ final class PromiseChecker {
 
     /// The operator means another cluster from now on. A restored one continues the leases of the old one.
     func expect(restored: UInt64?) {
-        (cluster, commits, pending, highestRevision) = (restored, [], nil, 0)
+        cluster = restored
+        commits = []
+        pending = nil
+        highestRevision = 0
         if restored == nil { leases = [] }
         for number in observations.indices { observations[number] = Observation() }
     }
@@ -101,7 +104,10 @@ final class PromiseChecker {
 
     /// Passes on the number of its key, and the status if there is a response.
     func increment(at machine: Machine, delay: UInt64 = 0, _ onEnd: @escaping (Int, Int?) -> Void) {
-        let (meant, sentAt, revision, number) = (cluster, site.now, highestRevision, beginWrite())
+        let meant = cluster
+        let sentAt = site.now
+        let revision = highestRevision
+        let number = beginWrite()
         let generation = machine.generation
         site.request("POST /kv/w\(number)?add=1&redirect=no&timeout=2s", to: machine, delay: delay) {
             [self] in

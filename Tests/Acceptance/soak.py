@@ -18,7 +18,7 @@ import threading
 import time
 from collections.abc import Callable, Sequence
 
-from cluster import NODES, ROOT, Cluster, Word, missing
+from cluster import NODES, ROOT, Cluster, Word, can_run, missing
 from soak_clients import Clients
 
 MIB = 1 << 20
@@ -204,6 +204,8 @@ def main() -> None:
     if reason := missing(arguments.rast):
         raise SystemExit(f"soak: {reason}")
     if not arguments.inside:
+        if not can_run(["unshare", "-rm"], "the soak test"):
+            return
         # The volumes end with this namespace.
         os.execvp("unshare", ["unshare", "-rm", sys.executable, "-B", *sys.argv, "--inside"])
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))

@@ -25,6 +25,7 @@ import Testing
         // A machine may lack IPv6, and nothing else.
         let missing = listener.missing.count
         #expect(addresses.count + missing == 3 && addresses.count >= 2)
+        if missing > 0 { print("skipped: a listener for IPv6: this machine lacks ::1") }
         #expect(Set(addresses.map(\.port)).count == 1 && addresses[0].port > 0)
         var poller = try Poller()
         try poller.add(listener.descriptor, as: SlotToken(slot: 0, generation: 1), for: .reading)

@@ -33,7 +33,11 @@ import Testing
     func everyAddress(host: String) throws {
         let node = try TestNode(listen: "\(host):0")
         // A machine may have the name of ::1 without the address.
-        for address in HostPort(host: "localhost", port: 0).listenAddresses() where isOwn(address) {
+        for address in HostPort(host: "localhost", port: 0).listenAddresses() {
+            guard isOwn(address) else {
+                print("skipped: --listen at \(address): this machine lacks that address")
+                continue
+            }
             #expect(try isServed(address.with(port: node.port)), "\(address)")
         }
         let status = try TestClient(node.port).ask("GET", "/status").text

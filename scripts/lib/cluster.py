@@ -91,6 +91,14 @@ def missing(rast: Word) -> str | None:
     return None if os.access(rast, os.X_OK) else f"{rast} is missing: swift build -c release"
 
 
+def can_run(start: Sequence[str], part: str) -> bool:
+    """Whether this command of `unshare` works here. If not, it reports the part as skipped."""
+    if subprocess.run([*start, "true"], stderr=subprocess.DEVNULL).returncode == 0:
+        return True
+    print(f"skipped: {part}: needs root or user namespaces", flush=True)
+    return False
+
+
 def serve_command(rast: Word, node: int, urls: Mapping[int, str], data: Word) -> list[Word]:
     """The command line of one of the first members. `urls` has all of them."""
     peers = ",".join(f"{peer}={url}" for peer, url in urls.items())

@@ -12,13 +12,13 @@ import Testing
     func parts(between: Int, items: [Int]) {
         var (text, expected) = (PartedText(), [UInt8]())
         for letter: UInt8 in [0x61, 0x62] {
-            text.bytes += repeatElement(0x2E, count: between)
-            text.append(items) { $1 += repeatElement(letter, count: $0) }
-            expected += repeatElement(0x2E, count: between)
+            text.bytes += [UInt8](repeating: 0x2E, count: between)
+            text.append(items) { $1 += [UInt8](repeating: letter, count: $0) }
+            expected += [UInt8](repeating: 0x2E, count: between)
             expected += items.map { [UInt8](repeating: letter, count: $0) }.joined(separator: [0x2C])
         }
-        text.bytes += repeatElement(0x21, count: between)
-        expected += repeatElement(0x21, count: between)
+        text.bytes += [UInt8](repeating: 0x21, count: between)
+        expected += [UInt8](repeating: 0x21, count: between)
         #expect(text.joined == expected)
         #expect(text.measure() == expected.count)
         var response = PartedText([0x48])

@@ -42,6 +42,21 @@ extension CLI {
             }
         }
 
+        @Test("each restore of a backup has other revisions, in their order")
+        func restoredTwice() throws {
+            let folder = try TemporaryFolder()
+            defer { folder.remove() }
+            let file = "\(folder.path)/backup.gz"
+            try write(file, revision: 5)
+            let revisions = try (1...3).map { number in
+                let run = try restore(file, "\(folder.path)/restored\(number)", "--output", "json")
+                let object = try JSONSerialization.jsonObject(with: Data(run.output.utf8)) as? [String: Any]
+                return try #require(object?["revision"] as? Int, "\(run)")
+            }
+            #expect(revisions == revisions.sorted() && Set(revisions).count == 3, "\(revisions)")
+            #expect(revisions[0] > 1_000_000_000 && revisions[2] < 1 << 52, "\(revisions)")
+        }
+
         @Test("restored leases have their full TTL, and the printed commands start the cluster")
         func pasted() throws {
             try withCluster(of: 1) { old in

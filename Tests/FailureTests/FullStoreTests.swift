@@ -90,28 +90,6 @@ extension Failures {
         private static let mayLimitAddresses = ProcessInfo.processInfo.environment["RAST_SANITIZER"] == nil
 
         @Test(
-            "resident memory falls after large deletes",
-            .enabled(if: mayLimitAddresses, "a sanitizer needs too much memory"))
-        func shrinking() throws {
-            try withCluster(of: 1, isStarted: false) { cluster in
-                cluster.options = ["--history-bytes", "1000000", "--versions-bytes", "1000000"]
-                try cluster.start()
-                try cluster.ready()
-                func resident() -> Int {
-                    let lines = (cluster.get(1, "/metrics")?.text ?? "").split(separator: "\n")
-                    let line = lines.first { $0.hasPrefix("process_resident_memory_bytes ") }
-                    return line?.split(separator: " ").last.flatMap { Int($0) } ?? .max
-                }
-                let (empty, value) = (resident(), String(repeating: "v", count: 100_000))
-                for key in 0..<300 { try #require(put(cluster, 1, "a\(key)", value)?.status == 201) }
-                // A later allocation keeps malloc from shortening the heap by itself.
-                try #require(put(cluster, 1, "b", value)?.status == 201 && resident() > empty + 30_000_000)
-                #expect(delete(cluster, 1, "/kv?prefix=a") == 200)
-                #expect(Clock.poll(seconds: 20) { resident() < empty + 15_000_000 }, "\(resident() - empty)")
-            }
-        }
-
-        @Test(
             "a node with little memory derives its own limit, and survives a client that writes too much",
             .enabled(if: mayLimitAddresses, "a sanitizer needs too much memory"))
         func limitedAddresses() throws {

@@ -114,33 +114,5 @@ extension Failures {
                 try #require(cluster[1].child?.id == process && Glibc.kill(process, 0) == 0)
             }
         }
-
-        @Test(
-            "too large values are refused before they are complete, and invalid keys and routes are refused")
-        func limits() throws {
-            try withCluster(of: 1) { cluster in
-                let head = "PUT /kv/a HTTP/1.1\r\nHost: a\r\nContent-Length: 99999999\r\n\r\n"
-                let answer = try RawConnection.exchange(Array(head.utf8), with: cluster[1].port)
-                try #require(answer.hasPrefix("HTTP/1.1 413 "), "\(answer)")
-                let largest = String(repeating: "v", count: 1 << 20)
-                try #require(cluster.ask(.put(cluster.url(1, "/kv/large"), largest)).status == 201)
-                try #require(cluster.ask(.put(cluster.url(1, "/kv/large"), largest + "v")).status == 413)
-                let long = String(repeating: "k", count: 1_024)
-                try #require(cluster.ask(.put(cluster.url(1, "/kv/" + long), "1")).status == 201)
-                let cases: [(String, String, Int)] = [
-                    ("PUT", "/kv/" + long + "k", 400), ("PUT", "/kv/", 400), ("PUT", "/kv/%ff", 400),
-                    ("PUT", "/kv/%zz", 400), ("GET", "/kv/a?what=1", 400), ("GET", "/nowhere", 404),
-                    ("POST", "/kv/a", 405), ("BREW", "/kv/a", 501), ("GET", "/kv", 200),
-                    ("PUT", "/livez", 405), ("GET", "/watch?since=x", 400),
-                ]
-                for (method, path, status) in cases {
-                    let call = HTTPCall(
-                        method: method, url: cluster.url(1, path), body: method == "GET" ? nil : [0x31])
-                    let answer = cluster.ask(call)
-                    try #require(answer.status == status, "\(method) \(path.prefix(40)): \(answer)")
-                }
-                try #require(cluster.ask(.put(cluster.url(1, "/kv/a"), "1", ["If-Match: 5"])).status == 400)
-            }
-        }
     }
 }

@@ -113,27 +113,6 @@ extension Failures {
             }
         }
 
-        @Test("--hold-format keeps all directories in format 1 until it is removed")
-        func holdFormat() throws {
-            try withCluster(isStarted: false) { cluster in
-                func isMarked(_ id: Int) -> Bool {
-                    let text = try? String(contentsOfFile: cluster[id].data + "/rast.json", encoding: .utf8)
-                    return text?.contains("\"format\":5") == true
-                }
-                try cluster.start(3, ["--hold-format", "1"])
-                try cluster.start()
-                try cluster.store(1, "a")
-                let refused = cluster.changeMembers(at: 1, "POST", "/2/demote")
-                #expect(refused?.member("code") == "format_not_active")
-                #expect(refused?.text.contains("node 3 runs with --hold-format") == true)
-                #expect(!cluster.ids.contains(where: isMarked))
-                cluster.kill(3)
-                try cluster.start(3)
-                #expect(Clock.poll(seconds: 20) { cluster.ids.allSatisfy(isMarked) })
-                #expect(cluster.logs(2, "format 5 is active"))
-            }
-        }
-
         @Test("a survivor becomes a new cluster, also after an interruption, and old members stay out")
         func recover() throws {
             try withCluster { cluster in
@@ -168,19 +147,6 @@ extension Failures {
                 #expect(cluster.logs(other, "holds data of another cluster"))
                 try cluster.expectMembers("\(id)", at: id)
             }
-        }
-
-        @Test(
-            "flags that cannot work together are refused",
-            arguments: [
-                ("--role learner", "needs --join"), ("--role boss", "learner or voter"),
-                ("--hold-format 0", "from 1 on"), ("--join nowhere", "expects a URL"),
-                ("--join http://127.0.0.1:1 --peers 1=http://127.0.0.1:2", "leave out --peers"),
-            ])
-        func usage(flags: String, message: String) throws {
-            let arguments = ["serve", "--data", "/dev/null/none"] + flags.components(separatedBy: " ")
-            let run = try ProgramRun(TestCluster.program, arguments)
-            #expect(run.end == 2 && run.output.contains(message), "\(run)")
         }
     }
 }

@@ -1,4 +1,4 @@
-// Clients and new clusters: a watch whose store is replaced, and two restores of the same backup.
+// Clients and new clusters: a watch whose store is replaced.
 import Foundation
 import Testing
 
@@ -58,30 +58,6 @@ extension Failures {
                 }
                 #expect(isExplained && run?.end == 3, "\(String(describing: run))")
                 #expect(run?.output.contains("after all members in --peers have answered") == true)
-            }
-        }
-
-        @Test("each restore of a backup has other revisions, in their order")
-        func restoredTwice() throws {
-            try withCluster(of: 1) { cluster in
-                try put(cluster, "a", "1")
-                let file = "\(cluster.folder.path)/backup.gz"
-                let backup = try ProgramRun(
-                    TestCluster.program, ["backup", file, "--endpoints", cluster[1].url])
-                try #require(backup.end == 0, "\(backup)")
-                let revisions = try (1...3).map { number in
-                    let run = try ProgramRun(
-                        TestCluster.program,
-                        [
-                            "restore", file, "--data", "\(cluster.folder.path)/restored\(number)", "--output",
-                            "json",
-                        ])
-                    let object =
-                        try JSONSerialization.jsonObject(with: Data(run.output.utf8)) as? [String: Any]
-                    return try #require(object?["revision"] as? Int, "\(run)")
-                }
-                #expect(revisions == revisions.sorted() && Set(revisions).count == 3, "\(revisions)")
-                #expect(revisions[0] > 1_000_000_000 && revisions[2] < 1 << 52, "\(revisions)")
             }
         }
     }

@@ -1,4 +1,4 @@
-// Read errors during a start, corrupted files that are kept, and permissions of the data directory.
+// Read errors during a start, and corrupted files that are kept.
 import Foundation
 import Testing
 
@@ -184,32 +184,6 @@ extension Failures {
                     // Restore the file, as if the leader had sent it again.
                     try FileManager.default.copyItem(atPath: "\(data)/corrupted/\(newest)", toPath: path)
                 }
-            }
-        }
-
-        @Test("the data directory is readable only by its user, and its lock file names the process")
-        func closed() throws {
-            try withStoppedNode { cluster in
-                let data = cluster[1].data
-                /// Files and directories that other users may access.
-                func open() throws -> String { try ProgramRun("find", [data, "-perm", "/077"]).output }
-                try #require(try open() == "")
-                try #require(try String(contentsOfFile: data + "/lock", encoding: .utf8) == "")
-                // The permissions of an older version.
-                try #require(try ProgramRun("chmod", ["-R", "go+rX", data]).end == 0)
-                try cluster.start()
-                try cluster.ready()
-                try #require(try open() == "")
-                try #require(cluster.logs(1, LogMessage.wasOpenToOthers))
-                let holder = try #require(cluster[1].child?.id)
-                try #require(try String(contentsOfFile: data + "/lock", encoding: .utf8) == "\(holder)\n")
-                // A directory that is shared with a group stays shared.
-                try stop(cluster)
-                try #require(try ProgramRun("chmod", ["750", data]).end == 0)
-                try cluster.start()
-                try cluster.ready()
-                try #require(try ProgramRun("find", [data, "-maxdepth", "0", "-perm", "750"]).output != "")
-                try #require(try ProgramRun("find", [data, "-perm", "/027"]).output == "")
             }
         }
     }

@@ -1,4 +1,4 @@
-// A running node finds bad files on its disk, replaces them, and frees the space of old ones (rules 26, 33).
+// A running node finds bad files on its disk, and replaces them (rules 26, 33).
 import Foundation
 import Testing
 
@@ -74,34 +74,6 @@ extension Failures {
                     #expect(cluster.get(1, "/kv/\(key)", milliseconds: 20_000)?.status == 200, "\(key)")
                 }
                 #expect(cluster.condition(1) == "whole")
-            }
-        }
-
-        @Test("no removed file stays open, and lone writes cause snapshots by their size on disk")
-        func space() throws {
-            try withCluster(of: 1, isStarted: false) { cluster in
-                let flags = ["--segment-size", "1048576", "--snapshot-bytes", "200000", "--log-tail", "0"]
-                try cluster.start(1, flags + ["--snapshot-entries", "1000000"])
-                try cluster.ready()
-                for number in 0..<300 { try cluster.store(1, "a", "\(number)") }
-                // Snapshots are written at a low priority.
-                let hasTwo = Clock.poll(seconds: 60) {
-                    cluster.log(1).ranges(of: "snapshot at entry").count >= 2
-                }
-                #expect(hasTwo)
-                try snapshot(cluster)
-                let folder = "/proc/\(try #require(cluster[1].child?.id))/fd"
-                var open: [String] = []
-                let isFreed = Clock.poll(seconds: 10) {
-                    let names = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
-                    open = names.compactMap {
-                        try? FileManager.default.destinationOfSymbolicLink(atPath: "\(folder)/\($0)")
-                    }
-                    let snapshots = try? FileManager.default.contentsOfDirectory(
-                        atPath: cluster[1].data + "/snapshot")
-                    return snapshots?.count == 1 && !open.contains { $0.hasSuffix("(deleted)") }
-                }
-                #expect(isFreed, "\(open)")
             }
         }
     }

@@ -79,6 +79,25 @@ struct LongPollTests {
         #expect(try caller.ask("GET", "/livez").text == "ok\n")
     }
 
+    @Test("after its time, a long poll gets the list: a page, a stream, or 304")
+    func listTimeOver() throws {
+        try put("jobs/1")
+        let caller = TestClient(node)
+        let list = try caller.ask("GET", "/kv?prefix=jobs/")
+        let (target, tag) = ("/kv?prefix=jobs/&wait=300ms&after=2", try #require(list.field("ETag")))
+        let took = try milliseconds { () throws in
+            #expect(try caller.ask("GET", target).text == list.text)
+            #expect(try caller.ask("GET", "/kv?prefix=none/&wait=300ms").text.contains("\"entries\":[]"))
+            let unchanged = try caller.ask("GET", target, nil, "If-None-Match: \(tag)\r\n")
+            #expect(unchanged.status == 304 && unchanged.field("ETag") == tag)
+            try caller.begin(target, "Accept: application/x-ndjson\r\n")
+            #expect(try caller.streamed().text.hasPrefix("{\"key\":\"jobs/1\""))
+        }
+        #expect(took >= 1_190 && took < 1_600)
+        // The connection can be used again.
+        #expect(try caller.ask("GET", "/livez").text == "ok\n")
+    }
+
     @Test(
         "a put and a delete in the range end a long poll, and changes of other keys do not",
         arguments: [

@@ -46,25 +46,6 @@ struct ListWaitTests {
         #expect(monotonicNanoseconds() - start < 40_000_000_000)
     }
 
-    @Test("after its time, a long poll gets the list: a page, a stream, or 304")
-    func timeOver() throws {
-        let node = try TestNode()
-        let caller = try TestClient(node.port)
-        try caller.put("jobs/1")
-        let tag = try #require(try caller.ask("GET", "/kv?prefix=jobs/").field("ETag"))
-        let start = monotonicNanoseconds()
-        #expect(keys(try caller.ask("GET", "/kv?prefix=jobs/&wait=300ms&after=2")) == ["jobs/1"])
-        #expect(keys(try caller.ask("GET", "/kv?prefix=none/&wait=300ms")) == [])
-        let unchanged = try caller.ask(
-            "GET", "/kv?prefix=jobs/&wait=300ms&after=2", nil, "If-None-Match: \(tag)\r\n")
-        #expect(unchanged.status == 304 && unchanged.field("ETag") == tag)
-        try caller.begin("/kv?prefix=jobs/&wait=300ms&after=2", "Accept: application/x-ndjson\r\n")
-        #expect(try caller.streamed().text.hasPrefix("{\"key\":\"jobs/1\""))
-        #expect(monotonicNanoseconds() - start >= 1_190_000_000)
-        // The connection can be used again.
-        #expect(try caller.ask("GET", "/livez").text == "ok\n")
-    }
-
     @Test("hundreds of clients wait for the same prefix or for ranges, and each gets every change")
     func many() throws {
         let node = try TestNode()

@@ -173,6 +173,13 @@ extension CLI {
             #expect(!text.contains("to undo this"))
         }
 
+        @Test("an undo names the keys that it leaves out")
+        func partialUndo() throws {
+            let shell = try session()
+            try shell.run("rast put a/1 x; rast put a/2 x --ttl 10m")
+            try shell.run("rast delete --prefix a/", 0, "the undo leaves out 1 key: ", "to undo this")
+        }
+
         @Test("a transaction that changes several keys prints the command that undoes it")
         func transactionUndo() throws {
             let shell = try session()

@@ -6,7 +6,8 @@ internal import RastProgram
 extension KeySelection {
     /// The result of the dry run of a revert, with its reason.
     private enum UndoCheck {
-        case works
+        /// It leaves out this many keys.
+        case works(skipped: UInt64 = 0)
         /// Fewer keys or smaller values could be reverted.
         case tooLarge(String)
         case impossible(String)
@@ -16,13 +17,18 @@ extension KeySelection {
 
     private static let tooManyKeys =
         "one revert changes at most 100,000 keys. Smaller folders can be reverted."
+    private static let expiringKeys = "no revert restores locks, or keys with a TTL or lease."
 
     /// Prints the command that undoes the changes of these keys from a revision on, if a dry run of it works.
     func printUndo(of revision: UInt64, _ cluster: ClientOptions, with client: inout ClusterClient) {
         let before = max(revision, 2) - 1
         let options = ["--to", "\(before)"] + Self.words(of: cluster)
         switch checkUndo(to: .revision(before), with: &client) {
-        case .works: printError("to undo this: \(command("revert", options))")
+        case .works(let skipped):
+            if skipped > 0 {
+                printError("the undo leaves out \(keyCount(skipped)): \(Self.expiringKeys)")
+            }
+            printError("to undo this: \(command("revert", options))")
         case .tooLarge(let reason), .impossible(let reason): printError("this cannot be undone: \(reason)")
         case .unknown(let reason):
             printError("it is not known whether this can be undone: \(reason)")
@@ -66,7 +72,7 @@ extension KeySelection {
     private static func checkFormat(with client: inout ClusterClient) -> UndoCheck {
         let status = (try? client.send(ClientRequest(.get, path: "/status"))).flatMap { JSONValue($0.body) }
         guard let cluster = status?["cluster"], cluster["format"]?["active"]?.number ?? 1 < 4 else {
-            return .works
+            return .works()
         }
         return .impossible("a revert needs format 4, which is not active. See `rast status`.")
     }
@@ -91,8 +97,9 @@ extension KeySelection {
         guard let restored = plan?["restored"]?.number, let deleted = plan?["deleted"]?.number else {
             return .unknown("\(response.endpoint): its response is not the result of a revert.")
         }
-        return restored == 0 && deleted == 0 && plan?["skipped"]?.number ?? 0 > 0
-            ? .impossible("no revert restores locks, or keys with a TTL or lease.") : .works
+        let skipped = plan?["skipped"]?.number ?? 0
+        return restored == 0 && deleted == 0 && skipped > 0
+            ? .impossible(Self.expiringKeys) : .works(skipped: skipped)
     }
 
     /// The options that select the same cluster and credentials.

@@ -12,8 +12,8 @@ struct WatchCommand: ParsableCommand {
         discussion: """
             Each line has an event's id, its kind (put, delete or expire), the key, and for a put the value, \
             separated by tabs. A terminal gets 60 characters of the value. If a connection is lost, the \
-            watch resumes at any member of the cluster, also after an outage. No event is lost or repeated. \
-            Ctrl-C exits.
+            watch resumes at any member of the cluster that answers within --timeout. No event is lost or \
+            repeated. Ctrl-C exits.
 
             With --initial, the current keys come first, as put events with the id 0. If the nodes turn out \
             to be another cluster, such as a restored or a new one, a message on standard error says so, and \
@@ -33,8 +33,8 @@ struct WatchCommand: ParsableCommand {
               rast watch --output json | jq -r .key
 
             EXIT STATUS: 0 done (--count), 1 the events after --since or the last one are gone, 2 usage, \
-            3 unreachable at the start, 126 or 127 the command cannot run. With --count and a command, that \
-            of its last run.
+            3 unreachable (with a command: at the start), 126 or 127 the command cannot run. With --count \
+            and a command, that of its last run.
             """)
 
     @Argument(help: .value("prefix", "Only keys with this prefix (default: all keys)."))

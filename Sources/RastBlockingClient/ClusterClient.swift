@@ -17,9 +17,14 @@ public struct ClusterClient: Sendable {
     package var agreement: ClusterAgreement?
     /// The endpoint that responded last. It is tried first.
     private var preferred: Endpoint?
-    /// Targets of redirects to which no connection was possible: the nodes' names may be unknown here, or
-    /// their addresses belong to another network. The node that redirects there forwards the request instead.
+    /// Targets of redirects that gave no connection, or no timely response: the nodes' names may be unknown
+    /// here, or their addresses belong to another network. The node that redirects there forwards the request
+    /// instead.
     private var unreachableTargets: Set<Endpoint> = []
+    /// Nil until ``learnMembers()`` is called.
+    private var members: KnownMembers?
+    /// Whether the last request has failed, or its last round has reached no node.
+    private var isStranded = false
 
     /// Redirects per attempt. During an election, nodes may redirect to each other.
     static let redirectsMax = 4
@@ -69,6 +74,9 @@ public struct ClusterClient: Sendable {
         var failures: [Endpoint: NodeFailure] = [:]
         let tried = candidates
         while true {
+            if exchange(&isStranded, with: true), let members {
+                endpoints = members.usableEndpoints(within: deadline.since(.now) / 2)
+            }
             var waitNanoseconds: UInt64 = 0
             for endpoint in candidates {
                 if let uncertain, request.isWrite, MonotonicTime.now.since(start) >= Self.idempotentRetryMax {
@@ -81,6 +89,7 @@ public struct ClusterClient: Sendable {
                 {
                 case .answered(let response):
                     (preferred, hasRepeatedWrite) = (response.endpoint, uncertain != nil)
+                    isStranded = false
                     if let uncertain, Self.concernsLastAttempt(response) { throw .outcomeUnknown(uncertain) }
                     return response
                 case .failed(let failure, _) where failure.cause == .mixedClusters:
@@ -108,9 +117,20 @@ public struct ClusterClient: Sendable {
                     timeoutNanoseconds: timeoutNanoseconds)
             }
             failures = failures.filter { endpoints.contains($0.key) }
+            isStranded = endpoints.allSatisfy { failures[$0]?.cause == .unreachable }
             backoff = min(backoff * 2, Self.backoffMax)
             attemptTimeout = min(attemptTimeout * 2, Self.attemptTimeoutMax)
         }
+    }
+
+    /// Asks a node for the members of its cluster. The client turns to them if its endpoints fail later.
+    ///
+    /// - Returns: the id of the cluster, if the node shows one.
+    @discardableResult
+    public mutating func learnMembers() throws(ClientError) -> String? {
+        let status = try send(ClientRequest(.get, path: "/status"))
+        members = members ?? KnownMembers(besides: endpoints)
+        return members?.learn(from: status)
     }
 
     /// Half of a backoff is random, so that many clients do not retry at the same moment.
@@ -188,10 +208,17 @@ public struct ClusterClient: Sendable {
         }
         var hop = RequestHop(endpoint: first, target: target(isForwarded: false), connectBy: connectBy)
         for _ in 0...Self.redirectsMax {
+            // Behind the only endpoint, the leader may hang. The next attempt then reaches its successor.
+            let mayGiveUp = hop.redirector != nil && candidates.count == 1 && request.isRepeatable
             let exchange = HTTPExchange(
-                request, target: hop.target, at: hop.endpoint, connectBy: hop.connectBy, deadline: until,
+                request, target: hop.target, at: hop.endpoint, connectBy: hop.connectBy,
+                deadline: mayGiveUp ? hop.connectBy.advanced(by: waitUntil.since(.now)) : until,
                 to: sink, idleTimeout: idleTimeoutNanoseconds ?? timeoutNanoseconds)
             HTTPExchange.run([exchange])
+            // A leader that is only slow gets all the remaining time, through the endpoint.
+            if mayGiveUp, case .failure(let failure) = exchange.outcome, failure.cause == .timedOut {
+                unreachableTargets.insert(hop.endpoint)
+            }
             if case .failure(let failure) = exchange.outcome, !exchange.wasSent,
                 [.unreachable, .rejected].contains(failure.cause), let redirector = hop.redirector
             {

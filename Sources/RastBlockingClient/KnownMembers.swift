@@ -23,9 +23,10 @@ public struct KnownMembers: Sendable {
     /// The other members that answer for the same cluster now, and then the named endpoints.
     ///
     /// A member's URL may be unreachable from here, or belong to another cluster, as behind a tunnel.
-    public func usableEndpoints() -> [Endpoint] {
+    public func usableEndpoints(within nanoseconds: UInt64 = .max) -> [Endpoint] {
         let responses = ClusterClient.send(
-            ClientRequest(.get, path: "/status"), toEach: others, timeoutNanoseconds: 1_000_000_000)
+            ClientRequest(.get, path: "/status"), toEach: others,
+            timeoutNanoseconds: min(nanoseconds, 1_000_000_000))
         let usable = zip(others, responses).filter { _, response in
             (try? response.get()).flatMap { JSONValue($0.body) }.flatMap(NodeStatus.init)?.clusterID
                 == cluster

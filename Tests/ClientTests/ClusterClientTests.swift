@@ -265,6 +265,19 @@ struct ClusterClientTests {
         }
     }
 
+    @Test("has its only endpoint forward a read if the leader behind it is silent")
+    func silentLeader() throws {
+        try withServer(.silence) { leader in
+            let redirect = ScriptedServer.problem(
+                "307 Temporary Redirect", "not_leader", "", "Location: \(leader.url)/kv/a")
+            try withServer(redirect, redirect, ScriptedServer.answer("200 OK", "{}")) { server in
+                var client = try client(server.url, seconds: 30)
+                #expect(try client.send(read).status == 200)
+                #expect(server.requests.count == 3)
+            }
+        }
+    }
+
     @Test("lists each unreachable endpoint with its reason, and exits with 3")
     func unreachable() throws {
         let (reservation, port) = try ScriptedServer.refusingPort()

@@ -185,6 +185,27 @@ extension CLI {
             }
         }
 
+        @Test("a lock, its waiter and a registration outlast their only endpoint, which hangs")
+        func leasesAtOtherMembers() throws {
+            try withProgramShell(nodes: 3) { shell, cluster in
+                try shell.run("rast transfer-leader 2")
+                let options = "--endpoints \(cluster[1].url) --ttl 12s --timeout 2s"
+                let job = "sh -c 'echo begun; until [ -e end ]; do sleep 0.1; done'"
+                try shell.start(
+                    "sh -c \"rast lock l \(options) -- \(job); echo status \\$?\"", until: "begun")
+                try shell.start("rast register r 1 \(options) -- \(job)", until: "begun")
+                try shell.start("rast lock l \(options) -- echo next", until: "")
+                // Each has asked for the members, before its first wait or right after the start.
+                try shell.run("until [ $(rast list lock-queue/ | wc -l) = 2 ]; do sleep 0.1; done; sleep 2")
+                cluster.signal(1, SIGSTOP)
+                shell.profile += "; export RAST_ENDPOINTS=\(cluster[2].url)"
+                try shell.run("sleep 13; rast get r && rast get lock/l && ! grep next output-2")
+                try shell.run(
+                    "touch end; await grep next output-2; await grep status output-0; cat output-0", 0,
+                    "status 0")
+            }
+        }
+
         @Test("a watch without a command exits with 3 when no member answers any more")
         func watchWithoutMembers() throws {
             try withProgramShell { shell, cluster in

@@ -21,6 +21,7 @@ extension LockHolder {
                 throw loss
             }
             watchdog.extend(to: leaseValidUntil)
+            refreshMembers()
             wait(for: runner)
         }
     }

@@ -19,6 +19,7 @@ struct LockHolder {
     var outlastedOutages = Outages.all
     var reportsOutages = true
     private var outage = OutageReport()
+    private var members = MemberRefresh()
     /// The revision of this client's key in the queue, while it waits.
     private var queueRevision: UInt64?
     /// Nil after the lease has ended, because its id can be reused.
@@ -116,6 +117,7 @@ struct LockHolder {
             let now = bootNanoseconds()
             if now >= deadline { return nil }
             if let awaited = predecessor {
+                refreshMembers()
                 predecessor = try waitForDeletion(of: awaited, within: deadline - now)
                 if predecessor == nil, awaited.key != key { predecessor = try findPredecessor(of: place) }
             }
@@ -130,6 +132,8 @@ struct LockHolder {
         guard let obstacle, obstacle != key else { return nil }
         return LockKey.holder(of: obstacle, by: &client)
     }
+
+    mutating func refreshMembers() { members.runIfDue(&client, beside: term) }
 
     /// Creates the lock's key.
     private mutating func take() throws -> PutResult {
@@ -241,16 +245,16 @@ struct LockHolder {
         guard now + term.ttl - interval > leaseValidUntil, let lease else { return }
         var request = ClientRequest(.post, path: "/leases/\(lease)/keepalive")
         request.sendsTimeout = true
-        var quick = client
         // Do not wait for a node beyond the time at which the command must be ended. After that, the lease
         // may still exist, so keep trying.
         let end = leaseValidUntil - min(leaseValidUntil, held == nil ? 0 : term.grace)
         let next = [end, leaseValidUntil].first { $0 > now } ?? now + term.ttl
-        quick.timeoutNanoseconds = min(
-            client.timeoutNanoseconds, max(term.ttl / 4, 500_000_000), next - now)
+        let timeout = min(client.timeoutNanoseconds, max(term.ttl / 4, 500_000_000), next - now)
+        let usual = exchange(&client.timeoutNanoseconds, with: timeout)
+        defer { client.timeoutNanoseconds = usual }
         let kept: ClientResponse
         do throws(ClientError) {
-            kept = try quick.send(request)
+            kept = try client.send(request)
         } catch {
             if let answer = error.failures.first(where: {
                 [.noLeader, .failed, .overloaded].contains($0.cause)
@@ -265,7 +269,7 @@ struct LockHolder {
         keepAliveError = kept.isDenied ? LockError(reason: "the lock is lost: \(kept.errorText)") : .noAnswer
         if kept.isSuccess {
             leaseValidUntil = now + term.ttl
-            try checkKey(by: &quick)
+            try checkKey()
         } else if kept.status == 404 {
             self.lease = nil
             throw LeaseEnded()
@@ -273,7 +277,7 @@ struct LockHolder {
     }
 
     /// Checks the lock's key, and attaches it to the lease once that outlasts the time of --hold.
-    private mutating func checkKey(by client: inout ClusterClient) throws {
+    private mutating func checkKey() throws {
         defer { leaseValidUntil = min(leaseValidUntil, self.held?.expiry ?? .max) }
         // If no node answers, the lease decides.
         guard let held, let found = try held.check(lease: lease, by: &client), let lease, held.expiry != nil,
@@ -289,10 +293,10 @@ struct LockHolder {
         self.lease = nil
         let request = ClientRequest.write(.delete, "/leases/\(lease)".utf8)
         // A lease that has ended needs no release, but it may exist for a while after a change of leader.
-        if bootNanoseconds() + term.grace >= leaseValidUntil {
-            client.timeoutNanoseconds = min(client.timeoutNanoseconds, 1_000_000_000)
-        }
+        let isLost = bootNanoseconds() + term.grace >= leaseValidUntil
+        if isLost { client.timeoutNanoseconds = min(client.timeoutNanoseconds, 1_000_000_000) }
         if held?.shorten(lease: lease, by: &client) == false { return }
-        _ = try? client.send(request)
+        guard (try? client.send(request)) == nil, held != nil, !isLost else { return }
+        printError("the lock \(quoted(key)) cannot be released: it ends with its lease.")
     }
 }

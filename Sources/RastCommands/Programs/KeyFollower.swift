@@ -17,7 +17,7 @@ final class KeyFollower: Sendable {
     /// The keys at the start.
     let first: KeyState
     private let readers: [KeyReader]
-    private let source: Locked<KeySource>
+    private let source: Locked<ClusterClient>
     private let state: Locked<FollowerState>
     private let settle: UInt64
     private let waker: LoopWaker
@@ -37,7 +37,7 @@ final class KeyFollower: Sendable {
     ///   - waker: is notified of new keys.
     /// - Throws: the error of the first read.
     init(_ readers: [KeyReader], client: ClusterClient, settle: UInt64, waker: LoopWaker) throws {
-        var (source, used) = (KeySource(client: client), readers)
+        var (source, used) = (client, readers)
         first = try source.read(&used)
         self.readers = readers
         self.source = Locked(source)
@@ -49,8 +49,8 @@ final class KeyFollower: Sendable {
         }
     }
 
-    /// The nodes that it uses since its last ``refresh()``.
-    var endpoints: [Endpoint] { source.withLock { $0.client.endpoints } }
+    /// It knows the members of the last ``refresh()``.
+    var client: ClusterClient { source.withLock { $0 } }
 
     /// When the changed keys will have settled; nil if no change is waiting.
     var settlesAt: UInt64? { state.withLock { settlingTime(of: $0) } }
@@ -78,7 +78,7 @@ final class KeyFollower: Sendable {
         }.get()
     }
 
-    private func follow(_ reader: KeyReader, _ index: Int, from source: KeySource) {
+    private func follow(_ reader: KeyReader, _ index: Int, from source: ClusterClient) {
         var (own, source) = ([reader], source)
         while true {
             do {
@@ -115,25 +115,11 @@ final class KeyFollower: Sendable {
     }
 }
 
-/// A client that names the cluster of each state, and turns to other members if its endpoints fail.
-private struct KeySource: Sendable {
-    private(set) var client: ClusterClient
-    private var members: KnownMembers
-
-    init(client: ClusterClient) {
-        self.client = client
-        members = KnownMembers(besides: client.endpoints)
-    }
-
-    mutating func read(_ readers: inout [KeyReader]) throws -> KeyState {
-        do {
-            var state = try KeyState(reading: &readers, by: &client)
-            // The client asks the node that has answered last.
-            state.cluster = members.learn(from: try client.send(ClientRequest(.get, path: "/status")))
-            return state
-        } catch let error as ClientError {
-            client.endpoints = members.usableEndpoints()
-            throw error
-        }
+extension ClusterClient {
+    /// Reads the keys with the id of their cluster. The node that has answered is asked for that.
+    fileprivate mutating func read(_ readers: inout [KeyReader]) throws -> KeyState {
+        var state = try KeyState(reading: &readers, by: &self)
+        state.cluster = try learnMembers()
+        return state
     }
 }

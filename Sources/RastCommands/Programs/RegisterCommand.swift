@@ -77,6 +77,7 @@ private struct KeyRegistration {
     private var lease: String?
     private var hasEnded = false
     private var outage = OutageReport()
+    private var members = MemberRefresh()
 
     init(_ client: ClusterClient, key: [UInt8], value: [UInt8], _ term: LeaseTerm) {
         self.client = client
@@ -91,6 +92,7 @@ private struct KeyRegistration {
         let found = try client.send(.read(keyPath(key)))
         if found.isDenied { throw Self.refusal(found) }
         try register(replacing: true)
+        members.runIfDue(&client, beside: term)
     }
 
     /// Stores the key with a new lease. Unless `replacing`, it must not exist.
@@ -120,6 +122,7 @@ private struct KeyRegistration {
                 try register(replacing: false)
             }
             outage.succeeded("the key \(quoted(key)) is registered again.")
+            members.runIfDue(&client, beside: term)
         } catch {
             outage.failed("the key \(quoted(key)) cannot be renewed, and rast keeps trying: \(error)")
         }

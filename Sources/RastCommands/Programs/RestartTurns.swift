@@ -69,7 +69,7 @@ final class RestartTurns {
     /// Turns to other members if the endpoints have failed.
     private func findEndpoints(by follower: KeyFollower) {
         try? follower.refresh()
-        client.endpoints = follower.endpoints
+        client = follower.client
     }
 
     /// Gets the lock, and records the trial.

@@ -29,8 +29,8 @@ public struct ClientRequest: Sendable {
     public var sendsTimeout = false
     /// The query parameter `wait`, for a long poll. 0 leaves it out.
     public var waitNanoseconds: UInt64 = 0
-    /// Limit for one node, if there are others: to accept a connection, and to respond to a repeatable
-    /// request. It doubles with each round over all nodes.
+    /// Limit for one of several nodes, and for the target of a redirect: to accept a connection, and to
+    /// respond to a repeatable request. It doubles with each round over all nodes.
     public var attemptNanoseconds: UInt64 = 1_000_000_000
 
     public init(_ method: RequestMethod, path: [UInt8]) {

@@ -25,6 +25,7 @@ public struct ClusterClient: Sendable {
     private var members: KnownMembers?
     /// Whether the last request has failed, or its last round has reached no node.
     private var isStranded = false
+    private var searchesAgainAt = MonotonicTime.now
 
     /// Redirects per attempt. During an election, nodes may redirect to each other.
     static let redirectsMax = 4
@@ -35,6 +36,7 @@ public struct ClusterClient: Sendable {
     private static let attemptTimeoutMax: UInt64 = 60_000_000_000
     /// The largest part of an attempt's time that a connection to the target of a redirect may take.
     private static let redirectTimeDivisor: UInt64 = 3
+    private static let searchPause: UInt64 = 4_000_000_000
     /// Retries of a write stop after 9 minutes, because nodes forget idempotency keys after 10 minutes.
     private static let idempotentRetryMax: UInt64 = 540_000_000_000
 
@@ -74,9 +76,7 @@ public struct ClusterClient: Sendable {
         var failures: [Endpoint: NodeFailure] = [:]
         let tried = candidates
         while true {
-            if exchange(&isStranded, with: true), let members {
-                endpoints = members.usableEndpoints(within: deadline.since(.now) / 2)
-            }
+            if exchange(&isStranded, with: true) { turnToMembers(within: deadline.since(.now) / 3) }
             var waitNanoseconds: UInt64 = 0
             for endpoint in candidates {
                 if let uncertain, request.isWrite, MonotonicTime.now.since(start) >= Self.idempotentRetryMax {
@@ -123,14 +123,33 @@ public struct ClusterClient: Sendable {
         }
     }
 
+    /// The same with at most this time budget.
+    public mutating func send(
+        _ request: ClientRequest, within time: UInt64
+    ) throws(ClientError) -> ClientResponse {
+        let usual = exchange(&timeoutNanoseconds, with: min(timeoutNanoseconds, time))
+        defer { timeoutNanoseconds = usual }
+        return try send(request)
+    }
+
     /// Asks a node for the members of its cluster. The client turns to them if its endpoints fail later.
     ///
     /// - Returns: the id of the cluster, if the node shows one.
     @discardableResult
-    public mutating func learnMembers() throws(ClientError) -> String? {
-        let status = try send(ClientRequest(.get, path: "/status"))
+    public mutating func learnMembers(within time: UInt64 = .max) throws(ClientError) -> String? {
+        // A node that is too slow for this time may still serve other requests.
+        let wasStranded = isStranded
+        defer { isStranded = isStranded && wasStranded }
+        let status = try send(ClientRequest(.get, path: "/status"), within: time)
         members = members ?? KnownMembers(besides: endpoints)
         return members?.learn(from: status)
+    }
+
+    private mutating func turnToMembers(within time: UInt64) {
+        guard let members, MonotonicTime.now >= searchesAgainAt else { return }
+        endpoints = members.usableEndpoints(within: time)
+        // Behind a tunnel no member answers, and searches would take the time of every request.
+        if endpoints == members.named { searchesAgainAt = MonotonicTime.now.advanced(by: Self.searchPause) }
     }
 
     /// Half of a backoff is random, so that many clients do not retry at the same moment.

@@ -2,7 +2,7 @@
 
 /// The endpoints that the user has named, and the members that their cluster has reported.
 public struct KnownMembers: Sendable {
-    private let named: [Endpoint]
+    let named: [Endpoint]
     private var cluster: String?
     private var others: [Endpoint] = []
 

@@ -278,6 +278,22 @@ struct ClusterClientTests {
         }
     }
 
+    @Test("does not search again at once for members that have not answered")
+    func silentMembers() throws {
+        try withServer(.silence) { member in
+            let members = #"[{"id":2,"url":"\#(member.url)"}]"#
+            let status = #"{"node":{"id":1,"role":"leader"},"cluster":{"id":"c"},"members":\#(members)}"#
+            try withServer(ScriptedServer.answer("200 OK", status), .silence) { server in
+                var client = try client(server.url, seconds: 30)
+                #expect(try client.learnMembers() == "c")
+                for _ in 0..<3 {
+                    #expect(throws: ClientError.self) { try client.send(read, within: 1_000_000_000) }
+                }
+                #expect(member.requests.count <= 1)
+            }
+        }
+    }
+
     @Test("lists each unreachable endpoint with its reason, and exits with 3")
     func unreachable() throws {
         let (reservation, port) = try ScriptedServer.refusingPort()

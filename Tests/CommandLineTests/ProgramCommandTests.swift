@@ -189,7 +189,7 @@ extension CLI {
         func leasesAtOtherMembers() throws {
             try withProgramShell(nodes: 3) { shell, cluster in
                 try shell.run("rast transfer-leader 2")
-                let options = "--endpoints \(cluster[1].url) --ttl 12s --timeout 2s"
+                let options = "--endpoints \(cluster[1].url) --ttl 12s"
                 let job = "sh -c 'echo begun; until [ -e end ]; do sleep 0.1; done'"
                 try shell.start(
                     "sh -c \"rast lock l \(options) -- \(job); echo status \\$?\"", until: "begun")
@@ -200,6 +200,7 @@ extension CLI {
                 cluster.signal(1, SIGSTOP)
                 shell.profile += "; export RAST_ENDPOINTS=\(cluster[2].url)"
                 try shell.run("sleep 13; rast get r && rast get lock/l && ! grep next output-2")
+                #expect(try shell.run("cat output-1") == "begun\n", "the key has never expired")
                 try shell.run(
                     "touch end; await grep next output-2; await grep status output-0; cat output-0", 0,
                     "status 0")

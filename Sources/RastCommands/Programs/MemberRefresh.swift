@@ -7,12 +7,10 @@ struct MemberRefresh {
 
     private static let interval: UInt64 = 15_000_000_000
 
-    /// A node that hangs delays the next keepalive of this lease only briefly.
+    /// Asks for the members every 15 s. The short timeout keeps a hung node from delaying a keepalive.
     mutating func runIfDue(_ client: inout ClusterClient, beside term: LeaseTerm) {
         guard bootNanoseconds() >= dueAt else { return }
         dueAt = bootNanoseconds() + Self.interval
-        let usual = exchange(&client.timeoutNanoseconds, with: min(term.ttl / 12, 1_000_000_000))
-        _ = try? client.learnMembers()
-        client.timeoutNanoseconds = usual
+        _ = try? client.learnMembers(within: min(term.ttl / 12, 1_000_000_000))
     }
 }

@@ -133,7 +133,8 @@ private struct KeyRegistration {
         guard let lease else { return false }
         var request = ClientRequest(.post, path: "/leases/\(lease)/keepalive")
         (request.sendsTimeout, request.isRepeatable) = (true, true)
-        let response = try client.send(request)
+        // A short first attempt leaves time to turn to other members if the node hangs.
+        let response = try (try? client.send(request, within: term.ttl / 4)) ?? client.send(request)
         if response.status == 404 { return false }
         guard response.isSuccess else { throw Self.refusal(response) }
         return JSONValue(response.body)?["keys"]?.elements?.contains { $0.bytes == key } == true

@@ -2,7 +2,6 @@
 internal import CRastLinux
 internal import Glibc
 internal import RastNetwork
-internal import Synchronization
 
 /// A thread that stops all descendants of this process (SIGSTOP) at a deadline.
 ///
@@ -16,14 +15,14 @@ final class LeaseWatchdog: Sendable {
         var stopped: Set<pid_t> = []
         var hasExpired = false
     }
-    private let state: Mutex<WatchState>
+    private let state: Locked<WatchState>
 
     /// The longest sleep, after which an extended or removed deadline is noticed.
     private static let sleepMax: UInt64 = 1_000_000_000
 
     /// - Throws: `SystemError` if no thread can be started.
     init(until deadline: UInt64) throws(SystemError) {
-        state = Mutex(WatchState(deadline: deadline))
+        state = Locked(WatchState(deadline: deadline))
         try Thread(named: "lease watchdog") { [self] in run() }.detach()
     }
 

@@ -1,9 +1,11 @@
 // How a command reports an error, and ends with its exit status (cli.md).
+internal import ArgumentParser
 internal import Glibc
 package import RastBlockingClient
 package import RastLoad
 internal import RastNetwork
 package import RastProgram
+internal import RastTLS
 
 /// An error that ends the program with its description and its exit status.
 package protocol CommandFailure: Error, CustomStringConvertible {
@@ -15,6 +17,20 @@ extension StartFailure: CommandFailure { package var exitStatus: Int32 { 1 } }
 extension KeyReadFailure: CommandFailure { package var exitStatus: Int32 { 1 } }
 extension ClientError: CommandFailure {}
 extension LoadFailure: CommandFailure {}
+
+/// Reports an error of a command, and exits with its status. Returns for other errors, such as the parser's.
+package func exitIfFailure(_ error: any Error) {
+    switch error {
+    case let failure as any CommandFailure:
+        printError(failure.description)
+        exit(failure.exitStatus)
+    case let failure as TLSError:
+        printError("\(failure).")
+        exit(1)
+    case let code as ExitCode: exit(code.rawValue)
+    default: return
+    }
+}
 
 /// Prints an error on standard error.
 package func printError(_ text: String) {

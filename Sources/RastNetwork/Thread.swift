@@ -35,6 +35,19 @@ public struct Thread: ~Copyable, Sendable {
         self.id = id
     }
 
+    /// Continues on a new thread, while the calling one sleeps. `body` must end the process.
+    ///
+    /// A forked process needs this before it starts other threads. Swift's locks, also those of its runtime,
+    /// cache the id of each thread. The forked thread keeps its parent's, and so cannot release a lock that
+    /// another thread waits for.
+    public static func replaceForked(
+        named name: String, _ body: @escaping () -> Void
+    ) throws(SystemError) -> Never {
+        nonisolated(unsafe) let body = body
+        try Thread(named: name) { body() }.detach()
+        while true { pause() }
+    }
+
     /// Reduces the timer slack of the calling thread, so that waits end on time instead of up to 50 µs late.
     public static func reduceTimerSlack() { rast_set_timer_slack(1) }
 

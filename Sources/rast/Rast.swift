@@ -3,7 +3,6 @@ internal import ArgumentParser
 internal import Glibc
 internal import RastCommands
 internal import RastProgram
-internal import RastTLS
 
 @main
 struct Rast: ParsableCommand {
@@ -60,24 +59,14 @@ struct Rast: ParsableCommand {
             var command = try parseAsRoot(arguments)
             try command.run()
         } catch {
+            exitIfFailure(error)
             let code = exitCode(for: error)
-            switch error {
-            case let failure as any CommandFailure:
-                printError(failure.description)
-                Glibc.exit(failure.exitStatus)
-            case let failure as TLSError:
-                printError("\(failure).")
-                Glibc.exit(1)
-            case let exit as ExitCode:
-                Glibc.exit(exit.rawValue)
-            default:
-                if code.isSuccess {
-                    printLine(HelpText.arranged(fullMessage(for: error), for: CommandLine.arguments))
-                    Glibc.exit(0)
-                }
-                printError(oneLine(error))
-                Glibc.exit(code == .validationFailure ? 2 : 1)
+            if code.isSuccess {
+                printLine(HelpText.arranged(fullMessage(for: error), for: CommandLine.arguments))
+                Glibc.exit(0)
             }
+            printError(oneLine(error))
+            Glibc.exit(code == .validationFailure ? 2 : 1)
         }
     }
 

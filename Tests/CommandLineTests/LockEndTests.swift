@@ -98,6 +98,27 @@ extension CLI {
             }
         }
 
+        @Test("the holder does no work on the thread that it was forked with, which could deadlock")
+        func forkedThread() throws {
+            try withCluster(of: 1) { cluster in
+                var lock = try Lock(cluster, ttl: "6s", ignoresTermination: false)
+                defer { lock.process.killNow() }
+                let holder = try lock.holder()
+                func sleeps() throws -> String? {
+                    try String(contentsOfFile: "/proc/\(holder)/task/\(holder)/status", encoding: .utf8)
+                        .components(separatedBy: "\n").first { $0.hasPrefix("voluntary_ctxt_switches") }
+                }
+                func keepAlives() -> String? {
+                    cluster.get(1, "/metrics")?.text.components(separatedBy: "\n")
+                        .first { $0.contains(#"keepalive",status="200""#) }
+                }
+                try #require(Clock.poll(seconds: 20) { keepAlives() != nil })
+                let (before, count) = (try #require(try sleeps()), keepAlives())
+                try #require(Clock.poll(seconds: 20) { keepAlives() != count })
+                #expect(try sleeps() == before)
+            }
+        }
+
         @Test("without a node, the command ends before the lease can have ended")
         func noAnswer() throws {
             try withCluster(of: 1) { cluster in

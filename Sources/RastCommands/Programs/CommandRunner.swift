@@ -1,5 +1,4 @@
 // Runs a user's command for `lock`, `watch`, `exec` and `register`, in the runner's process.
-internal import ArgumentParser
 internal import Glibc
 internal import RastNetwork
 
@@ -27,26 +26,38 @@ final class CommandRunner: Sendable {
     ///   - name: the name of the new process.
     ///   - grace: limits the nanoseconds that the command gets to end if that process is killed.
     ///   - body: starts the command, and returns or throws a ``CommandEnd``.
-    /// - Throws: `ExitCode` or the error of `body`, in the new process.
+    /// - Throws: `SystemError` if a process or thread cannot be started.
     static func run(
         _ options: JobOptions, as name: String, grace: UInt64 = .max,
-        _ body: (CommandRunner) throws -> CommandEnd
+        _ body: @escaping (CommandRunner) throws -> CommandEnd
     ) throws {
         let inherited = InheritedSignals()
         let signals = try Supervisor.startRunner(named: name, grace: min(grace, options.stopTimeout))
-        let runner = try CommandRunner(Job(options, inherited: inherited, signals: signals), options.name)
+        try Thread.replaceForked(named: name) {
+            do {
+                let job = Job(options, inherited: inherited, signals: signals)
+                exit(try CommandRunner(job, options.name).run(body).exitStatus)
+            } catch {
+                exitIfFailure(error)
+                printError("\(error)")
+                exit(1)
+            }
+        }
+    }
+
+    private func run(_ body: (CommandRunner) throws -> CommandEnd) throws -> CommandEnd {
         defer {
             // The kernel kills all processes of a container when process 1 exits.
-            if signals.isSupervisorProcessOne {
-                runner.change { $0.endEverything() }
-                while !runner.job.withLock({ $0.isIdle }) { runner.wait() }
+            if job.withLock({ $0.signals.isSupervisorProcessOne }) {
+                change { $0.endEverything() }
+                while !job.withLock({ $0.isIdle }) { wait() }
             }
         }
         let end: CommandEnd
-        do { end = try body(runner) } catch let thrown as CommandEnd { end = thrown }
-        try runner.checkSupervisor()
-        if case .killed(let signal) = end { runner.change { $0.signals.tellSupervisor(.end(signal)) } }
-        throw ExitCode(end.exitStatus)
+        do { end = try body(self) } catch let thrown as CommandEnd { end = thrown }
+        try checkSupervisor()
+        if case .killed(let signal) = end { change { $0.signals.tellSupervisor(.end(signal)) } }
+        return end
     }
 
     private init(_ job: Job, _ name: String) throws(SystemError) {

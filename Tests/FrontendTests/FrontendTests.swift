@@ -111,6 +111,25 @@ struct FrontendTests {
         #expect(try watcher.streamed().contains(#""key":"a""#))
     }
 
+    @Test("a large event is sent in turns, and not while the node continues the waiting requests")
+    func largeEventInTurns() throws {
+        let node = try LocalNode.leader()
+        let watchers = (0..<3).map { _ in LocalClient(node) }
+        for watcher in watchers { watcher.send("GET /watch?key=a", fields: lines) }
+        let (writer, count) = (MemoryPipe(), 200_000)
+        writer.unread = Array("PUT /kv/a HTTP/1.1\r\nHost: a\r\nContent-Length: \(count)\r\n\r\n".utf8)
+        writer.unread += [UInt8](repeating: 0x78, count: count)
+        for _ in 0..<50 {
+            node.beginIteration(after: .milliseconds(1))
+            let before = watchers.map(\.pipe.written.count)
+            node.frontend.continueDeferred()
+            #expect(watchers.map(\.pipe.written.count) == before)
+            node.notify(of: writer)
+            node.finishIteration()
+        }
+        #expect(watchers.allSatisfy { $0.pipe.written.count > count })
+    }
+
     @Test("a lock goes to the next waiting client, and not to one that has left")
     func lock() throws {
         let node = try LocalNode.leader()

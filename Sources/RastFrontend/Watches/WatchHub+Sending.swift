@@ -149,7 +149,15 @@ extension WatchHub {
         if count <= Self.unsentBytesMax - calls[id].sink.buffer.count || calls[id].sink.isEmpty {
             return true
         }
-        return calls[id].sink.blockedSince == nil && calls.flush(id)
+        return calls[id].sink.blockedSince == nil && flushInTurn(id, &calls)
+    }
+
+    /// Returns whether everything is sent. A large event waits for its turn among large outputs: sent at
+    /// once to many watchers, it would delay all requests behind them.
+    private func flushInTurn(_ id: CallID, _ calls: inout CallTable) -> Bool {
+        if calls[id].sink.largePortions.isEmpty { return calls.flush(id) }
+        calls.sendLater(id)
+        return false
     }
 
     /// A large portion, which may not be encoded yet; nil while there is no memory for it. In both cases the
@@ -211,7 +219,7 @@ extension WatchHub {
             scan.add(subscription)
         }
         if !calls[waiter.id].sink.isEmpty, calls[waiter.id].sink.blockedSince == nil {
-            calls.flush(waiter.id)
+            _ = flushInTurn(waiter.id, &calls)
         }
     }
 

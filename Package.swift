@@ -168,7 +168,7 @@ let package = Package(
                 "RastSnapshot",
                 "RastJournal",
                 "RastNetwork", "RastWire", "RastService", "RastJSON", "RastKeyValue", "RaftCore",
-                "RastTLS", "CRastLinux", .product(name: "ArgumentParser", package: "swift-argument-parser"),
+                "CRastLinux", .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
             ], swiftSettings: common + [unoptimised], plugins: [commitStamp]),
         .executableTarget(

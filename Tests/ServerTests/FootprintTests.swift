@@ -1,4 +1,4 @@
-// What a node leaves on its machine: the permissions of its files, their space, and its memory.
+// A node restricts the permissions of its files, and frees the disk space and memory that it no longer needs.
 import Foundation
 import Testing
 

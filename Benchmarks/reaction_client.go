@@ -215,6 +215,8 @@ func main() {
 		times = spread(nodes)
 	case "fanout", "crowd":
 		times = fanOut(nodes, command == "crowd")
+	case "lockstep":
+		times = lockstep(nodes)
 	case "beside":
 		times = beside(nodes)
 	case "create", "update":

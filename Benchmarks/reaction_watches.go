@@ -89,6 +89,24 @@ func fanOut(nodes []string, hasOwnClients bool) result {
 	})}
 }
 
+// lockstep is fanOut with one client whose next write waits until all watches have the last one. So no store can
+// save messages by delaying events.
+func lockstep(nodes []string) result {
+	client := connect(nodes...)
+	var watches []clientv3.WatchChan
+	for i := 0; i < *count; i++ {
+		watches = append(watches, openWatch(client, "shared"))
+	}
+	return result{Total: cost(func() {
+		for range watches {
+			must(client.Put(ctx, "shared", "v"))
+			for _, responses := range watches {
+				receive(responses, 1)
+			}
+		}
+	})}
+}
+
 // beside measures the same writes without any watch, and with watches of the keys between theirs.
 func beside(nodes []string) result {
 	client := connect(nodes...)

@@ -64,7 +64,7 @@ extension HTTP2Session {
         unsafe append(offered.baseAddress, count)
         unsafe offered = UnsafeBufferPointer(rebasing: offered[count...])
         controlFrames.earn()
-        pings.noteBody()
+        pings.noteBody(bytes: count)
     }
 
     // Frames ----------------------------------------------------------------------------------------------

@@ -128,6 +128,9 @@ internal import RastHTTP
     /// When the answer to a ping must be sent, if no other frames take it along before.
     public var pingAnswerDueAt: UInt64? { pings.deferred?.dueAt }
 
+    /// Whether ``output`` takes that answer along at this time.
+    public func takesPingAnswer(at now: UInt64) -> Bool { !output.isEmpty && pings.followsFrames(at: now) }
+
     /// Appends that answer to ``output``.
     public func answerDeferredPing() {
         guard let payload = pings.deferred.take()?.payload else { return }

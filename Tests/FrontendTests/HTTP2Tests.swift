@@ -203,7 +203,7 @@ struct HTTP2Tests {
         #expect(http.client.goAways.map(\.code) == [11] && http.pipe.hasNodeEnded)
     }
 
-    @Test("a busy connection answers a ping after its next response, or after 25 ms; a quiet one at once")
+    @Test("a busy connection answers a ping with later responses, or after 25 ms; a quiet one at once")
     func pingAnswers() throws {
         let http = LocalHTTP2(try LocalNode.leader())
         var sent: [[UInt8]] = []
@@ -218,6 +218,14 @@ struct HTTP2Tests {
         http.ask("GET", "/livez")
         #expect(!isAnsweredAtOnce())
         http.ask("GET", "/livez")
+        #expect(http.client.answeredPings != sent)
+        http.node.wait(for: .milliseconds(13), step: .milliseconds(13))
+        http.ask("GET", "/livez")
+        #expect(http.client.answeredPings == sent)
+        // The client may have to widen its window for a large response.
+        try LocalClient(http.node).ask("PUT /kv/large", String(repeating: "v", count: 16 << 10))
+        #expect(!isAnsweredAtOnce())
+        http.ask("GET", "/kv/large")
         #expect(http.client.answeredPings == sent)
         #expect(!isAnsweredAtOnce())
         #expect(http.node.frontend.wakeAt <= http.node.host.time + 25_000_000)

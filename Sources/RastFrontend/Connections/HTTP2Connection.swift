@@ -11,9 +11,9 @@ internal import RastService
 final class HTTP2Connections {
     fileprivate(set) var all: [HTTP2Connection] = []
     /// Those with frames for the next flush.
-    var unflushed: [HTTP2Connection] = []
+    @safe @exclusivity(unchecked) var unflushed: [HTTP2Connection] = []
     /// Those that have owed the answer to a ping, with its time limit. Most have sent it since.
-    var pinged: Deque<(name: SlotToken, dueAt: UInt64)> = []
+    @safe @exclusivity(unchecked) var pinged: Deque<(name: SlotToken, dueAt: UInt64)> = []
 
     var wakeAt: UInt64 { pinged.first?.dueAt ?? .max }
 }
@@ -148,7 +148,7 @@ final class HTTP2Connection {
         }
         isUnflushed = false
         if liveness == .mute || liveness == .lingering || liveness == .closed { return }
-        if !session.output.isEmpty { session.answerDeferredPing() }
+        if session.takesPingAnswer(at: calls.now) { session.answerDeferredPing() }
         var frames = exchange(&session.output, with: [])
         sink.buffer.append(whole: frames)
         let result = sink.send()

@@ -177,8 +177,12 @@ extension Raft {
     }
 
     mutating func tickMembership(into out: inout [RaftOutput]) {
-        leadership?.peers.removeAll { peer in
-            if let time = peer.forgetAt { peer.isRemoved && time <= now } else { false }
+        func isForgotten(_ peer: PeerProgress) -> Bool {
+            peer.isRemoved && peer.forgetAt.map { $0 <= now } == true
+        }
+        // The caller shares the peers, so each removal would copy them.
+        if let peers = leadership?.peers, peers.contains(where: isForgotten) {
+            leadership?.peers = peers.filter { !isForgotten($0) }
         }
         guard !membership.rising.isEmpty, leadership?.transfer == nil else { return }
         for id in membership.rising where isCaughtUp(id) && isDiskFull(of: id) != true {

@@ -13,7 +13,8 @@ internal import RastWire
 final class LeaderForwarder {
     /// Calls that were certainly not applied, each with the client's answer if no leader comes in time.
     /// `ledTerm` is the term if it had a leader then. The leader of another term ends the pause.
-    private var held: [(id: CallID, failure: ServiceFailure, retryAt: UInt64, ledTerm: UInt64?)] = []
+    @safe @exclusivity(unchecked) private var held:
+        [(id: CallID, failure: ServiceFailure, retryAt: UInt64, ledTerm: UInt64?)] = []
 
     /// The pause before a request is tried again. A leader that transfers leadership refuses it until then.
     private static let pause: ClosedRange<UInt64> = 5_000_000...40_000_000

@@ -25,6 +25,7 @@ public struct ClusterClient: Sendable {
     private var members: KnownMembers?
     /// Whether the last request has failed, or its last round has reached no node.
     private var isStranded = false
+    private var hasReachedMembers = false
     private var searchesAgainAt = MonotonicTime.now
 
     /// Redirects per attempt. During an election, nodes may redirect to each other.
@@ -36,7 +37,9 @@ public struct ClusterClient: Sendable {
     private static let attemptTimeoutMax: UInt64 = 60_000_000_000
     /// The largest part of an attempt's time that a connection to the target of a redirect may take.
     private static let redirectTimeDivisor: UInt64 = 3
-    private static let searchPause: UInt64 = 4_000_000_000
+    /// The pause after a search in vain is this many times as long as that search, up to the maximum.
+    private static let searchPauseRatio: UInt64 = 16
+    private static let searchPauseMax: UInt64 = 4_000_000_000
     /// Retries of a write stop after 9 minutes, because nodes forget idempotency keys after 10 minutes.
     private static let idempotentRetryMax: UInt64 = 540_000_000_000
 
@@ -147,9 +150,13 @@ public struct ClusterClient: Sendable {
 
     private mutating func turnToMembers(within time: UInt64) {
         guard let members, MonotonicTime.now >= searchesAgainAt else { return }
+        let start = MonotonicTime.now
         endpoints = members.usableEndpoints(within: time)
-        // Behind a tunnel no member answers, and searches would take the time of every request.
-        if endpoints == members.named { searchesAgainAt = MonotonicTime.now.advanced(by: Self.searchPause) }
+        if endpoints != members.named { hasReachedMembers = true }
+        if hasReachedMembers { return }
+        // Behind a tunnel no member ever answers, and searches would take the time of every request.
+        let now = MonotonicTime.now
+        searchesAgainAt = now.advanced(by: min(Self.searchPauseRatio * now.since(start), Self.searchPauseMax))
     }
 
     /// Half of a backoff is random, so that many clients do not retry at the same moment.

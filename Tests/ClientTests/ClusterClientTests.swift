@@ -294,6 +294,26 @@ struct ClusterClientTests {
         }
     }
 
+    @Test("searches again at once for members that have answered before")
+    func returningMembers() throws {
+        try withServer { member in
+            let members = #"[{"id":2,"url":"\#(member.url)"}]"#
+            let status = ScriptedServer.answer(
+                "200 OK", #"{"node":{"id":1,"role":"leader"},"cluster":{"id":"c"},"members":\#(members)}"#)
+            try withServer(status) { server in
+                var client = try client(server.url, seconds: 30)
+                try client.learnMembers()
+                server.stop()
+                member.play([status])
+                #expect(try client.send(read).endpoint.description == member.url)
+                member.play([.silence])
+                #expect(throws: ClientError.self) { try client.send(read, within: 300_000_000) }
+                member.play([.silence, status])
+                #expect(try client.send(read, within: 4_000_000_000).status == 200)
+            }
+        }
+    }
+
     @Test("lists each unreachable endpoint with its reason, and exits with 3")
     func unreachable() throws {
         let (reservation, port) = try ScriptedServer.refusingPort()

@@ -779,7 +779,7 @@ paths:
       description: |
         Only for the nodes of one cluster. The body is lines of JSON with the cluster, the sender, the receiver and the
         term. Requests for another cluster or another receiver have no effect. The response to `propose` contains the
-        complete response of the leader.
+        complete response of the leader. If the request has `"format":5`, a line with the commit index precedes it.
       requestBody:
         required: true
         content:
@@ -801,6 +801,8 @@ paths:
           description: The peer's response.
           content:
             application/http: {}
+            application/x-ndjson:
+              example: "{\"term\":7,\"commit\":12}\nHTTP/1.1 204 No Content\r\n\r\n"
             application/json:
               schema: { type: object }
               examples:

@@ -88,11 +88,16 @@ extension FuzzTarget {
         guard let selector = bytes.first else { return }
         let body = Array(bytes.dropFirst())
         if selector & 1 == 1 {
+            guard let (line, start) = try? CommitLine.read(body.span) else { return }
             var out: [UInt8] = []
+            line?.encode(into: &out)
+            try expect(out == Array(body[..<start]), "a commit index is decoded, and encoded differently")
+            let response = Array(body[start...])
+            out = []
             let status = ResponseWriter(CommonFields(node: 1), ResponseOptions()).append(
-                forwarded: body.span, to: &out)
+                forwarded: response.span, to: &out)
             try expect(status != nil || out.isEmpty, "an invalid response is forwarded")
-            guard let parsed = ForwardedResponse(ByteSlice(body)) else { return }
+            guard let parsed = ForwardedResponse(ByteSlice(response)) else { return }
             try expect(parsed.status == status, "a response is accepted, and cannot be passed on")
             return
         }

@@ -58,6 +58,12 @@ extension Raft {
         }
     }
 
+    /// A node in this term has reported its commit index. It counts as far as the log is known to match.
+    package mutating func learnCommit(_ index: LogIndex, in term: Term, into out: inout [RaftOutput]) {
+        guard term == self.term, leadership == nil else { return }
+        advanceCommit(to: min(index, verified), into: &out)
+    }
+
     /// Periodic work of a leader: heartbeats, check-quorum (thesis §6.2), unanswered appends, transfers that
     /// time out.
     mutating func tickLeader(into out: inout [RaftOutput]) {

@@ -12,6 +12,8 @@ struct DeferredAppends: Sendable {
         var lastComplete: (at: Instant, submittedBytes: Int)?
         /// Until this time, reads or forwarded writes on the peer may wait for new entries.
         var clientsWaitUntil = Instant(nanoseconds: 0)
+        /// Until this time, they may also wait for a commit index that no response carries.
+        var needsCommitUntil = Instant(nanoseconds: 0)
     }
 
     private var peers: [PeerBacklog] = []
@@ -41,16 +43,16 @@ struct DeferredAppends: Sendable {
         deadline = isBusy ? idle.map { $0.since + Self.pause } : nil
     }
 
-    /// Whether this peer gets its entries and the commit index without a delay.
-    func isUrgent(_ peer: NodeID, at now: Instant) -> Bool {
-        !isBusy || peers.contains { $0.id == peer && now < $0.clientsWaitUntil }
+    /// Whether this peer gets a message for a commit index that no append carries.
+    func needsCommit(_ peer: NodeID, at now: Instant) -> Bool {
+        !isBusy || peers.contains { $0.id == peer && now < $0.needsCommitUntil }
     }
 
     /// Whether the entries that consensus offers to this peer wait. It offers them again in each iteration.
     mutating func defers(appendTo peer: NodeID, by delay: Interval, in raft: borrowing Raft) -> Bool {
         // During a transfer, writes wait until the successor has the whole log.
         guard let backlog = peers.first(where: { $0.id == peer }), !backlog.isInQuorum,
-            raft.leadership?.isTransferring == false, !isUrgent(peer, at: raft.now),
+            raft.leadership?.isTransferring == false, isBusy, raft.now >= backlog.clientsWaitUntil,
             let last = backlog.lastComplete, raft.now < last.at + delay,
             submittedBytes - last.submittedBytes <= Self.bytesMax
         else { return false }
@@ -83,8 +85,10 @@ struct DeferredAppends: Sendable {
     }
 
     /// The peer has requested a read index, or forwarded a write. It responds when it has applied that far.
-    mutating func noteClient(on peer: NodeID, until moment: Instant) {
-        if let at = peers.firstIndex(where: { $0.id == peer }) { peers[at].clientsWaitUntil = moment }
+    mutating func noteClient(on peer: NodeID, until moment: Instant, needsCommit: Bool) {
+        guard let at = peers.firstIndex(where: { $0.id == peer }) else { return }
+        peers[at].clientsWaitUntil = moment
+        if needsCommit { peers[at].needsCommitUntil = moment }
     }
 
     mutating func keep(_ members: Membership) { peers.removeAll { !members.contains($0.id) } }

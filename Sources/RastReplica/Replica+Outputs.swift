@@ -14,7 +14,14 @@ extension Replica {
     mutating func announceCommit() {
         guard raft.leadership != nil else { return }
         raft.announceCommit(
-            to: { [appends = leading.appends, now] in appends.isUrgent($0, at: now) }, into: &outputs)
+            to: { [appends = leading.appends, now] in appends.needsCommit($0, at: now) }, into: &outputs)
+        carryOutOutputs()
+    }
+
+    /// Commits as far as the leader's last response to a forwarded request allows (rule 32).
+    mutating func followForwardedCommit() {
+        guard let line = forwardedCommit, line.commit > raft.commit else { return }
+        raft.learnCommit(line.commit, in: line.term, into: &outputs)
         carryOutOutputs()
     }
 
@@ -23,12 +30,12 @@ extension Replica {
         guard !outputs.isEmpty, !isCarryingOut else { return }
         isCarryingOut = true
         defer { isCarryingOut = false }
-        var at = 0
-        while at < outputs.count {
-            carryOut(outputs[at])
-            at += 1
+        while !outputs.isEmpty {
+            var batch = exchange(&outputs, with: exchange(&spareOutputs, with: []))
+            for at in batch.indices { carryOut(batch.span[at]) }
+            batch.removeAll(keepingCapacity: true)
+            spareOutputs = consume batch
         }
-        outputs.removeAll(keepingCapacity: true)
     }
 
     private mutating func carryOut(_ output: RaftOutput) {

@@ -54,9 +54,17 @@ extension Replica {
         }
     }
 
-    /// A client of this peer waits until the peer has applied the next commits (rule 32).
-    public mutating func noteClient(on peer: NodeID) {
-        leading.appends.noteClient(on: peer, until: now + settings.heartbeat)
+    /// A client of this peer waits until the peer has applied the next commits (rule 32). `needsCommit`: no
+    /// response will tell the peer of them.
+    public mutating func noteClient(on peer: NodeID, needsCommit: Bool = true) {
+        leading.appends.noteClient(on: peer, until: now + settings.heartbeat, needsCommit: needsCommit)
+    }
+
+    /// The response to a forwarded request has begun with this line. Responses come in the order of their
+    /// requests, so a later one may have an older line.
+    public mutating func receivedCommit(_ line: CommitLine) {
+        if let last = forwardedCommit, (line.term, line.commit) < (last.term, last.commit) { return }
+        forwardedCommit = line
     }
 
     /// Whether this peer tells its followers of each commit at once, when it leads. Released versions do not.

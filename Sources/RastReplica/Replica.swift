@@ -19,6 +19,8 @@ public struct Replica: Sendable {
     var effects: [Effect] = []
     /// Outputs of consensus that are being carried out.
     var outputs: [RaftOutput] = []
+    /// It is empty, and kept for its memory.
+    var spareOutputs: [RaftOutput] = []
     var isCarryingOut = false
     /// The entries of the append that is being processed.
     var incoming: EntryBlock?
@@ -61,6 +63,8 @@ public struct Replica: Sendable {
     var lastLeader: NodeID?
     /// The last heartbeat and the last append of the current leader. Their connections show that it runs.
     public internal(set) var leaderExchanges: (heartbeat: Exchange?, append: Exchange?)
+    /// The highest one in the leader's responses. Its entries may arrive later, on another connection.
+    var forwardedCommit: CommitLine?
     var nextExpiry = Instant(nanoseconds: 0)
 
     public var progress = ApplyProgress()
@@ -181,6 +185,7 @@ public struct Replica: Sendable {
     public mutating func iterationEnded() {
         let reads = waiting.openGroup.take()
         if isRunning {
+            followForwardedCommit()
             if let reads { step(raft.leadership != nil ? .read(reads) : .requestReadIndex(reads)) }
             proposePastLimitsIfDue()
             if !leading.memberChanges.isEmpty { continueMemberChanges() }

@@ -36,9 +36,10 @@ extension Service {
         // This node's watches may have ended, and would lack the write (rule 43).
         if replica.isClosing { return fail(ticket, .noLeader(.closing)) }
         guard let cluster = replica.cluster else { return notForwarded(ticket, wasSent: false) }
-        let header = ForwardingHeader(
+        var header = ForwardingHeader(
             cluster: cluster, from: node, incarnation: replica.raft.incarnation, to: leader,
             term: replica.raft.term)
+        header.wantsCommit = state.format >= .forwardedCommits
         if forwarding.header != header {
             forwarding = (header, [])
             header.encode(into: &forwarding.line)
@@ -71,9 +72,11 @@ extension Service {
                 refuse(exchange, refusal)
                 return
             }
-            replica.noteClient(on: forwarding.from)
+            replica.noteClient(on: forwarding.from, needsCommit: !forwarding.wantsCommit)
             let request = ByteSlice(bytes, body.range.lowerBound + start..<body.range.upperBound)
-            reply(.forwardedRequest(request, number: exchange.number), to: exchange.connection)
+            reply(
+                .forwardedRequest(request, number: exchange.number, wantsCommit: forwarding.wantsCommit),
+                to: exchange.connection)
         } catch {
             refuse(exchange, .malformed(error.description))
         }

@@ -110,6 +110,7 @@ public struct Service: ~Copyable {
         state.format = replica.usableFormat
         state.followsFirstRelease = state.format == .first && followsFirstRelease
         state.term = replica.raft.term.rawValue
+        state.commit = replica.raft.commit
         if state.cluster == 0 { state.cluster = replica.cluster?.high ?? 0 }
         state.revision = replica.store.revision
         state.historyFloor = replica.store.history.floor

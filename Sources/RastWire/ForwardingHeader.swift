@@ -4,7 +4,7 @@ internal import RastJSON
 
 /// The first line of a `/raft/propose` body:
 /// ```
-/// {"cluster":"32 hex","from":2,"boot":5,"to":1,"term":7}
+/// {"cluster":"32 hex","from":2,"boot":5,"to":1,"term":7,"format":5}
 /// ```
 /// The client's HTTP request follows it. Every ``Envelope`` begins with the same members.
 public struct ForwardingHeader: Hashable, Sendable {
@@ -13,6 +13,8 @@ public struct ForwardingHeader: Hashable, Sendable {
     public let incarnation: Incarnation
     public let to: NodeID
     public let term: Term
+    /// Whether the response is to begin with a ``CommitLine``. The member `format` says so.
+    public var wantsCommit = false
 
     public init(cluster: ClusterID, from: NodeID, incarnation: Incarnation, to: NodeID, term: Term) {
         self.cluster = cluster
@@ -27,7 +29,8 @@ public struct ForwardingHeader: Hashable, Sendable {
         _ bytes: Span<UInt8>
     ) throws(WireError) -> (forwarding: ForwardingHeader, request: Int) {
         var reader = CanonicalReader(0..<bytes.count)
-        let forwarding = try ForwardingHeader(&reader, in: bytes)
+        var forwarding = try ForwardingHeader(&reader, in: bytes)
+        forwarding.wantsCommit = reader.accept(",\"format\":5", in: bytes)
         try reader.expect("}\n", in: bytes)
         return (forwarding, reader.position)
     }
@@ -47,6 +50,7 @@ public struct ForwardingHeader: Hashable, Sendable {
         out.append(",\"boot\":", incarnation.rawValue)
         out.append(",\"to\":", to.rawValue)
         out.append(",\"term\":", term.rawValue)
+        if wantsCommit { out.append(literal: ",\"format\":5") }
         out.append(literal: "}\n")
     }
 }

@@ -15,6 +15,8 @@ import Testing
         "transferLeadership 409 application/problem+json",
         "transferLeadership 504 application/problem+json",
         "snapshot 507 application/problem+json",
+        // No example of a request can have the cluster's random id. ForwardingTests checks this response.
+        "peerCall 200 application/x-ndjson",
     ]
 
     @Test("every example is sent and answered as openapi.yaml says, and no example is missing")

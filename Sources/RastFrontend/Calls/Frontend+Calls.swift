@@ -73,8 +73,8 @@ extension Frontend {
         case .peerResponse(let body, let number):
             respond(to: PeerRequestID(call: id, number: number), body, contentType: "application/json")
         case .peerRefusal(let refusal, let number): refuse(PeerRequestID(call: id, number: number), refusal)
-        case .forwardedRequest(let request, let number):
-            execute(request, for: PeerRequestID(call: id, number: number))
+        case .forwardedRequest(let request, let number, let wantsCommit):
+            execute(request, for: PeerRequestID(call: id, number: number, wantsCommit: wantsCommit))
         case .leaderResponse(let response):
             if calls.forwarder.leaderResponded(response, id, &calls) { deliver(toAPI: reply.result, id) }
         case .notForwarded(let wasSent, let noLeader):

@@ -64,9 +64,14 @@ extension Frontend {
     mutating func respond(to request: PeerRequestID, _ body: [UInt8], contentType: StaticString) {
         var response: [UInt8] = []
         // With space for a proof, so that a large body is not copied once more.
-        response.reserveCapacity(256 + body.count)
+        response.reserveCapacity(320 + body.count)
+        calls.scratch.removeAll(keepingCapacity: true)
+        if request.wantsCommit {
+            CommitLine(term: Term(calls.service.term), commit: calls.service.commit).encode(
+                into: &calls.scratch)
+        }
         ResponseWriter(calls.responses.commonFields, ResponseOptions()).appendPeerResponse(
-            body.span, contentType: contentType, to: &response)
+            body.span, after: calls.scratch, contentType: contentType, to: &response)
         complete(request, status: 200, response)
     }
 
@@ -125,7 +130,9 @@ extension Frontend {
             guard let origin = calls[id].origin else { continue }
             let response = calls[id].sink.buffer.bytes
             calls.close(id)
-            respond(to: origin, response, contentType: "application/http")
+            respond(
+                to: origin, response,
+                contentType: origin.wantsCommit ? "application/x-ndjson" : "application/http")
         }
         calls.schedule.forwardedResponses.removeAll(keepingCapacity: true)
     }

@@ -6,6 +6,8 @@ internal import RastIO
 struct PeerRequestID {
     let call: CallID
     let number: UInt8
+    /// Whether its response begins with the commit index (rule 32).
+    var wantsCommit = false
 }
 
 /// The requests of one peer's connection that are under way.

@@ -47,8 +47,8 @@ public struct PeerExchanges: ~Copyable {
         link % linksPerPeer == PeerLink.Purpose.forwarding.number
     }
 
-    public static func carriesSnapshots(_ link: Int) -> Bool {
-        link % linksPerPeer == PeerLink.Purpose.replica(.snapshots).number
+    public static func carries(_ channel: PeerChannel, on link: Int) -> Bool {
+        link % linksPerPeer == PeerLink.Purpose.replica(channel).number
     }
 
     public init(electionTimeout: Interval, seed: UInt64) {

@@ -73,7 +73,7 @@ public enum ServiceResult: Sendable {
     case peerResponse([UInt8], number: UInt8)
     indirect case peerRefusal(Refusal, number: UInt8)
     /// A peer has forwarded this request of its client, as HTTP: it is to be executed as one of this node's.
-    case forwardedRequest(ByteSlice, number: UInt8)
+    case forwardedRequest(ByteSlice, number: UInt8, wantsCommit: Bool)
 
     /// From these sizes on, another thread writes the response, and so the result is pinned.
     public static let largeBytes = 64 << 10

@@ -22,6 +22,7 @@ public struct ServiceState: Sendable {
     /// A part of the cluster's id, or 0 while it has none, and the current term.
     public internal(set) var cluster: UInt64 = 0
     public internal(set) var term: UInt64 = 0
+    public internal(set) var commit = LogIndex.zero
     public internal(set) var revision = Revision.empty
     /// The history has the events after this revision.
     public internal(set) var historyFloor = Revision.empty

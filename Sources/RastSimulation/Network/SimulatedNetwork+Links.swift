@@ -53,7 +53,8 @@ extension SimulatedNetwork {
 
     /// A chunk of a snapshot that gets no response ends its connection within seconds (rule 16).
     private func checkPatience(of node: SimulatedNode, _ connection: SimulatedConnection) throws(Violation) {
-        guard case .peer(let link) = connection.owner, PeerExchanges.carriesSnapshots(link.attempt.link),
+        guard case .peer(let link) = connection.owner,
+            PeerExchanges.carries(.snapshots, on: link.attempt.link),
             !link.pipe.hasNodeEnded,
             connection.unanswered != nil || !link.pipe.written.isEmpty
                 || !connection.inTransit.isEmpty || !connection.pipe.written.isEmpty
@@ -105,7 +106,7 @@ extension SimulatedNetwork {
         guard isLost(from, to) else { return false }
         if case .peer(let link) = connection.owner {
             // Few packets carry snapshots.
-            let isRare = PeerExchanges.carriesSnapshots(link.attempt.link)
+            let isRare = PeerExchanges.carries(.snapshots, on: link.attempt.link)
             if world.random.happens(isRare ? 500_000 : 50_000) { connection.isStalled = true }
         }
         world.queue.add(event, at: world.after(Self.retransmissionTime))

@@ -210,7 +210,7 @@ final class Machine {
         tick(at: max(min(process.wakeAt.nanoseconds, shutdown.wakeAt(site.now)), site.now + millisecond))
     }
 
-    /// Rule 32. The commit index would mostly arrive before the client could tell.
+    /// Rule 32. The entry would mostly be applied before the client could tell.
     private func checkForwardedResponses(of process: NodeProcess) {
         for index in process.service.replies[0].indices {
             guard case .leaderResponse(let response) = process.service.replies[0][index].result,
@@ -218,6 +218,13 @@ final class Machine {
             else { continue }
             site.fail("promptness: n\(number) acknowledges revision \(revision), and lacks it")
         }
+        // Each response says how far the entries are committed.
+        guard process.service.state.format >= .forwardedCommits, !process.service.hasWaitingRequests,
+            !process.service.hasAppliedOwnWrites, !process.replica.hasUnappliedEntries,
+            let leader = site.machines.compactMap(\.process).first(where: \.leads),
+            process.replica.raft.log.lastIndex >= leader.replica.raft.commit
+        else { return }
+        site.fail("promptness: n\(number) has a forwarded write and its response, and waits for the commit")
     }
 
     private func tick(at moment: UInt64) {

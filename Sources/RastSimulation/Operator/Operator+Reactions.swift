@@ -56,10 +56,12 @@ extension Operator {
         expect("the watches are open") { _ in
             watches.allSatisfy { $0.written.starts(with: "HTTP/1.1 200".utf8) }
         }
-        for _ in 0..<4 {
+        for round in 0..<4 {
             var isDone = false
             then { [self] in
                 let machine = anyMember()
+                // The leader's response then overtakes the entry.
+                if round % 2 == 1 { site.lateAppends = (machine, site.now + 8 * site.latency + millisecond) }
                 if happens(500_000) { writeBurst(at: machine) }
                 write(site.random.draw(1...3), at: machine) { [self] number in
                     site.after(eventTimeMax) { [self] in

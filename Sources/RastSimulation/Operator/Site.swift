@@ -2,6 +2,7 @@
 internal import RaftCore
 internal import RastFrontend
 internal import RastHTTP
+internal import RastReplica
 
 /// A connection of a node or a client to a machine. Bytes stay in their sender's pipe until they arrive.
 final class TCPConnection {
@@ -45,6 +46,8 @@ final class Site {
     var proxyErrors: UInt64 = 0
     /// Whether the cluster has no fault, so that every node must keep up with the leader.
     var isPrompt = false
+    /// Appends to this machine arrive no earlier than this.
+    var lateAppends: (machine: Machine, until: UInt64)?
     /// Decides whether a connection from one running machine to another fails.
     var dialFailure: (_ from: Machine, _ to: Machine) -> DialFailure? = { _, _ in nil }
 
@@ -203,6 +206,11 @@ final class Site {
             return after(SimulatedNetwork.retransmissionTime) { [self] in
                 deliver(count, from: end, connection)
             }
+        }
+        if let (machine, until) = lateAppends, now < until, connection.acceptor === machine,
+            let link = connection.link, PeerExchanges.carries(.appends, on: link)
+        {
+            return after(until - now) { [self] in deliver(count, from: end, connection) }
         }
         let (source, sink) = (connection.ends[end], connection.ends[1 - end])
         let wasFull = source.written.count >= source.capacity

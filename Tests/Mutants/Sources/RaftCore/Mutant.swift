@@ -350,6 +350,10 @@ public enum Mutant: String, CaseIterable, Sendable {
     case pauseNotNoticed
     /// A follower answers a forwarded write before it has applied it (rule 32).
     case respondsBeforeApplying
+    /// A follower ignores the commit index in the response to a forwarded request (rule 32).
+    case forwardedCommitIgnored
+    /// A follower takes that index for entries that no append of this term has verified (rule 16).
+    case forwardedCommitUnverified
     /// A peer that refuses connections still counts as reachable (rule 16).
     case endedPeerReachable
     /// A leader stops without a transfer of leadership (rule 43).

@@ -30,9 +30,10 @@ struct ForwardedResponseTests {
         #expect(parse("200 OK", "", #"{"code":"no_leader"}"#)?.cause == nil)
     }
 
-    @Test("an interim response, and bytes without a complete head, are refused")
+    @Test("an interim response, another version, and bytes without a complete head, are refused")
     func invalid() {
         #expect(parse("100 Continue") == nil)
+        #expect(ForwardedResponse(ByteSlice(Array("HTTP/1.8 200 OK\r\n\r\n".utf8))) == nil)
         #expect(ForwardedResponse(ByteSlice(Array("HTTP/1.1 200 OK\r\n".utf8))) == nil)
     }
 }

@@ -17,13 +17,13 @@ public struct ForwardedResponse: Sendable {
     /// The status of a gRPC call that has failed.
     public let grpcError: EtcdError?
 
-    /// Returns nil if the bytes are no final HTTP response.
+    /// Returns nil if the bytes are no final response of HTTP/1.1, the only version that can be passed on.
     public init?(_ bytes: ByteSlice) {
         let all = bytes.bytes
         let span = all.span.extracting(bytes.range)
         var parser = ResponseParser()
         guard case .head(let head)? = try? parser.parse(span, limits: HeadLimits()), !head.isInterim,
-            !head.isVersion10
+            span.begins(with: "HTTP/1.1 ")
         else { return nil }
         self.bytes = bytes
         headBytes = head.count

@@ -18,6 +18,13 @@ extension Raft {
         electionDeadline = now + Interval(nanoseconds: drawn)
     }
 
+    /// The time of the next campaign, unless a leader is heard before; nil for a leader.
+    ///
+    /// A tick is due at this time. A later tick may be caused by a rival's pre-vote, and then both campaign.
+    package var campaignDeadline: Instant? {
+        leadership == nil ? max(electionDeadline, campaignsFrom) : nil
+    }
+
     var mayCampaign: Bool {
         votingStatus == .healthy && isStateTrusted && term.rawValue < maxSafeInteger
             && (membership.isVoter(id) || isVoterUntilCommit)

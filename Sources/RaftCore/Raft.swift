@@ -258,7 +258,7 @@ public struct Raft: Sendable {
         expireReadIndexRequests(into: &out)
         if leadership != nil {
             tickLeader(into: &out)
-        } else if self.now >= max(electionDeadline, campaignsFrom) {
+        } else if let campaignDeadline, self.now >= campaignDeadline {
             campaign(into: &out)
         } else {
             tickSuccession(into: &out)

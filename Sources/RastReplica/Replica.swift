@@ -206,6 +206,9 @@ public struct Replica: Sendable {
     /// The time by which an iteration must end, so that peers get deferred appends and commits.
     public var appendDeadline: Instant? { leading.appends.deadline }
 
+    /// The time by which an iteration must begin, so that a follower campaigns before its rivals (rule 17).
+    public var campaignDeadline: Instant? { isRunning ? raft.campaignDeadline : nil }
+
     /// Moves the effects into `taken`, which must be empty. Its capacity is reused for later effects.
     public mutating func takeEffects(into taken: inout [Effect]) {
         precondition(taken.isEmpty)

@@ -86,6 +86,7 @@ public struct Service: ~Copyable {
         var moment = now + Interval(nanoseconds: replica.hasWaiting ? 10_000_000 : idle)
         if let next = replica.raft.readRoundDeadline { moment = min(moment, next) }
         if let next = replica.raft.successionDeadline { moment = min(moment, next) }
+        if let next = replica.campaignDeadline { moment = min(moment, next) }
         if let next = replica.appendDeadline { moment = min(moment, next) }
         if let early = earlyResponses.first { moment = min(moment, early.deadline) }
         if let next = journal.wakeAt { moment = min(moment, next) }

@@ -155,6 +155,7 @@ final class Machine {
     /// Runs one iteration with this event, and those that the disk causes.
     func iterate(_ event: (NodeProcess) -> Void) {
         guard let process else { return }
+        checkElectionTimer(of: process)
         process.beginIteration(at: site.clock)
         process.exchanges.beginIteration(for: &process.service)
         event(process)
@@ -208,6 +209,14 @@ final class Machine {
         for connection in connections { site.transmit(connection) }
         connections.removeAll { $0.isOver }
         tick(at: max(min(process.wakeAt.nanoseconds, shutdown.wakeAt(site.now)), site.now + millisecond))
+    }
+
+    /// Rule 17. Followers that notice their timeouts late campaign together, and split the votes.
+    private func checkElectionTimer(of process: NodeProcess) {
+        guard let deadline = process.replica.campaignDeadline else { return }
+        let due = max(deadline, process.replica.time).nanoseconds
+        guard site.now - min(due, site.now) > millisecond else { return }
+        site.fail("promptness: n\(number) notices its election timeout \((site.now - due) / 1_000) µs late")
     }
 
     /// Rule 32. The entry would mostly be applied before the client could tell.

@@ -47,6 +47,10 @@ struct Instructions {
         }
         try count("PUT, parsed only", .leader, &cluster, put) { try $0.parse($1) }
         try count("GET, parsed only", .leader, &cluster, get) { try $0.parse($1) }
+        cluster.addReaders()
+        try count("PUT, on the leader, alone, followers read", .leader, &cluster, size: 1, put) {
+            try $0.serve($1, expecting: "HTTP/1.1 200")
+        }
         try countSteps()
     }
 

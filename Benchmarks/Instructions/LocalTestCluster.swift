@@ -41,6 +41,9 @@ struct LocalTestCluster {
         return try body(members[index])
     }
 
+    /// Has the leader send each entry and each commit index at once, as in a quiet cluster (rule 32).
+    func addReaders() { for member in members { member.service.replica.noteLocalRead(namesRevision: true) } }
+
     /// Advances the time until a leader has begun its term.
     mutating func elect() throws {
         for _ in 0..<2_000 {

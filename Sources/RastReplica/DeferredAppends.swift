@@ -7,10 +7,14 @@ struct DeferredAppends: Sendable {
         let id: NodeID
         /// The peer had the entries of the last commit when they were committed.
         var isInQuorum = true
+        /// Its last acknowledgement has not ruled out watchers and local reads.
+        var hasReaders = true
         /// When the peer was last sent the end of the log, and ``submittedBytes`` at that time. Nil while it
         /// catches up.
         var lastComplete: (at: Instant, submittedBytes: Int)?
-        /// Until this time, reads or forwarded writes on the peer may wait for new entries.
+        /// The writes that the peer has forwarded are entries up to here. Its clients wait for them.
+        var awaitedIndex = LogIndex.zero
+        /// Until this time, reads and watches of its clients may wait for new entries.
         var clientsWaitUntil = Instant(nanoseconds: 0)
         /// Until this time, they may also wait for a commit index that no response carries.
         var needsCommitUntil = Instant(nanoseconds: 0)
@@ -21,39 +25,40 @@ struct DeferredAppends: Sendable {
     var submittedBytes = 0
     /// The earliest time at which a deferred append or commit index is due.
     private(set) var deadline: Instant?
-    /// Whether entries have followed each other without a pause for long enough that more are likely.
-    private(set) var isBusy = false
-    /// The end of the log at the last pause, or at the first commit of the term.
-    private var burstStart: LogIndex?
-    /// The last commit, if it has left no entry uncommitted and may be the beginning of a pause.
-    private var idle: (since: Instant, commit: LogIndex)?
+    /// Peers learn of the last commit of a burst after its pause. So those with readers have a shorter one.
+    private var denseBurst = EntryBurst(pause: .milliseconds(1))
+    private var sparseBurst = EntryBurst(pause: .milliseconds(10))
 
     /// Larger appends do not wait, because their bytes cost more than their message and their sync.
     private static let bytesMax = 256 << 10
-    /// A leader is busy after more entries than this without a pause.
-    private static let burstEntriesMax: UInt64 = 16
-    /// The time without a new entry that ends a burst. Followers learn of its last commit this much later.
-    private static let pause = Interval.milliseconds(1)
 
     /// Decides whether the leader is busy, before the appends of an iteration are offered.
     mutating func review(_ raft: borrowing Raft) {
-        if let (since, commit) = idle, raft.now - since >= Self.pause { (burstStart, idle) = (commit, nil) }
-        if raft.commit < raft.log.lastIndex { idle = nil }
-        isBusy = burstStart.map { raft.log.lastIndex > $0 + Self.burstEntriesMax } ?? false
-        deadline = isBusy ? idle.map { $0.since + Self.pause } : nil
+        let last = raft.log.lastIndex
+        for at in peers.indices where peers[at].awaitedIndex > last { peers[at].awaitedIndex = last }
+        denseBurst.review(raft)
+        sparseBurst.review(raft)
+        deadline = denseBurst.end ?? (peers.allSatisfy(\.hasReaders) ? nil : sparseBurst.end)
+    }
+
+    private func isBusy(for peer: PeerBacklog?) -> Bool {
+        peer?.hasReaders == false ? sparseBurst.isLong : denseBurst.isLong
     }
 
     /// Whether this peer gets a message for a commit index that no append carries.
     func needsCommit(_ peer: NodeID, at now: Instant) -> Bool {
-        !isBusy || peers.contains { $0.id == peer && now < $0.needsCommitUntil }
+        let backlog = peers.first { $0.id == peer }
+        return !isBusy(for: backlog) || backlog.map { now < $0.needsCommitUntil } == true
     }
 
     /// Whether the entries that consensus offers to this peer wait. It offers them again in each iteration.
-    mutating func defers(appendTo peer: NodeID, by delay: Interval, in raft: borrowing Raft) -> Bool {
+    mutating func defers(
+        appendTo peer: NodeID, after sent: LogIndex, by delay: Interval, in raft: borrowing Raft
+    ) -> Bool {
         // During a transfer, writes wait until the successor has the whole log.
         guard let backlog = peers.first(where: { $0.id == peer }), !backlog.isInQuorum,
-            raft.leadership?.isTransferring == false, isBusy, raft.now >= backlog.clientsWaitUntil,
-            let last = backlog.lastComplete, raft.now < last.at + delay,
+            raft.leadership?.isTransferring == false, isBusy(for: backlog), sent >= backlog.awaitedIndex,
+            raft.now >= backlog.clientsWaitUntil, let last = backlog.lastComplete, raft.now < last.at + delay,
             submittedBytes - last.submittedBytes <= Self.bytesMax
         else { return false }
         // The members that made the last commit must be a quorum of the present configuration.
@@ -75,8 +80,8 @@ struct DeferredAppends: Sendable {
     /// The peers that have just committed `index` get the next batches at once.
     mutating func noteCommit(_ index: LogIndex, in raft: borrowing Raft) {
         guard let progress = raft.leadership?.peers, !progress.isEmpty else { return }
-        burstStart = burstStart ?? index
-        idle = index == raft.log.lastIndex ? (raft.now, index) : nil
+        denseBurst.noteCommit(index, in: raft)
+        sparseBurst.noteCommit(index, in: raft)
         for at in peers.indices {
             let id = peers[at].id
             let hasEntries = progress.contains { $0.id == id && $0.match >= index }
@@ -87,9 +92,45 @@ struct DeferredAppends: Sendable {
     /// The peer has requested a read index, or forwarded a write. It responds when it has applied that far.
     mutating func noteClient(on peer: NodeID, until moment: Instant, needsCommit: Bool) {
         guard let at = peers.firstIndex(where: { $0.id == peer }) else { return }
-        peers[at].clientsWaitUntil = moment
+        // A write has no entry yet. The next review lowers this to the end of the log.
+        peers[at].awaitedIndex = LogIndex(maxSafeInteger)
+        if needsCommit || peers[at].hasReaders { peers[at].clientsWaitUntil = moment }
         if needsCommit { peers[at].needsCommitUntil = moment }
     }
 
+    mutating func noteAcknowledgement(by peer: NodeID, hasReaders: Bool) {
+        if let at = peers.firstIndex(where: { $0.id == peer }) { peers[at].hasReaders = hasReaders }
+    }
+
     mutating func keep(_ members: Membership) { peers.removeAll { !members.contains($0.id) } }
+}
+
+/// The entries that have followed each other since the last pause.
+private struct EntryBurst: Sendable {
+    /// The time without an uncommitted entry that ends a burst.
+    private let pause: Interval
+    /// Whether it has so many entries that more are likely.
+    private(set) var isLong = false
+    /// The end of the log at the last pause, or at the first commit of the term.
+    private var start: LogIndex?
+    /// The last commit, if it has left no entry uncommitted and may be the beginning of a pause.
+    private var idle: (since: Instant, commit: LogIndex)?
+
+    private static let shortEntriesMax: UInt64 = 16
+
+    init(pause: Interval) { self.pause = pause }
+
+    /// When a long burst ends, unless another entry comes.
+    var end: Instant? { isLong ? idle.map { $0.since + pause } : nil }
+
+    mutating func review(_ raft: borrowing Raft) {
+        if let (since, commit) = idle, raft.now - since >= pause { (start, idle) = (commit, nil) }
+        if raft.commit < raft.log.lastIndex { idle = nil }
+        isLong = start.map { raft.log.lastIndex > $0 + Self.shortEntriesMax } ?? false
+    }
+
+    mutating func noteCommit(_ index: LogIndex, in raft: borrowing Raft) {
+        start = start ?? index
+        idle = index == raft.log.lastIndex ? (raft.now, index) : nil
+    }
 }

@@ -157,7 +157,9 @@ extension Replica {
     }
 
     private mutating func replicate(to peer: NodeID, after: EntryID, through: LogIndex) {
-        if let delay = settings.appendDelay, leading.appends.defers(appendTo: peer, by: delay, in: raft) {
+        if let delay = settings.appendDelay,
+            leading.appends.defers(appendTo: peer, after: after.index, by: delay, in: raft)
+        {
             return
         }
         // An append may describe at most `runsMax` terms. This many entries can never have more.
@@ -224,7 +226,9 @@ extension Replica {
         if case .heard = message.body {
             hashExchange = verifier.answer(isDiverged: stateIntegrity == .diverged)
         }
-        Envelope(cluster: cluster, message: message, hashExchange: hashExchange).encode(into: &bytes)
+        var envelope = Envelope(cluster: cluster, message: message, hashExchange: hashExchange)
+        envelope.lacksReaders = formats.ofLeader >= .reportedReaders && !hasReaders
+        envelope.encode(into: &bytes)
         effects.append(.answer(exchange, bytes))
     }
 

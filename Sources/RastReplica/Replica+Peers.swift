@@ -60,6 +60,15 @@ extension Replica {
         leading.appends.noteClient(on: peer, until: now + settings.heartbeat, needsCommit: needsCommit)
     }
 
+    /// A client reads this node's state without asking the leader, and is likely to do so again (rule 32).
+    /// A read that names a revision counts for longer, because it would wait for deferred entries.
+    public mutating func noteLocalRead(namesRevision: Bool) {
+        readersStayUntil = max(readersStayUntil, now + .milliseconds(namesRevision ? 60_000 : 1_000))
+    }
+
+    /// Whether a client could notice that this node learns of a commit late.
+    var hasReaders: Bool { progress.keepsEvents || now < readersStayUntil }
+
     /// The response to a forwarded request has begun with this line. Responses come in the order of their
     /// requests, so a later one may have an older line.
     public mutating func receivedCommit(_ line: CommitLine) {
@@ -126,6 +135,9 @@ extension Replica {
             }
             // An address that answers heartbeats or votes stays, even if an `announce` is lost.
             if route != .append, let at = contacts.position(of: peer) { contacts.all[at].answered() }
+            if route == .append {
+                leading.appends.noteAcknowledgement(by: peer, hasReaders: !envelope.lacksReaders)
+            }
             step(.received(envelope.message, exchange: Exchange(0)))
             if case .heard = envelope.message.body, raft.role == .leader, envelope.message.term == raft.term,
                 let index = leading.hashCheck.received(

@@ -65,6 +65,8 @@ public struct Replica: Sendable {
     public internal(set) var leaderExchanges: (heartbeat: Exchange?, append: Exchange?)
     /// The highest one in the leader's responses. Its entries may arrive later, on another connection.
     var forwardedCommit: CommitLine?
+    /// Until this time, the last local read counts for ``hasReaders``.
+    var readersStayUntil = Instant(nanoseconds: 0)
     var nextExpiry = Instant(nanoseconds: 0)
 
     public var progress = ApplyProgress()

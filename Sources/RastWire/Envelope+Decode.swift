@@ -91,12 +91,14 @@ extension Envelope {
         let head = try ForwardingHeader(&reader, in: bytes)
         let body: Message.Body
         var hashExchange: StateHashExchange?
+        var lacksReaders = false
         switch route {
         case .hello, .announce, .join:
             throw WireError(offset: 0, problem: .syntax)
         case .append:
             if reader.accept(",\"match\":", in: bytes) {
                 body = .appended(match: LogIndex(try reader.number(in: bytes)))
+                lacksReaders = reader.accept(",\"readers\":false", in: bytes)
             } else if reader.accept(",\"full\":", in: bytes) {
                 body = .full(last: try reader.entryID("", in: bytes))
             } else {
@@ -124,7 +126,9 @@ extension Envelope {
                 snapshot: snapshot, next: next, isInstalled: try reader.boolean(",\"installed\":", in: bytes))
         }
         try reader.endMessage(in: bytes)
-        return head.envelope(body, hashExchange)
+        var envelope = head.envelope(body, hashExchange)
+        envelope.lacksReaders = lacksReaders
+        return envelope
     }
 
     /// Reads the rest of an append's header. Terms must not decrease, and must not exceed the sender's term.

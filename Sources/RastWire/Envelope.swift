@@ -15,6 +15,9 @@ public struct Envelope: Hashable, Sendable {
     public var leaderCommit: LogIndex?
     /// In a heartbeat from format 4 on: the leader's writes do not commit (rule 37).
     public var isStalled = false
+    /// In an acknowledgement of entries from format 5 on: no client watches or reads the sender's state
+    /// (rule 32).
+    public var lacksReaders = false
 
     /// The maximum number of entries in an append.
     public static let entriesMax: UInt64 = 1_000_000
@@ -53,6 +56,7 @@ public struct Envelope: Hashable, Sendable {
         message.body.encode(into: &out)
         switch message.body {
         case .heartbeat, .heard: hashExchange?.encode(into: &out)
+        case .appended where lacksReaders: out.append(literal: ",\"readers\":false")
         default: break
         }
         if format > .first {

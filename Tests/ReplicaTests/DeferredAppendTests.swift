@@ -94,6 +94,86 @@ import Testing
         }
     }
 
+    /// A leader that has taken a write every 2 ms, and then one more. Peer 2 has made the commits.
+    private func pacedLeader(withReadersAt readers: UInt64?) -> Member {
+        var member = leader(fastest: 2)
+        for ticket: UInt64 in 2...4 {
+            member.milliseconds += 2
+            member.replica.tick(member.now)
+            member.endIteration()
+            _ = member.takeEffects()
+            member.put("k", "v", ticket: ticket)
+            for peer: UInt64 in [2, 3] where peer == 2 || ticket == 2 || peer == readers {
+                member.acknowledge(by: peer, lacksReaders: peer != readers)
+            }
+        }
+        return member
+    }
+
+    @Test("peers without readers get their entries and the commit index only after a pause of 10 ms")
+    func withoutReaders() throws {
+        var member = pacedLeader(withReadersAt: nil)
+        #expect(member.effects.answers(to: 4) == ["written"])
+        #expect(try commits(member, to: 2) == [] && appends(member, to: 3) == [])
+        #expect(member.replica.appendDeadline == member.later(10))
+        member.advance(10)
+        #expect(try commits(member, to: 2) == [member.replica.raft.commit])
+        #expect(try appends(member, to: 3) == [2])
+        #expect(member.replica.appendDeadline == nil)
+    }
+
+    @Test("short pauses delay nothing for a peer with readers", arguments: [2, 3] as [UInt64])
+    func withReaders(peer: UInt64) throws {
+        let member = pacedLeader(withReadersAt: peer)
+        #expect(try appends(member, to: peer) == [1])
+        #expect(try commits(member, to: peer) == [member.replica.raft.commit])
+    }
+
+    @Test("a peer without readers gets the write that it has forwarded at once, and no later one")
+    func forwardingWithoutReaders() throws {
+        var member = pacedLeader(withReadersAt: nil)
+        member.replica.noteClient(on: NodeID(3), needsCommit: false)
+        member.put("k", "v", ticket: 5)
+        #expect(try appends(member, to: 3) == [3])
+        member.acknowledge(by: 2, lacksReaders: true)
+        member.put("k", "v", ticket: 6)
+        #expect(try appends(member, to: 3) == [3])
+    }
+
+    /// Whether a follower acknowledges an empty append of this format as one without readers.
+    private func lacksReaders(_ member: inout Member, format: UInt64 = 5) throws -> Bool? {
+        for _ in 0..<2 {
+            _ = member.takeEffects()
+            member.request(by: 1, term: 1, append(after: 0, of: 0), format: FormatVersion(format))
+        }
+        for case .answer(_, let bytes) in member.effects {
+            return try Envelope.answer(.append, bytes.span).lacksReaders
+        }
+        return nil
+    }
+
+    @Test(
+        "a follower has readers while it has watchers, and for a time after a local read",
+        arguments: [(false, 1_000), (true, 60_000)] as [(Bool, UInt64)])
+    func readers(namesRevision: Bool, milliseconds: UInt64) throws {
+        var member = Member(2, of: [1, 2, 3])
+        #expect(try lacksReaders(&member) == true)
+        member.replica.progress.keepsEvents = true
+        #expect(try lacksReaders(&member) == false)
+        member.replica.progress.keepsEvents = false
+        member.replica.noteLocalRead(namesRevision: namesRevision)
+        member.advance(milliseconds - 10)
+        #expect(try lacksReaders(&member) == false)
+        member.advance(10)
+        #expect(try lacksReaders(&member) == true)
+    }
+
+    @Test("a leader of format 4 is told nothing about readers, because it would refuse that")
+    func readersBeforeFormat5() throws {
+        var member = Member(2, of: [1, 2, 3])
+        #expect(try lacksReaders(&member, format: 4) == false)
+    }
+
     @Test("a peer that forwards writes gets each batch and each commit index")
     func forwarding() throws {
         var member = leader(fastest: 2)

@@ -15,7 +15,7 @@ struct Member {
     var effects: [Effect] = []
     /// Whether disk operations complete at once.
     var hasQuickDisk = true
-    private var milliseconds: UInt64 = 1
+    var milliseconds: UInt64 = 1
     private var exchanges: UInt64 = 1_000
 
     /// Creates a member. With `known`, it already belongs to `cluster` and has voted.
@@ -95,13 +95,15 @@ struct Member {
     /// Sends a request of a peer. Returns the id of the exchange.
     @discardableResult
     mutating func request(
-        by peer: UInt64, term: UInt64, _ body: Message.Body, lines: [UInt8] = []
+        by peer: UInt64, term: UInt64, _ body: Message.Body, lines: [UInt8] = [],
+        format: FormatVersion = .first
     ) -> Exchange {
         exchanges += 1
-        let envelope = Envelope(
+        var envelope = Envelope(
             cluster: cluster,
             message: Message(
                 from: NodeID(peer), to: id, incarnation: Incarnation(1), term: Term(term), body: body))
+        envelope.format = format
         var bytes: [UInt8] = []
         envelope.encode(into: &bytes)
         bytes += lines
@@ -110,11 +112,12 @@ struct Member {
         return Exchange(exchanges)
     }
 
-    mutating func response(by peer: UInt64, term: UInt64, _ body: Message.Body) {
-        let envelope = Envelope(
+    mutating func response(by peer: UInt64, term: UInt64, _ body: Message.Body, lacksReaders: Bool = false) {
+        var envelope = Envelope(
             cluster: cluster,
             message: Message(
                 from: NodeID(peer), to: id, incarnation: Incarnation(1), term: Term(term), body: body))
+        envelope.lacksReaders = lacksReaders
         var bytes: [UInt8] = []
         envelope.encode(into: &bytes)
         replica.receivedResponse(from: NodeID(peer), route: envelope.route, body: bytes.span)
@@ -142,8 +145,10 @@ struct Member {
     }
 
     /// A peer acknowledges all entries, so that they are committed.
-    mutating func acknowledge(by peer: UInt64 = 2) {
-        response(by: peer, term: replica.raft.term.rawValue, .appended(match: replica.raft.log.lastIndex))
+    mutating func acknowledge(by peer: UInt64 = 2, lacksReaders: Bool = false) {
+        response(
+            by: peer, term: replica.raft.term.rawValue, .appended(match: replica.raft.log.lastIndex),
+            lacksReaders: lacksReaders)
     }
 
     // Clients -----------------------------------------------------------------------------------------------

@@ -15,6 +15,10 @@ struct LiveFeed {
     /// The topics with events for the next round, and the size of these events.
     private var touched: [Topic] = []
     private var touchedBytes = 0
+    /// The touched topics that wait for their ``RoundSpacing``, and when the first of them is due. While
+    /// there are any, ``touchedBytes`` keeps growing, so that it covers their events.
+    private var spaced: [Topic] = []
+    private var spacedUntil = UInt64.max
     /// The topics of the present round, each with the position that all its subscribers reach in it.
     private var round: [(topic: Topic, end: Int)] = []
     private var roundBytes = 0
@@ -51,9 +55,12 @@ struct LiveFeed {
     }
 
     /// Passes on the events of the queue, up to a gap.
-    mutating func match(_ index: TopicIndex) {
+    mutating func match(_ index: TopicIndex, at now: UInt64) {
         while let event = queue.first, event.revision <= served.next, match(event, index) { dropFirst() }
         effortLeft = Self.effortMax
+        guard !spaced.isEmpty, now >= spacedUntil || isFull else { return }
+        touched += exchange(&spaced, with: [])
+        spacedUntil = .max
     }
 
     /// Passes on the events of a gap, which the history must have.
@@ -100,17 +107,8 @@ struct LiveFeed {
     var roundLength: Int { turns.count }
 
     /// The next subscriber that may lack events; nil after each round. It may have stopped being live.
-    mutating func nextTurn() -> Subscription? {
-        if round.isEmpty {
-            for topic in touched {
-                topic.isTouched = false
-                round.append((topic, topic.end))
-                turns += topic.live.all
-            }
-            turnCount += turns.count
-            touched.removeAll(keepingCapacity: true)
-            roundBytes = exchange(&touchedBytes, with: 0)
-        }
+    mutating func nextTurn(at now: UInt64) -> Subscription? {
+        if round.isEmpty { beginRound(at: now) }
         if turnsTaken < turns.count {
             turnsTaken += 1
             return turns[turnsTaken - 1]
@@ -126,8 +124,27 @@ struct LiveFeed {
         return nil
     }
 
+    private mutating func beginRound(at now: UInt64) {
+        for topic in touched {
+            if now < topic.spacing.dueAt, !isFull {
+                spaced.append(topic)
+                spacedUntil = min(spacedUntil, topic.spacing.dueAt)
+                continue
+            }
+            topic.isTouched = false
+            topic.spacing.noteRound(
+                at: now, subscribers: topic.live.all.count,
+                hasSeveralRevisions: topic.events.first?.id.revision != topic.events.last?.id.revision)
+            round.append((topic, topic.end))
+            turns += topic.live.all
+        }
+        turnCount += turns.count
+        touched.removeAll(keepingCapacity: true)
+        if spaced.isEmpty { roundBytes = exchange(&touchedBytes, with: 0) }
+    }
+
     /// When the next turns are due though nothing else happens.
-    var serveAt: UInt64 { hasTurns ? repaidAt - min(repaidAt, Self.aheadTime) : .max }
+    var serveAt: UInt64 { hasTurns ? repaidAt - min(repaidAt, Self.aheadTime) : spacedUntil }
 
     /// A slice took this much processor time: the turns pause until that is made up for.
     ///
@@ -148,7 +165,7 @@ struct LiveFeed {
     /// Turns take one part in this many of the loop's time. If a round would take longer than `roundTime`,
     /// they take more, up to one half.
     private static let timeParts: UInt64 = 5
-    private static let roundTime: UInt64 = 12_000_000
+    static let roundTime: UInt64 = 12_000_000
     /// Turns may begin this long before the last slice is made up for, so that a single event is not delayed.
     private static let aheadTime: UInt64 = 10_000_000
 }

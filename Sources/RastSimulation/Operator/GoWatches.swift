@@ -10,7 +10,7 @@ final class GoWatches {
     private struct Observation {
         let generation: Int
         /// Its revision and its number of turns when it was first seen.
-        let start: (revision: Revision, turns: Int)
+        var start: (revision: Revision, turns: Int)
         var historyFloor = Revision.empty
         var leaderlessSince: UInt64?
         /// When it had last been without a leader for nearly 3 s.
@@ -46,6 +46,7 @@ final class GoWatches {
                 $0.generation == machine.generation ? $0 : nil
             }
             var seen = earlier ?? Observation(generation: machine.generation, start: (state.revision, turns))
+            if site.crowded === machine { seen.start = (state.revision, turns) }
             seen.historyFloor = state.historyFloor
             seen.leaderlessSince = state.hasLeader || state.isRemoved ? nil : seen.leaderlessSince ?? site.now
             if site.now >= (seen.leaderlessSince ?? site.now) + 2_700 * millisecond {

@@ -7,16 +7,23 @@ internal import RastService
 extension Operator {
     /// From the response to a write until every watcher has its event: a pause of the leader, a deferred
     /// append, its acknowledgement and the commit index. Each may wait for an earlier message, or a timer.
-    private var eventTimeMax: UInt64 { 8 * site.latency + 5 * millisecond }
+    var eventTimeMax: UInt64 { 8 * site.latency + 5 * millisecond }
     /// From the leader's end until a write is acknowledged: a dozen round trips, with those for new
     /// connections.
     private var failoverTimeMax: UInt64 { 32 * site.latency + 5 * millisecond }
 
     func checkReactions() {
         let proxyErrors = exchange(&site.proxyErrors, with: 0)
+        checker.pauseWatches()
+        let watched = anyMember()
+        let watch = checker.open("/watch?prefix=w", at: watched)
         // Links may still pause after their attempts to reach a node that had not started.
-        wait(1_000...1_100)
+        wait(1_100...1_200)
+        checkPacedWrites(under: watch, at: watched)
+        then { [checker] in checker.resumeWatches() }
         checkEvents()
+        // Longer message delays would hide the pauses between events.
+        if site.latency < 700_000 { then { [self] in checkCrowdedStream() } }
         if plan.faults.contains(.leaderSuspected) { then { [self] in misleadFollowers() } }
         if plan.faults.contains(.processKilled) { then { [self] in killLeader() } }
         if plan.faults.contains(.partitioned) {
@@ -33,10 +40,23 @@ extension Operator {
             guard status == 200 || status == 201 else {
                 return site.fail("promptness: n\(machine.number) answers w\(number) with \(status ?? 0)")
             }
-            if machine.process?.replica.store.record(Array("w\(number)".utf8).span) == nil {
+            if !machine.has(write: number) {
                 site.fail("promptness: n\(machine.number) has acknowledged w\(number), and lacks it")
             }
             if count > 1 { write(count - 1, at: machine, onEnd) } else { onEnd(number) }
+        }
+    }
+
+    /// Writes through changing nodes, with a pause after each response. No write may wait for a timer.
+    private func write(_ count: UInt64, pausing pause: UInt64, _ onEnd: @escaping (Int) -> Void) {
+        let (machine, began) = (anyMember(), site.now)
+        write(1, at: machine) { [self] number in
+            let time = site.now - began
+            if time > 4 * site.latency + eventTimeMax {
+                site.fail("promptness: w\(number) takes \(time / 1_000) µs at n\(machine.number)")
+            }
+            guard count > 1 else { return onEnd(number) }
+            site.after(pause) { [self] in write(count - 1, pausing: pause, onEnd) }
         }
     }
 
@@ -47,6 +67,34 @@ extension Operator {
                 checker.increment(at: machine) { _, _ in }
             }
         }
+    }
+
+    /// Writes with short pauses may reach a node 10 ms later, but only one without watchers and local reads.
+    private func checkPacedWrites(under watch: MemoryPipe, at watched: Machine) {
+        var isDone = false
+        then { [self] in
+            let polled = anyMember(besides: watched)
+            _ = checker.open("/kv/idle?consistency=local", at: polled)
+            let pause = site.random.draw(millisecond...5 * millisecond)
+            write(site.random.draw(17...28), pausing: pause) { [self] number in
+                site.after(eventTimeMax) { [site] in
+                    if !watch.written.contains(text: "\"w\(number)\"") {
+                        site.fail("promptness: a watch on n\(watched.number) still lacks w\(number)")
+                    }
+                    if !polled.has(write: number) {
+                        site.fail("promptness: local reads on n\(polled.number) still lack w\(number)")
+                    }
+                }
+                site.after(eventTimeMax + 10 * millisecond) { [self] in
+                    isDone = true
+                    for member in members where !member.has(write: number) {
+                        site.fail("promptness: n\(member.number) still lacks w\(number)")
+                    }
+                }
+            }
+        }
+        expect("all nodes have the paced writes") { _ in isDone }
+        then { watch.capacity = 0 }
     }
 
     private func checkEvents() {
@@ -136,5 +184,11 @@ extension Operator {
         expect("the killed leader is replaced") { _ in isDone }
         then { leader.start() }
         heal()
+    }
+}
+
+extension Machine {
+    fileprivate func has(write number: Int) -> Bool {
+        process?.replica.store.record(Array("w\(number)".utf8).span) != nil
     }
 }

@@ -1,4 +1,4 @@
-// Go creates one watch after the other. They share a linearizable read for 20 ms, and no longer (rule 42).
+// Many watches on one stream: they share a linearizable read, and their events are joined (rules 24, 42).
 internal import RaftCore
 internal import RastFrontend
 internal import RastReplica
@@ -16,17 +16,26 @@ private final class WatchBurst {
     /// Returns whether the node creates the watch at once.
     @discardableResult
     func create() -> Bool {
-        client.send(([1: [1: "idle"]] as ProtobufMessage).framed, on: stream, isLast: false)
-        pipe.unread += exchange(&client.output, with: [])
-        for _ in 0..<3 { machine.iterate { pipe.notify(&$0.frontend) } }
+        send([1: [1: "idle"]], count: 1)
         return takeResponse()
     }
 
-    /// Returns whether a watch was created since the last call.
-    func takeResponse() -> Bool {
-        client.receive(exchange(&pipe.written, with: []))
-        return !stream.takeMessages().isEmpty
+    func send(_ command: ProtobufMessage, count: Int) {
+        client.send(Array(repeatElement(command.framed, count: count).joined()), on: stream, isLast: false)
+        pipe.unread += exchange(&client.output, with: [])
+        for _ in 0..<3 { machine.iterate { pipe.notify(&$0.frontend) } }
     }
+
+    /// Lets the node send this much without an update of the connection's window.
+    func widenWindow(by bytes: UInt32) { client.send(.windowUpdate, HTTP2Client.bytes(bytes)) }
+
+    func takeMessages() -> [ProtobufMessage] {
+        client.receive(exchange(&pipe.written, with: []))
+        return stream.takeMessages().compactMap(\.self)
+    }
+
+    /// Returns whether a watch was created since the last call.
+    func takeResponse() -> Bool { !takeMessages().isEmpty }
 
     func close() {
         pipe.hasClientEnded = true
@@ -37,6 +46,7 @@ private final class WatchBurst {
 extension Operator {
     private static let sharedReadTime = 20 * millisecond
 
+    /// Go creates one watch after the other. They share a read for 20 ms, and no longer.
     func checkWatchBurst() {
         guard let leader = checker.leader else { return }
         let follower = anyMember(besides: leader)
@@ -73,5 +83,80 @@ extension Operator {
                 onEnd()
             }
         }
+    }
+
+    private static let crowdedWatches = 600
+
+    /// Frequent writes reach many watches of one stream in rounds of 12 ms: no later, and in no more
+    /// messages. Other watches do not wait for these rounds.
+    func checkCrowdedStream() {
+        let (writeCount, roundTime) = (20, 12 * millisecond)
+        let machine = anyMember()
+        let (crowd, other) = (WatchBurst(at: machine), checker.open("/watch?prefix=c", at: machine))
+        site.crowded = machine
+        crowd.widenWindow(by: 1 << 30)
+        crowd.send([1: [1: "crowd", 2: "crowe"]], count: Self.crowdedWatches)
+        var (createdCount, answeredCount, isDone) = (0, 0, false)
+        expect("the crowd's watches are open") { _ in
+            createdCount += crowd.takeMessages().count
+            return createdCount >= Self.crowdedWatches && !other.written.isEmpty
+        }
+        func checkMessages(since began: UInt64) {
+            isDone = true
+            let messages = crowd.takeMessages()
+            let count = messages.reduce(0) { $0 + $1.messages(11).count }
+            if count != Self.crowdedWatches * writeCount {
+                site.fail("promptness: the crowd on n\(machine.number) has \(count) events")
+            }
+            // The first five rounds are not spaced.
+            if messages.count > Self.crowdedWatches * Int(5 + (site.now - began) / roundTime) {
+                site.fail("streams: the crowd on n\(machine.number) gets \(messages.count) messages")
+            }
+        }
+        func checkOther(has key: String) {
+            if other.written.contains(text: "\"\(key)\"") { return }
+            site.fail("promptness: a watch beside the crowd on n\(machine.number) still lacks \(key)")
+        }
+        then { [self] in
+            let began = site.now
+            for step in 0..<UInt64(writeCount) {
+                put("crowd\(step)", at: machine, delay: step * 2 * millisecond) { [self] in
+                    site.after(eventTimeMax) { checkOther(has: "crowd\(step)") }
+                    answeredCount += 1
+                    guard answeredCount == writeCount else { return }
+                    site.after(eventTimeMax + roundTime) { checkMessages(since: began) }
+                }
+            }
+        }
+        expect("the crowd has its events") { _ in isDone }
+        then { [self] in
+            (isDone, other.capacity) = (false, 0)
+            writeInLockstep(9, under: crowd, at: machine) { isDone = true }
+        }
+        expect("the waiting writer is done") { _ in isDone }
+        then { crowd.close() }
+        // Go's client notes the number of turns meanwhile.
+        wait(100...100)
+        then { [site] in site.crowded = nil }
+    }
+
+    private func put(_ key: String, at machine: Machine, delay: UInt64 = 0, _ onEnd: @escaping () -> Void) {
+        site.request("PUT /kv/\(key)?redirect=no", body: [0x31], to: machine, delay: delay) { _ in onEnd() }
+    }
+
+    /// Each write waits for the events of the last one. No spacing can join them, so it must end.
+    private func writeInLockstep(
+        _ count: Int, under crowd: WatchBurst, at machine: Machine, _ onEnd: @escaping () -> Void
+    ) {
+        func awaitEvents(missing: Int, since answeredAt: UInt64) {
+            let missing = missing - crowd.takeMessages().count
+            if missing > 0 {
+                return site.after(millisecond) { awaitEvents(missing: missing, since: answeredAt) }
+            }
+            if count > 1 { return writeInLockstep(count - 1, under: crowd, at: machine, onEnd) }
+            if site.now > answeredAt { site.fail("promptness: n\(machine.number) holds events back in vain") }
+            onEnd()
+        }
+        put("crowd", at: machine) { [site] in awaitEvents(missing: Self.crowdedWatches, since: site.now) }
     }
 }

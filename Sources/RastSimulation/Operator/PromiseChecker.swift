@@ -38,6 +38,7 @@ final class PromiseChecker {
     private var commits: [LogIndex] = []
     private var pending: (term: Term, since: UInt64)?
     private var observations: [Observation]
+    private var pausesWatches = false
     private let site: Site
 
     private static let reviewInterval = 250 * millisecond
@@ -71,6 +72,18 @@ final class PromiseChecker {
         if restored == nil { leases = [] }
         for number in observations.indices { observations[number] = Observation() }
     }
+
+    /// Closes its watches until ``resumeWatches()``, so that followers can be without readers.
+    func pauseWatches() {
+        pausesWatches = true
+        for machine in site.machines {
+            guard let watch = observations[machine.number].watch.take() else { continue }
+            (watch.hasClientEnded, watch.capacity) = (true, 0)
+            machine.iterate { watch.notify(&$0.frontend) }
+        }
+    }
+
+    func resumeWatches() { pausesWatches = false }
 
     // Writes ------------------------------------------------------------------------------------------------
 
@@ -222,7 +235,7 @@ final class PromiseChecker {
         }
         checkOtherStore(of: machine)
         let hasEnded = observations[number].watch?.hasNodeEnded ?? true
-        if hasEnded { observations[number].watch = open("/watch?key=idle", at: machine) }
+        if hasEnded, !pausesWatches { observations[number].watch = open("/watch?key=idle", at: machine) }
         guard let since = observations[number].unfitSince else { return }
         if isReady(machine) {
             site.fail("health: n\(number) is ready, but lacks old entries or cannot commit")

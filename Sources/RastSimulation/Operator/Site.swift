@@ -46,6 +46,8 @@ final class Site {
     var proxyErrors: UInt64 = 0
     /// Whether the cluster has no fault, so that every node must keep up with the leader.
     var isPrompt = false
+    /// Hundreds of watches on this machine match the present writes.
+    var crowded: Machine?
     /// Appends to this machine arrive no earlier than this.
     var lateAppends: (machine: Machine, until: UInt64)?
     /// Decides whether a connection from one running machine to another fails.

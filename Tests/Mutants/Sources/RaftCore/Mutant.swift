@@ -21,6 +21,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case corruptedNodeVotes
     /// A corrupted node is healthy again after the first append that it takes (rule 12).
     case healthyTooEarly
+    /// A follower notices its election timeout only when something else wakes it (rule 17).
+    case timeoutNoticedLate
     /// A follower waits for its election timeout although its leader has ended (rule 44).
     case endedLeaderAwaited
     /// All followers of an ended leader campaign at once (rule 44).
@@ -348,6 +350,20 @@ public enum Mutant: String, CaseIterable, Sendable {
     case commitNotAnnounced
     /// A busy leader does not wake up to send its last commit index (rule 32).
     case pauseNotNoticed
+    /// It does not wake up for the followers without readers (rule 32).
+    case longPauseNotNoticed
+    /// A follower with watchers says that it has no readers (rule 32).
+    case watchersNotReported
+    /// A follower with local reads says that it has no readers (rule 32).
+    case localReadsNotReported
+    /// The leader defers the entry of a write for the follower that has forwarded it (rule 32).
+    case forwardedWriteDeferred
+    /// Many watches on one stream get a message for each revision, however many follow (rule 24).
+    case eventsNeverJoined
+    /// The pauses between rounds of events go on, although they join nothing (rule 24).
+    case eventsHeldInVain
+    /// Events that wait for a spaced round go out only when enough further ones have come (rule 24).
+    case spacedEventsForgotten
     /// A follower answers a forwarded write before it has applied it (rule 32).
     case respondsBeforeApplying
     /// A follower ignores the commit index in the response to a forwarded request (rule 32).

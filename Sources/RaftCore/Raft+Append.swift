@@ -154,6 +154,12 @@ extension Raft {
         answer(.rejected(after: after.index, hint: hint), to: message, exchange, into: &out)
     }
 
+    /// Whether this node follows a leader that needs no sync of it, to commit or to send further appends.
+    package var mayDelaySync: Bool {
+        leadership == nil && leader != nil && commit == log.lastIndex
+            && 2 * acknowledgements.count <= settings.appendsInFlightMax
+    }
+
     /// Responds to the appends whose entries are now durable, in the order in which they arrived.
     mutating func answerDurable(into out: inout [RaftOutput]) {
         // These entries may restore the vote of a node that lost its data. It persists its restored voting

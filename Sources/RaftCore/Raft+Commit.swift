@@ -10,9 +10,14 @@ extension Raft {
         answerDurable(into: &out)
     }
 
+    /// Whether this node leads, and the end of its write would neither commit an entry nor begin a batch.
+    package var waitsForPeers: Bool {
+        leadership != nil && submitted == log.lastIndex && quorumIndex(ownDisk: submitted) <= commit
+    }
+
     /// The highest index that is durable on a majority. This node counts by its own disk, and peers by their
     /// acknowledgements.
-    private var quorumIndex: LogIndex {
+    private func quorumIndex(ownDisk durable: LogIndex) -> LogIndex {
         guard let peers = leadership?.peers else { return .zero }
         func match(_ voter: NodeID) -> LogIndex {
             if voter == id { return durable }
@@ -25,7 +30,7 @@ extension Raft {
     /// An entry of an earlier term is never committed by counting replicas, only by a later entry (§5.4.2).
     mutating func maybeCommit(into out: inout [RaftOutput]) {
         guard let leadership else { return }
-        let index = quorumIndex
+        let index = quorumIndex(ownDisk: durable)
         guard index >= leadership.firstIndex else { return }
         advanceCommit(to: index, into: &out)
     }

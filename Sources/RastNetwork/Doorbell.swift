@@ -33,6 +33,7 @@ public final class Doorbell: Sendable {
         state.compareExchange(expected: .awake, desired: .asleep, ordering: .acquiringAndReleasing).exchanged
     }
 
-    /// The loop is awake, and empties its queues before it sleeps again.
-    public func answer() { _ = state.exchange(.awake, ordering: .acquiringAndReleasing) }
+    /// The loop is awake, and empties its queues before it sleeps again. Returns whether somebody has rung.
+    @discardableResult
+    public func answer() -> Bool { state.exchange(.awake, ordering: .acquiringAndReleasing) == .rung }
 }

@@ -38,28 +38,35 @@ struct DeferredAppends: Sendable {
         for at in peers.indices where peers[at].awaitedIndex > last { peers[at].awaitedIndex = last }
         denseBurst.review(raft)
         sparseBurst.review(raft)
-        deadline = denseBurst.end ?? (peers.allSatisfy(\.hasReaders) ? nil : sparseBurst.end)
+        if denseBurst.isLong || peers.contains(where: hasMadeLastWrite) {
+            deadline = denseBurst.pauseEnd
+        } else {
+            deadline = sparseBurst.isLong && !peers.allSatisfy(\.hasReaders) ? sparseBurst.pauseEnd : nil
+        }
     }
 
-    private func isBusy(for peer: PeerBacklog?) -> Bool {
-        peer?.hasReaders == false ? sparseBurst.isLong : denseBurst.isLong
+    private func isBusy(for peer: PeerBacklog) -> Bool {
+        peer.hasReaders ? denseBurst.isLong : sparseBurst.isLong
+    }
+
+    /// Whether the last entry seems to be this peer's write, whose response carries the commit index. It may
+    /// have forwarded a request without an entry instead, so this holds only until the pause.
+    private func hasMadeLastWrite(_ peer: PeerBacklog) -> Bool {
+        peer.awaitedIndex == denseBurst.idle?.commit
     }
 
     /// Whether this peer gets a message for a commit index that no append carries.
     func needsCommit(_ peer: NodeID, at now: Instant) -> Bool {
-        let backlog = peers.first { $0.id == peer }
-        return !isBusy(for: backlog) || backlog.map { now < $0.needsCommitUntil } == true
+        guard let backlog = peers.first(where: { $0.id == peer }) else { return !denseBurst.isLong }
+        return now < backlog.needsCommitUntil || !isBusy(for: backlog) && !hasMadeLastWrite(backlog)
     }
 
-    /// Whether the entries that consensus offers to this peer wait. It offers them again in each iteration.
-    mutating func defers(
-        appendTo peer: NodeID, after sent: LogIndex, by delay: Interval, in raft: borrowing Raft
-    ) -> Bool {
+    /// Whether new entries for this peer wait. Consensus offers them again in each iteration.
+    mutating func defers(appendTo peer: NodeID, by delay: Interval, in raft: borrowing Raft) -> Bool {
         // During a transfer, writes wait until the successor has the whole log.
         guard let backlog = peers.first(where: { $0.id == peer }), !backlog.isInQuorum,
-            raft.leadership?.isTransferring == false, isBusy(for: backlog), sent >= backlog.awaitedIndex,
-            raft.now >= backlog.clientsWaitUntil, let last = backlog.lastComplete, raft.now < last.at + delay,
-            submittedBytes - last.submittedBytes <= Self.bytesMax
+            raft.leadership?.isTransferring == false, isBusy(for: backlog), let last = backlog.lastComplete,
+            raft.now < last.at + delay, submittedBytes - last.submittedBytes <= Self.bytesMax
         else { return false }
         // The members that made the last commit must be a quorum of the present configuration.
         let leader = raft.id
@@ -68,6 +75,12 @@ struct DeferredAppends: Sendable {
         }
         if isQuorum { deadline = min(deadline ?? last.at + delay, last.at + delay) }
         return isQuorum
+    }
+
+    /// Whether there are committed entries after `sent`, and clients of this deferred peer may wait for them.
+    func awaitsCommittedEntries(_ peer: NodeID, after sent: LogIndex, in raft: borrowing Raft) -> Bool {
+        guard sent < raft.commit, let backlog = peers.first(where: { $0.id == peer }) else { return false }
+        return sent < backlog.awaitedIndex || raft.now < backlog.clientsWaitUntil
     }
 
     /// The peer is sent entries; with `isComplete`, up to the end of the log.
@@ -114,14 +127,14 @@ private struct EntryBurst: Sendable {
     /// The end of the log at the last pause, or at the first commit of the term.
     private var start: LogIndex?
     /// The last commit, if it has left no entry uncommitted and may be the beginning of a pause.
-    private var idle: (since: Instant, commit: LogIndex)?
+    private(set) var idle: (since: Instant, commit: LogIndex)?
 
     private static let shortEntriesMax: UInt64 = 16
 
     init(pause: Interval) { self.pause = pause }
 
-    /// When a long burst ends, unless another entry comes.
-    var end: Instant? { isLong ? idle.map { $0.since + pause } : nil }
+    /// When the burst ends, unless another entry comes.
+    var pauseEnd: Instant? { idle.map { $0.since + pause } }
 
     mutating func review(_ raft: borrowing Raft) {
         if let (since, commit) = idle, raft.now - since >= pause { (start, idle) = (commit, nil) }

@@ -34,8 +34,8 @@ extension Replica {
         public var electionTimeout = Raft.Settings.defaultElectionTimeout
         /// See `Raft.Settings.readRoundTimeout`.
         public var readRoundTimeout: Interval?
-        /// If set, a busy leader sends peers outside the quorum of the last commit one append in this time
-        /// (rule 32).
+        /// If set, a busy leader sends peers outside the quorum of the last commit one append in this time.
+        /// A follower syncs committed entries once in this time (rule 32).
         public var appendDelay: Interval?
         public var appendBytesMax = 1 << 20
         public var appendsInFlightMax = Raft.Settings.defaultAppendsInFlightMax

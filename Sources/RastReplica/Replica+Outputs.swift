@@ -157,15 +157,16 @@ extension Replica {
     }
 
     private mutating func replicate(to peer: NodeID, after: EntryID, through: LogIndex) {
-        if let delay = settings.appendDelay,
-            leading.appends.defers(appendTo: peer, after: after.index, by: delay, in: raft)
-        {
-            return
-        }
+        let isDeferred =
+            settings.appendDelay.map { leading.appends.defers(appendTo: peer, by: $0, in: raft) } ?? false
+        if isDeferred, !leading.appends.awaitsCommittedEntries(peer, after: after.index, in: raft) { return }
         // An append may describe at most `runsMax` terms. This many entries can never have more.
-        let through = min(through, after.index + UInt64(Envelope.runsMax))
+        let through = min(isDeferred ? raft.commit : through, after.index + UInt64(Envelope.runsMax))
         if let lines = lines(for: peer, after: after.index, through: through) {
-            leading.appends.noteAppend(to: peer, isComplete: lines.through >= submitted, at: now)
+            // Committed entries do not restart the delay, so the peer keeps its chance to join the quorum.
+            if !isDeferred {
+                leading.appends.noteAppend(to: peer, isComplete: lines.through >= submitted, at: now)
+            }
             raft.step(.sent(to: peer, through: lines.through), into: &outputs)
         } else {
             effects.append(.load(after: after.index, through: through, for: peer))

@@ -40,7 +40,8 @@ extension Service {
         }
         meters.noteApplied(&replica.progress.nanoseconds)
         meters.noteCommitted(through: replica.raft.commit, at: now)
-        journal.iterationEnded(now: now, commit: replica.raft.commit, into: &operations)
+        let spacing = replica.raft.mayDelaySync ? replica.settings.appendDelay : nil
+        journal.iterationEnded(now: now, commit: replica.raft.commit, spacing: spacing, into: &operations)
         publish()
     }
 

@@ -17,7 +17,8 @@ package struct DiskOutcome: Sendable {
 package final class DiskThread: Sendable {
     private let operations = Mailbox<DiskOperation>()
     private let outcomes = Mailbox<DiskOutcome>()
-    private let wake: LoopWaker
+    /// Is rung for new outcomes, and when ``isWaitingForSpace`` changes.
+    package let bell: Doorbell
     private let synced = Atomic<UInt64>(0)
     private let waitsForSpace = Atomic(false)
     private let lastRefusal = Mutex<DiskFailure?>(nil)
@@ -32,7 +33,7 @@ package final class DiskThread: Sendable {
     /// The number of synced writes so far.
     var batches: UInt64 { synced.load(ordering: .relaxed) }
 
-    package init(wake: LoopWaker) { self.wake = wake }
+    package init() throws(SystemError) { bell = try Doorbell() }
 
     package func start(on directory: DataDirectory) throws(SystemError) {
         try Thread(named: "disk") { [self] in run(on: PosixDisk(directory)) }.detach()
@@ -76,7 +77,7 @@ package final class DiskThread: Sendable {
         guard isWaitingForSpace != (refusal != nil) else { return }
         lastRefusal.withLock { $0 = refusal }
         waitsForSpace.store(refusal != nil, ordering: .relaxed)
-        wake.notify()
+        bell.ring()
     }
 
     private func run(on disk: PosixDisk) {
@@ -86,7 +87,7 @@ package final class DiskThread: Sendable {
         while operations.take(into: &taken) {
             for operation in taken { ended.append(complete(operation, on: disk, &firstFailure)) }
             outcomes.put(all: &ended)
-            wake.notify()
+            bell.ring()
             taken.removeAll(keepingCapacity: true)
         }
     }

@@ -18,6 +18,27 @@ struct DiskOperationTests {
         }
     }
 
+    @Test("spaced batches wait for their time, or until they are urgent", arguments: [false, true])
+    func spacing(becomesUrgent: Bool) throws {
+        var member = try Member.started()
+        let spacing = Interval.milliseconds(10)
+        member.append(1)
+        member.endIteration(spacing: spacing)
+        member.drain()
+        #expect(member.persisted == 1, "the first one after a pause does not wait")
+        let due = member.now + spacing
+        for _ in 0..<3 {
+            member.append(1)
+            member.endIteration(after: 3, spacing: spacing)
+            member.drain()
+        }
+        #expect(member.persisted == 1)
+        #expect(member.journal.wakeAt == due)
+        member.endIteration(after: becomesUrgent ? 0 : 1, spacing: becomesUrgent ? nil : spacing)
+        member.drain()
+        #expect(member.persisted == 4)
+    }
+
     @Test("writes that come while a batch is in flight share the next batch")
     func gathering() throws {
         var member = try Member.started()

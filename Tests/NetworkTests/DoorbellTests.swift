@@ -19,7 +19,8 @@ import Testing
             bell.ring()
             #expect(!bell.beginSleep())
             events.append(try poller.wait(until: 0))
-            bell.answer()
+            #expect(bell.answer())
+            #expect(!bell.answer())
             #expect(bell.beginSleep())
             for _ in 0..<2 {
                 bell.ring()

@@ -129,15 +129,76 @@ import Testing
         #expect(try commits(member, to: peer) == [member.replica.raft.commit])
     }
 
-    @Test("a peer without readers gets the write that it has forwarded at once, and no later one")
+    @Test("a peer without readers gets the write that it has forwarded with its commit, and no later one")
     func forwardingWithoutReaders() throws {
         var member = pacedLeader(withReadersAt: nil)
         member.replica.noteClient(on: NodeID(3), needsCommit: false)
         member.put("k", "v", ticket: 5)
-        #expect(try appends(member, to: 3) == [3])
+        #expect(try appends(member, to: 3) == [2], "the entries before it are committed")
         member.acknowledge(by: 2, lacksReaders: true)
+        #expect(try appends(member, to: 3) == [2, 1])
+        #expect(try member.effects.appends(to: 3).last?.append.commit == member.replica.raft.log.lastIndex)
         member.put("k", "v", ticket: 6)
-        #expect(try appends(member, to: 3) == [3])
+        member.acknowledge(by: 2, lacksReaders: true)
+        #expect(try appends(member, to: 3) == [2, 1])
+    }
+
+    @Test("a peer that gets committed entries also gets new ones after the delay, and may join the quorum")
+    func rejoining() throws {
+        var member = leader(fastest: 2)
+        member.replica.noteClient(on: NodeID(3))
+        for ticket: UInt64 in 2...3 {
+            member.put("k", "v", ticket: ticket)
+            member.advance(10)
+            if ticket == 2 { member.acknowledge(by: 2) }
+        }
+        let sent = try member.effects.appends(to: 3).map(\.append)
+        #expect(sent.map { $0.after.index + $0.count > $0.commit } == [false, true])
+    }
+
+    @Test("the commit of a forwarded write is left to its response, until the pause")
+    func commitOfForwardedWrite() throws {
+        var member = leader(fastest: 2)
+        member.advance(10)
+        member.replica.noteClient(on: NodeID(3), needsCommit: false)
+        member.put("k", "v", ticket: 2)
+        _ = member.takeEffects()
+        for peer: UInt64 in [2, 3] { member.acknowledge(by: peer) }
+        #expect(try commits(member, to: 2) == [member.replica.raft.commit])
+        #expect(try commits(member, to: 3) == [])
+        #expect(member.replica.appendDeadline == member.later(1))
+        member.replica.tick(member.later(1))
+        member.endIteration()
+        #expect(try commits(member, to: 3) == [member.replica.raft.commit])
+    }
+
+    @Test("a leader waits for peers, unless its own sync would commit an entry or begin a batch")
+    func ownSync() {
+        var member = leader(fastest: 2)
+        member.hasQuickDisk = false
+        member.put("k", "v", ticket: 2)
+        #expect(member.replica.raft.waitsForPeers)
+        var (acknowledged, asked) = (member, member)
+        acknowledged.acknowledge(by: 2)
+        #expect(!acknowledged.replica.raft.waitsForPeers)
+        asked.put("k", "v", ticket: 3)
+        #expect(!asked.replica.raft.waitsForPeers)
+    }
+
+    @Test("a follower may delay the sync of committed entries, for up to half of the leader's appends")
+    func delayedSync() {
+        var member = Member(2, of: [1, 2, 3])
+        member.request(by: 1, term: 1, append(after: 0, of: 0))
+        member.hasQuickDisk = false
+        func mayDelay(_ member: inout Member, index: UInt64, commit: UInt64) -> Bool {
+            member.request(
+                by: 1, term: 1, append(after: index - 1, of: min(index - 1, 1), [(1, 1)], commit: commit),
+                lines: lines(from: index, count: 1, term: 1))
+            return member.replica.raft.mayDelaySync
+        }
+        var uncommitted = member
+        #expect(!mayDelay(&uncommitted, index: 1, commit: 0))
+        #expect((1...5).map { mayDelay(&member, index: $0, commit: $0) } == [true, true, true, true, false])
     }
 
     /// Whether a follower acknowledges an empty append of this format as one without readers.
@@ -174,15 +235,23 @@ import Testing
         #expect(try lacksReaders(&member, format: 4) == false)
     }
 
-    @Test("a peer that forwards writes gets each batch and each commit index")
+    @Test("a peer that has requested a read index gets each commit at once, with the entries")
     func forwarding() throws {
         var member = leader(fastest: 2)
         member.replica.noteClient(on: NodeID(3))
         member.endIteration()
         _ = member.takeEffects()
         member.put("k", "v", ticket: 2)
-        for peer: UInt64 in [2, 3] { member.acknowledge(by: peer) }
-        #expect(try commits(member, to: 2) == [] && commits(member, to: 3) == [member.replica.raft.commit])
+        #expect(try appends(member, to: 3) == [])
+        member.acknowledge(by: 2)
+        #expect(try member.effects.appends(to: 3).map(\.append.commit) == [member.replica.raft.commit])
+        member.advance(20)
+        _ = member.takeEffects()
+        for ticket: UInt64 in 3...20 {
+            member.put("k", "v", ticket: ticket)
+            for peer: UInt64 in [3, 2] { member.acknowledge(by: peer) }
+        }
+        #expect(try commits(member, to: 3).last == member.replica.raft.commit, "also in the quorum")
     }
 
     @Test("a peer that gets the commit index with its responses gets each batch, and no heartbeat for it")

@@ -34,8 +34,11 @@ extension ServiceHost {
     /// Smaller differences come from reading two clocks.
     private static let suspensionMin: UInt64 = 10_000_000
 
-    /// Passes on the results of the disk thread and the other threads.
-    mutating func takeResults() {
+    /// Returns whether the loop may sleep. If so, the disk thread wakes it for an outcome that is awaited.
+    func beginSleep() -> Bool { !service.awaitsDisk || disk.bell.beginSleep() }
+
+    /// Passes on the outcomes of the disk thread.
+    mutating func takeOutcomes() {
         disk.takeOutcomes(into: &buffers.outcomes)
         for outcome in buffers.outcomes {
             if outcome.syncNanoseconds > 0 { meters.diskSyncs.observe(nanoseconds: outcome.syncNanoseconds) }
@@ -43,6 +46,10 @@ extension ServiceHost {
         }
         buffers.outcomes.removeAll(keepingCapacity: true)
         service.takeCompletions()
+    }
+
+    /// Passes on the results of the other threads.
+    mutating func takeResults() {
         results.takeNow(into: &buffers.results)
         for result in buffers.results { service.take(result) }
         buffers.results.removeAll(keepingCapacity: true)

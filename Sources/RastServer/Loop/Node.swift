@@ -9,6 +9,7 @@ internal import RastKeyValue
 internal import RastNetwork
 internal import RastReplica
 internal import RastService
+internal import RastStorage
 
 /// The event loop of a node. It decides nothing: it passes events to their owners, and requests and replies
 /// between them.
@@ -21,8 +22,8 @@ struct Node: ~Copyable {
     var ioThreads: IOThreads
     var host: ServiceHost
     var poller: Poller
-    /// Peers' connections and the wake-up of finished writes, once more. They must not wait behind thousands
-    /// of ready clients.
+    /// Peers' connections and the wake-up by other threads, once more. They must not wait behind thousands of
+    /// ready clients.
     var urgent: Poller
     let wake: LoopWaker
     /// The chunks that other threads have made for ``frontend``.
@@ -50,6 +51,7 @@ struct Node: ~Copyable {
         try urgent.add(wake.descriptor, as: EventSource.wake.token, for: .arrivals)
         try poller.add(signals.descriptor, as: EventSource.signals.token, for: .reading)
         try poller.add(ioThreads.bell.descriptor, as: EventSource.doorbell.token, for: .arrivals)
+        try poller.add(host.disk.bell.descriptor, as: EventSource.doorbell.token, for: .arrivals)
         host.start()
         // A cluster of one elects itself first, or it would refuse a request that follows at once. Other
         // nodes must not wait for a leader: their peers may be started only after them.
@@ -73,6 +75,7 @@ struct Node: ~Copyable {
     /// write to the disk and one append to each peer carry them all, and each client gets one `send`.
     private mutating func iterate() throws(SystemError) {
         let count = try poller.wait(until: nextIteration())
+        let hasOutcomes = host.disk.bell.answer()
         // Before the clock is read: leases and the age of a state must not count from before a request.
         if !ioThreads.isEmpty { try ioThreads.collect() }
         now = monotonicNanoseconds()
@@ -87,6 +90,7 @@ struct Node: ~Copyable {
         }
         frontend.adopt(&ioThreads.peers, polledBy: poller, log)
         frontend.reviewAccess()
+        if hasOutcomes { host.takeOutcomes() }
         if poller.isFull {
             // The kernel reports ready descriptors in turn, and a heartbeat may be behind thousands of them.
             for index in 0..<(try urgent.wait(until: 0)) { take(urgent[index]) }
@@ -121,7 +125,7 @@ struct Node: ~Copyable {
 
     /// When the next iteration is due though no event comes.
     private func nextIteration() -> UInt64 {
-        if hasWork || !ioThreads.beginSleep() { return 0 }
+        if hasWork || !ioThreads.beginSleep() || !host.beginSleep() { return 0 }
         return min(host.wakeAt, frontend.wakeAt, shutdown.wakeAt(now))
     }
 

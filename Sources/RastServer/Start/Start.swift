@@ -123,7 +123,7 @@ extension Node {
         let wake = try LoopWaker()
         let poller = try Poller()
         let urgent = try Poller()
-        let disk = DiskThread(wake: wake)
+        let disk = try DiskThread()
         var isStarted = false
         defer { if !isStarted { disk.close() } }
         let host = try ServiceHost(

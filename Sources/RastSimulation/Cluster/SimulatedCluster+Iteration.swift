@@ -18,7 +18,7 @@ extension SimulatedCluster {
     }
 
     /// Sets the timer for the moment that the process asks for.
-    private func tickLater(_ node: SimulatedNode) {
+    func tickLater(_ node: SimulatedNode) {
         guard world.after(millisecond) < node.nextTick, let process = node.process else { return }
         let (due, clock) = (process.wakeAt, node.clock(at: world.now))
         let rest = (max(due, clock) - clock).nanoseconds * 1_000 / node.clockRate

@@ -69,6 +69,14 @@ extension Operator {
         }
     }
 
+    /// The leader refuses it while a write is uncommitted, so the response lacks that write's commit index.
+    private func forwardRefusedRequest(at machine: Machine) {
+        let (body, delay) = (Array(#"{"id":999}"#.utf8), site.random.draw(0...2 * site.latency))
+        site.request("POST /cluster/leader?redirect=no", body: body, to: machine, delay: delay) { [site] in
+            if $0?.status != 404 { site.fail("transfer: a member that does not exist gets no 404") }
+        }
+    }
+
     /// Writes with short pauses may reach a node 10 ms later, but only one without watchers and local reads.
     private func checkPacedWrites(under watch: MemoryPipe, at watched: Machine) {
         var isDone = false
@@ -111,6 +119,7 @@ extension Operator {
                 // The leader's response then overtakes the entry.
                 if round % 2 == 1 { site.lateAppends = (machine, site.now + 8 * site.latency + millisecond) }
                 if happens(500_000) { writeBurst(at: machine) }
+                forwardRefusedRequest(at: anyMember(besides: machine))
                 write(site.random.draw(1...3), at: machine) { [self] number in
                     site.after(eventTimeMax) { [self] in
                         isDone = true

@@ -358,6 +358,14 @@ public enum Mutant: String, CaseIterable, Sendable {
     case localReadsNotReported
     /// The leader defers the entry of a write for the follower that has forwarded it (rule 32).
     case forwardedWriteDeferred
+    /// A follower delays the sync of entries that are not committed yet (rule 32).
+    case neededSyncDelayed
+    /// The leader relies on a response that has left before the commit (rule 32).
+    case commitLeftToResponse
+    /// The leader sleeps on, although its sync commits an entry (rule 32).
+    case sleepsThroughCommit
+    /// The leader sleeps on after its sync, although the next batch waits (rule 32).
+    case sleepsThroughBatch
     /// Many watches on one stream get a message for each revision, however many follow (rule 24).
     case eventsNeverJoined
     /// The pauses between rounds of events go on, although they join nothing (rule 24).

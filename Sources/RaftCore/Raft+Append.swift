@@ -154,7 +154,8 @@ extension Raft {
         answer(.rejected(after: after.index, hint: hint), to: message, exchange, into: &out)
     }
 
-    /// Whether this node follows a leader that needs no sync of it, to commit or to send further appends.
+    /// Whether this node follows a leader that needs no sync of it to commit, or to send further appends.
+    /// A transfer of leadership to this node does wait for that sync.
     package var mayDelaySync: Bool {
         leadership == nil && leader != nil && commit == log.lastIndex
             && 2 * acknowledgements.count <= settings.appendsInFlightMax

@@ -27,7 +27,7 @@ extension Journal {
     /// - Parameters:
     ///   - now: the current time.
     ///   - commit: the highest index known to be committed. `append` has received all entries up to it.
-    ///   - spacing: new entries wait until this time has passed since the last batch of entries began.
+    ///   - spacing: a small batch waits until this time has passed since the last one with entries began.
     ///   - operations: receives the disk operations.
     public mutating func iterationEnded(
         now: Instant, commit: LogIndex, spacing: Interval? = nil, into operations: inout [DiskOperation]
@@ -41,7 +41,9 @@ extension Journal {
             return
         }
         if !pendingWrites.isEmpty {
-            if let spacing, let last = batches.lastAt, now < last + spacing {
+            if let spacing, let last = batches.lastAt, now < last + spacing,
+                pendingWrites.reduce(0, { $0 + $1.bytes }) < settings.largeBatchBytes
+            {
                 batches.nextAt = last + spacing
             } else if batches.inFlight < settings.batchesInFlightMax {
                 batches.lastAt = now

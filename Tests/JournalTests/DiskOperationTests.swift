@@ -39,6 +39,39 @@ struct DiskOperationTests {
         #expect(member.persisted == 4)
     }
 
+    @Test("a large batch is not spaced")
+    func largeSpacedBatch() throws {
+        var settings = smallSettings()
+        settings.largeBatchBytes = 1_000
+        var member = try Member.started(settings: settings)
+        for bytes in [40, 1_000] {
+            member.append(1, commandBytes: bytes)
+            member.endIteration(spacing: .milliseconds(10))
+            member.drain()
+        }
+        #expect(member.persisted == 2)
+    }
+
+    @Test("the journal knows whether anything waits behind its batch")
+    func oneBatch() throws {
+        var member = try Member.started()
+        member.append(1)
+        member.endIteration()
+        while !member.queue.isEmpty {
+            member.drain()
+            member.endIteration()
+        }
+        #expect(!member.journal.writesOneBatch)
+        member.append(1)
+        member.endIteration()
+        #expect(member.journal.writesOneBatch)
+        var (appended, voted) = (member, member)
+        appended.append(1)
+        #expect(!appended.journal.writesOneBatch)
+        voted.store(term: member.term + 1, vote: nil)
+        #expect(!voted.journal.writesOneBatch)
+    }
+
     @Test("writes that come while a batch is in flight share the next batch")
     func gathering() throws {
         var member = try Member.started()

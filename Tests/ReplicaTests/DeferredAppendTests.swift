@@ -235,35 +235,17 @@ import Testing
         #expect(try lacksReaders(&member, format: 4) == false)
     }
 
-    @Test("a peer that has requested a read index gets each commit at once, with the entries")
-    func forwarding() throws {
-        var member = leader(fastest: 2)
-        member.replica.noteClient(on: NodeID(3))
+    @Test(
+        "a voter of the quorum gets heartbeats for its clients, unless responses carry the commit index",
+        arguments: [false, true])
+    func commitInResponses(needsCommit: Bool) throws {
+        var member = leader(fastest: 3)
+        member.replica.noteClient(on: NodeID(3), needsCommit: needsCommit)
         member.endIteration()
         _ = member.takeEffects()
         member.put("k", "v", ticket: 2)
-        #expect(try appends(member, to: 3) == [])
-        member.acknowledge(by: 2)
-        #expect(try member.effects.appends(to: 3).map(\.append.commit) == [member.replica.raft.commit])
-        member.advance(20)
-        _ = member.takeEffects()
-        for ticket: UInt64 in 3...20 {
-            member.put("k", "v", ticket: ticket)
-            for peer: UInt64 in [3, 2] { member.acknowledge(by: peer) }
-        }
-        #expect(try commits(member, to: 3).last == member.replica.raft.commit, "also in the quorum")
-    }
-
-    @Test("a peer that gets the commit index with its responses gets each batch, and no heartbeat for it")
-    func commitInResponses() throws {
-        var member = leader(fastest: 2)
-        member.replica.noteClient(on: NodeID(3), needsCommit: false)
-        member.endIteration()
-        _ = member.takeEffects()
-        member.put("k", "v", ticket: 2)
-        for peer: UInt64 in [2, 3] { member.acknowledge(by: peer) }
-        #expect(try appends(member, to: 3) == [1])
-        #expect(try commits(member, to: 3) == [])
+        member.acknowledge(by: 3)
+        #expect(try commits(member, to: 3) == (needsCommit ? [member.replica.raft.commit] : []))
     }
 
     /// A follower with two entries of term 1, and a leader of term 2 that has confirmed only the first.
@@ -329,12 +311,15 @@ import Testing
         #expect(try appends(member, to: 3) == [1, 1])
     }
 
-    @Test("a peer with linearizable reads gets each batch")
+    @Test("a peer with linearizable reads gets each batch with its commit")
     func reads() throws {
         var member = leader(fastest: 2)
         member.put("k", "v", ticket: 2)
         member.request(by: 3, term: member.replica.raft.term.rawValue, .readIndex(requestID: 1))
+        #expect(try appends(member, to: 3) == [])
+        member.acknowledge(by: 2)
         member.put("k", "w", ticket: 3)
+        member.acknowledge(by: 2)
         #expect(try appends(member, to: 3) == [1, 1])
     }
 

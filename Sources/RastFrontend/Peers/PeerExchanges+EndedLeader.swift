@@ -21,7 +21,7 @@ extension PeerExchanges {
     /// One sign alone is no evidence. A proxy in front of a working leader refuses connections while it
     /// restarts, and a working leader closes connections that were silent.
     public mutating func checkLeader(of service: inout Service, connectedTo frontend: borrowing Frontend) {
-        guard let leader = service.disconnectedLeader(isOpen: { frontend.calls.isOpen($0) }),
+        guard let leader = service.disconnectedLeader(isOpen: { frontend.mayReceive(on: $0) }),
             let link = link(to: leader, .replica(.votes))
         else {
             probe = nil
@@ -45,5 +45,13 @@ extension PeerExchanges {
             case .disconnected = links[probe.link].state
         else { return .max }
         return probe.nextAttemptAt
+    }
+}
+
+extension Frontend {
+    /// Whether further requests can come. A connection that its peer has ended stays until all are answered.
+    fileprivate func mayReceive(on id: CallID) -> Bool {
+        guard calls.isOpen(id), let token = calls[id].connection else { return false }
+        return !connections[token].hasEnded
     }
 }

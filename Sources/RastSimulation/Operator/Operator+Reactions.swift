@@ -71,7 +71,7 @@ extension Operator {
 
     /// The leader refuses it while a write is uncommitted, so the response lacks that write's commit index.
     private func forwardRefusedRequest(at machine: Machine) {
-        let (body, delay) = (Array(#"{"id":999}"#.utf8), site.random.draw(0...2 * site.latency))
+        let (body, delay) = (Array(#"{"id":999}"#.utf8), site.latency / 2)
         site.request("POST /cluster/leader?redirect=no", body: body, to: machine, delay: delay) { [site] in
             if $0?.status != 404 { site.fail("transfer: a member that does not exist gets no 404") }
         }
@@ -112,15 +112,19 @@ extension Operator {
         expect("the watches are open") { _ in
             watches.allSatisfy { $0.written.starts(with: "HTTP/1.1 200".utf8) }
         }
-        for round in 0..<4 {
+        for round in 0..<5 {
             var isDone = false
             then { [self] in
-                let machine = anyMember()
+                let isLast = round == 4
+                let machine = (isLast ? checker.leader : nil) ?? anyMember()
                 // The leader's response then overtakes the entry.
                 if round % 2 == 1 { site.lateAppends = (machine, site.now + 8 * site.latency + millisecond) }
-                if happens(500_000) { writeBurst(at: machine) }
-                forwardRefusedRequest(at: anyMember(besides: machine))
-                write(site.random.draw(1...3), at: machine) { [self] number in
+                if isLast {
+                    forwardRefusedRequest(at: anyMember(besides: machine))
+                } else if happens(500_000) {
+                    writeBurst(at: machine)
+                }
+                write(isLast ? 1 : site.random.draw(1...3), at: machine) { [self] number in
                     site.after(eventTimeMax) { [self] in
                         isDone = true
                         for (member, watch) in zip(members, watches)
@@ -171,11 +175,18 @@ extension Operator {
         var isDone = false
         // The followers' logs then differ.
         if happens(700_000) { writeBurst(at: leader) }
-        site.after(site.random.draw(0...4 * site.latency + 3 * millisecond)) { [self] in
+        site.after(site.random.draw(0...8 * site.latency + 4 * millisecond)) { [self] in
             let killedAt = site.now
             site.counts.count(.processKilled)
             site.note(leader, "is killed")
+            let id = leader.process?.replica.raft.id
             leader.kill()
+            // Each follower needs the end of its connections, and one refusal.
+            site.after(6 * site.latency + 3 * millisecond) { [self] in
+                for member in members where member !== leader && member.process?.replica.raft.leader == id {
+                    site.fail("failover: n\(member.number) still follows the killed leader")
+                }
+            }
             // An earlier write could be lost with the connection to the leader.
             site.after(2 * site.latency) { [self] in
                 write(1, at: follower) { [self] _ in

@@ -29,6 +29,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case successorsNotOrdered
     /// A refused connection is evidence of the leader's end, although its own connections stay (rule 44).
     case refusalAloneEndsLeader
+    /// The leader's connection counts as open until its appends are answered (rule 44).
+    case unansweredAppendHidesEnd
     /// A connection that fails for any reason counts as refused (rule 44).
     case anyFailureEndsLeader
     /// A node starts an election without a pre-vote (thesis §9.6).

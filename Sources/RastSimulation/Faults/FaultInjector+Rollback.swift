@@ -7,6 +7,9 @@ struct DiskCopy {
     var disk = SimulatedDisk()
     var durable = DurableState()
     var unconfirmed: DurableState?
+    /// Names that were not synced, and may have survived.
+    var renamedSnapshots: [EntryID] = []
+    var newSegmentBase: EntryID?
 }
 
 extension SimulatedNode {
@@ -14,8 +17,7 @@ extension SimulatedNode {
     func replaceDisk(by copy: DiskCopy) {
         (disk, durable, unconfirmed) = (copy.disk, copy.durable, copy.unconfirmed)
         diskCopy = nil
-        renamedSnapshots = []
-        newSegmentBase = nil
+        (renamedSnapshots, newSegmentBase) = (copy.renamedSnapshots, copy.newSegmentBase)
         lostVotes = exchange(&votes, with: [])
     }
 }
@@ -31,7 +33,9 @@ extension FaultInjector {
             node.memberships.allSatisfy({ 2 * $0.voters.count > nodes.count }),
             node.diskCopy == nil || node.random.happens(250_000)
         else { return }
-        node.diskCopy = DiskCopy(disk: node.disk, durable: node.durable, unconfirmed: node.unconfirmed)
+        node.diskCopy = DiskCopy(
+            disk: node.disk, durable: node.durable, unconfirmed: node.unconfirmed,
+            renamedSnapshots: node.renamedSnapshots, newSegmentBase: node.newSegmentBase)
     }
 
     /// Restarts the node with an older disk. It has lost acknowledged entries and votes, and does not know.

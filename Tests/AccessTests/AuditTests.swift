@@ -32,6 +32,16 @@ import Testing
         #expect(text.contains("config/999") && !text.contains("omitted"))
     }
 
+    @Test(
+        "a write that may still be applied has an unknown result in each API",
+        arguments: [
+            ("/kv/a", 504, "unknown"), ("/kv/a", 503, "failed"), ("/v3/kv/put", 503, "unknown"),
+            ("/etcdserverpb.KV/Put", 503, "unknown"), ("/etcdserverpb.KV/Put", 400, "failed"),
+        ])
+    func outcome(path: String, status: Int, result: String) {
+        #expect(line(status: status) { $0.path = Array(path.utf8) }.contains(#""result":"\#(result)""#))
+    }
+
     @Test("characters that a terminal acts on are escaped")
     func escapes() {
         let text = line(status: 200) {

@@ -261,7 +261,7 @@ let package = Package(
                 "RastNetwork", "RastReplica", "RastWire", "RastIO", "RastService", "RastFrontend",
                 "RastSimulation",
             ],
-            path: "Benchmarks/Instructions", swiftSettings: common),
+            path: "Benchmarks/InstructionLoads", swiftSettings: common),
     ]
 )
 

@@ -54,5 +54,5 @@ public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvert
     /// An acknowledgement of entries tells whether the follower has watchers or local reads.
     package static var reportedReaders: Self { Self(5) }
     /// The newest format that this program reads and writes.
-    @inlinable public static var newest: Self { Self(5) }
+    @inlinable public static var newest: Self { Self(6) }
 }

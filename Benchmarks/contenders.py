@@ -1,12 +1,15 @@
 # The systems that the benchmarks compare: how to start them, find the leader, write and read.
+import argparse
 import base64
 import json
 import os
 import re
 import shutil
 import subprocess
+import time
 
-from cluster import NETWORK_ERRORS, Process, call, free_port, missing, serve_command, wait_until
+from cluster import ENVIRONMENT, NETWORK_ERRORS, ROOT, Process, call, free_port, missing, serve_command, wait_until
+from parts.hosts import Hosts
 
 
 def wait_for(what, is_true, seconds=30.0, every=0.005):
@@ -26,14 +29,27 @@ class Contender:
     scheme = "http"
     # The context of clients, for https.
     tls = None
+    # Without hosts, all nodes are on loopback.
+    hosts: Hosts | None = None
 
     def __init__(self, folder):
         self.folder = os.path.abspath(os.path.join(folder, self.name.replace("/", "")))
         self.processes = {}
         self.ports = []
 
+    def address(self, index: int) -> str:
+        return self.hosts.address(index) if self.hosts else "127.0.0.1"
+
+    def endpoint(self, index: int) -> str:
+        return f"{self.address(index)}:{self.ports[index]}"
+
+    def call(self, index: int, method: str, path: str, body: str | None = None, timeout: float = 5) -> tuple:
+        return call(self.ports[index], method, path, body, timeout=timeout, tls=self.tls, host=self.address(index))
+
     def spawn(self, index, command):
-        self.processes[index] = Process(str(index), command, self.folder, os.environ)
+        # Beyond loopback, etcd would call its peers through a proxy that the environment names.
+        prefix, environment = (self.hosts.prefix(index), ENVIRONMENT) if self.hosts else ([], os.environ)
+        self.processes[index] = Process(str(index), [*prefix, *command], self.folder, environment)
 
     def start(self):
         os.makedirs(self.folder, exist_ok=True)
@@ -60,13 +76,21 @@ class Contender:
                 ticks += int(fields[11]) + int(fields[12])
         return ticks / os.sysconf("SC_CLK_TCK")
 
+    def settled_cpu_seconds(self) -> float:
+        """Waits until the nodes have finished the work that a load has left them, such as a snapshot."""
+        before = -1.0
+        while (seconds := self.cpu_seconds()) - before > 0.025:
+            before = seconds
+            time.sleep(0.25)
+        return seconds
+
     def resident_bytes(self):
         """Resident memory of each node."""
         return [process.resident_bytes() for process in self.processes.values()]
 
     def is_answering(self, index, path, needle=b""):
         try:
-            status, _, body = call(self.ports[index], "GET", path, timeout=1.0, tls=self.tls)
+            status, _, body = self.call(index, "GET", path, timeout=1.0)
             return status == 200 and needle in body
         except NETWORK_ERRORS:
             return False
@@ -118,7 +142,7 @@ class Rast(Contender):
         return version_of(self.binary)
 
     def run(self, index):
-        urls = {node: f"{self.scheme}://127.0.0.1:{port}" for node, port in enumerate(self.ports, 1)}
+        urls = {peer + 1: f"{self.scheme}://{self.endpoint(peer)}" for peer in range(len(self.ports))}
         data = os.path.join(self.folder, str(index + 1))
         self.spawn(index, [*serve_command(self.binary, index + 1, urls, data), *self.options])
 
@@ -149,8 +173,15 @@ class Etcd(Contender):
         self.peer_ports = [free_port() for _ in range(self.nodes)]
 
     @staticmethod
+    def add_option(parser: argparse.ArgumentParser) -> None:
+        unpacked = ROOT / ".build-tools/etcd/usr/bin/etcd"
+        parser.add_argument(
+            "--etcd", default=str(unpacked) if unpacked.exists() else "etcd", metavar="PATH",
+            help="etcd 3.5 or later (default: that of `scripts/setup benchmarks`, or else from the PATH)")
+
+    @staticmethod
     def missing(binary, alternative=""):
-        advice = f"name etcd 3.5 or later with --etcd PATH{alternative}"
+        advice = f"run scripts/setup benchmarks, or name etcd 3.5 or later with --etcd PATH{alternative}"
         if not shutil.which(binary):
             return f"{binary} is missing: {advice}"
         found = re.match(r"etcd Version: (\d+)\.(\d+)\S*", version_of(binary))
@@ -164,8 +195,8 @@ class Etcd(Contender):
         return version_of(self.binary)
 
     def run(self, index):
-        cluster = ",".join(f"n{i}=http://127.0.0.1:{port}" for i, port in enumerate(self.peer_ports))
-        own, peer = f"http://127.0.0.1:{self.ports[index]}", f"http://127.0.0.1:{self.peer_ports[index]}"
+        cluster = ",".join(f"n{i}=http://{self.address(i)}:{port}" for i, port in enumerate(self.peer_ports))
+        own, peer = f"http://{self.endpoint(index)}", f"http://{self.address(index)}:{self.peer_ports[index]}"
         self.spawn(
             index,
             [self.binary, "--name", f"n{index}", "--data-dir", os.path.join(self.folder, str(index))]
@@ -178,7 +209,7 @@ class Etcd(Contender):
             wait_for(f"healthy node {index} of etcd", lambda: self.is_answering(index, "/health", b'"true"'))
 
     def leads(self, index):
-        status = json.loads(call(self.ports[index], "POST", "/v3/maintenance/status", "{}")[2])
+        status = json.loads(self.call(index, "POST", "/v3/maintenance/status", "{}")[2])
         return "leader" in status and status["leader"] == status["header"]["member_id"]
 
     def counter(self):

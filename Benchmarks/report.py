@@ -12,6 +12,16 @@ def spread(values, form="{:,.0f}", unit=""):
     return f"{middle}{unit} ({low}–{high})"
 
 
+def cell(values: list[float], form: str | None = None, unit: str = "") -> str:
+    """Like `spread`, but a single value has no range. By default, values below 100 have a decimal."""
+    form = form or ("{:.1f}" if statistics.median(values) < 100 else "{:,.0f}")
+    return spread(values, form, unit) if len(values) > 1 else form.format(values[0]) + unit
+
+
+def p99(values: list[float]) -> float:
+    return statistics.quantiles(values, n=100, method="inclusive")[-1]
+
+
 def times(values):
     """The median and range of ratios. Below 1 they have three decimals."""
     return spread(values, "{:.2f}" if statistics.median(values) >= 1 else "{:.3f}", " ×")

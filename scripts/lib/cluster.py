@@ -75,11 +75,11 @@ def wait_until(what: str, holds: Callable[[], Value | None], seconds: float = 30
 
 def call(
     port: int, method: str, path: str, body: bytes | str | None = None, headers: Mapping[str, str] | None = None,
-    timeout: float = 5, tls: ssl.SSLContext | None = None,
+    timeout: float = 5, tls: ssl.SSLContext | None = None, host: str = "127.0.0.1",
 ) -> tuple[int, http.client.HTTPMessage, bytes]:
     """Sends a request on a new connection. Returns status, headers and body."""
-    link = (http.client.HTTPSConnection("127.0.0.1", port, timeout=timeout, context=tls) if tls
-            else http.client.HTTPConnection("127.0.0.1", port, timeout=timeout))
+    link = (http.client.HTTPSConnection(host, port, timeout=timeout, context=tls) if tls
+            else http.client.HTTPConnection(host, port, timeout=timeout))
     with contextlib.closing(link):
         link.request(method, path, body, headers or {})
         response = link.getresponse()

@@ -1,4 +1,4 @@
-// The clients of Benchmarks/reaction, on etcd's library. Each command prints its times in milliseconds as JSON.
+// The clients of the benchmarks, on etcd's library. Each command prints its times in milliseconds as JSON.
 package main
 
 import (
@@ -30,7 +30,7 @@ const (
 
 var (
 	endpoints = flag.String("endpoints", "", "HOST:PORT of the nodes, with commas")
-	count     = flag.Int("count", 0, "writes, passes of the lock, or objects")
+	count     = flag.Int("count", 0, "writes, passes of the lock, writers, or objects")
 	first     = flag.Int("first", 0, "number of the first object")
 	leader    = flag.Int("leader", 0, "process id of the leader")
 	ctx       = context.Background()
@@ -39,6 +39,11 @@ var (
 type result struct {
 	Total float64   `json:"total"`
 	Each  []float64 `json:"each,omitempty"`
+	// The start of each call, from the end of the warm-up.
+	Starts []float64 `json:"starts,omitempty"`
+	// Successful calls a second.
+	Rate   float64 `json:"rate"`
+	Failed int64   `json:"failed"`
 }
 
 func must[Value any](value Value, err error) Value {
@@ -221,8 +226,19 @@ func main() {
 		times = beside(nodes)
 	case "create", "update":
 		times = objects(nodes, command == "update")
+	case "puts":
+		times = puts(nodes[0])
+	case "gets":
+		times = gets(nodes[0], nodes[1:])
+	case "events":
+		times = events(nodes[0], nodes[1:])
+	case "saturate":
+		times = saturate(nodes[0])
+	case "fill":
+		times = fill(nodes[0])
 	default:
 		log.Fatalf("unknown command %q", command)
 	}
+	times.Failed = failures.Load()
 	must(0, json.NewEncoder(os.Stdout).Encode(times))
 }

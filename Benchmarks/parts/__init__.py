@@ -1,0 +1,1 @@
+"""Parts of the benchmarks: hosts with slow links and disks, and the client in Go."""

@@ -30,7 +30,8 @@ extension CLI {
             let terminal = #"rast() { command rast "$@" && { [ "$1" != get ] || echo; }; }"#
             let output = try session().run("set -e; \(terminal)\n\(script)")
             func lines(_ text: String) -> [Substring] {
-                text.replacing(/\d{4}-\d\d-\d\dT[\d:]{8}Z/, with: "TIME").split(separator: "\n")
+                text.replacing(/\d{4}-\d\d-\d\dT[\d:]{8}Z/, with: "TIME")
+                    .replacing(/127.0.0.1:\d+/, with: "NODE").split(separator: "\n")
             }
             #expect(lines(output) == lines(shown.joined(separator: "\n")))
         }
@@ -50,7 +51,7 @@ extension CLI {
             let undo = try shell.run("cat undo", 0, "--to 2", "--token-file 'my token'")
             #expect(try !undo.contains(shell.run("printf $(cat 'my token')")))
             let output = try shell.run(
-                #"eval "$(sed 's/^rast: to undo this: //' undo)" && r history --all && r history -- "${p}k""#,
+                #"eval "$(sed 's/^rast: to undo this[^:]*: //' undo)" && r history --all && r history -- "${p}k""#,
                 0, "restored 1 key", #"  \x1b[31mred"#)
             #expect(!(undo + output).utf8.contains(0x1B))
             try shell.run("test ! -e bad")
@@ -187,7 +188,38 @@ extension CLI {
             #expect(try shell.run("rast txn - <<<'\(one)'") == "2\n")
             let two =
                 #"{"then":[{"delete":{"prefix":"a/b/"}},{"add":{"key":"a/n","by":1}},{"get":{"key":"z"}}]}"#
-            try shell.run("rast txn - <<<'\(two)'", 0, "to undo this: rast revert --prefix a/ --to 2\n")
+            try shell.run(
+                "rast txn - <<<'\(two)'", 0, "in 2 steps:", "revert --prefix a/b/ --to 2 ",
+                "revert a/n --to 2 ")
+        }
+
+        @Test(
+            "the undo of an import spares the keys of other writers",
+            arguments: [
+                ("name db/{host,port}", "", "db/other", 3), ("name t/{a,b}/{1..11}", "", "t/other", 3),
+                ("{1..11}", "--prefix t/app.", "t/other", 1),
+            ])
+        func narrowUndo(files: String, option: String, other: String, steps: Int) throws {
+            let shell = try session()
+            try shell.run("for f in \(files); do install -D tokens new/$f; done; rast put \(other) 1")
+            try shell.run("rast import new \(option) 2>undo; rast put \(other) 2")
+            #expect(try shell.run("grep -c 'rast revert' undo") == "\(steps)\n")
+            try shell.run(#"set -e; eval "$(grep -o 'rast revert.*' undo)""#)
+            #expect(try shell.run("rast list") == "\(other)\t4\t2\n")
+        }
+
+        @Test(
+            "a change without a common folder prints no revert that a shell would run",
+            arguments: [
+                "rast delete --all", "rast revert --all --to 1",
+                "printf 'k%s=1\\n' {1..11} | rast import -",
+                #"rast txn - <<<'{"then":[{"add":{"key":"a\u0000","by":1}},{"delete":{"key":"b"}}]}'"#,
+            ])
+        func noCommonFolder(change: String) throws {
+            let shell = try session()
+            try shell.run("rast put a 1; rast put b 1; \(change) 2>undo")
+            #expect(try !shell.run("cat undo", 0, "no common folder", "--to 3").contains("--all"))
+            try shell.run("grep -o 'rast revert.*' undo | bash", 2, "syntax error")
         }
 
         @Test("an import prints the command that undoes it, and an export has a past state")

@@ -3,6 +3,21 @@ internal import Glibc
 internal import RastBlockingClient
 
 extension ClientOptions {
+    /// The options of a suggested command. They select this cluster, whichever variables and context the
+    /// shell has in which the user pastes them.
+    var words: [String] {
+        let context = (try? credentials.context(for: endpoints))?.name
+        let urls = (try? nodes())?.map(\.description).joined(separator: ",")
+        let given: KeyValuePairs = [
+            "--endpoints": context == nil ? urls : endpoints, "--token-file": credentials.tokenFile,
+            "--cacert": credentials.cacert, "--cert": credentials.cert, "--cert-key": credentials.certKey,
+            "--context": context,
+        ]
+        return given.flatMap { name, value -> [String] in
+            value.map { $0.hasPrefix("-") ? ["\(name)=\($0)"] : [name, $0] } ?? []
+        }
+    }
+
     /// Names the cluster on standard error, before a command deletes or reverts many keys.
     ///
     /// A cluster without a name or context has only the URL that a script has given, so only a terminal gets

@@ -67,7 +67,7 @@ struct FileImport: ParsableArguments {
         do {
             var contents = try read(source, named: name, below: selected)
             contents.entries.removeAll { !$0.key.starts(with: selected) }
-            try checkSelection(contents, of: name, target: target)
+            try checkSelection(contents, of: name, target: target, options)
             contents.warnings.prefix(Self.warningsMax).forEach(printError)
             if contents.warnings.count > Self.warningsMax {
                 printError("there are \(contents.warnings.count - Self.warningsMax) more warnings.")
@@ -96,8 +96,11 @@ struct FileImport: ParsableArguments {
             if let first = store.firstRevision, prune || plan.changes.count > 1,
                 var client = try? options.client()
             {
-                KeySelection(folderOf: plan.changes.map(\.entry.key), below: target)
-                    .printUndo(of: first, options, with: &client)
+                let keys = plan.changes.map(\.entry.key)
+                // With --prune the whole folder belongs to the source, so one atomic revert is better.
+                let exact = prune ? nil : KeySelection.cover(of: keys.map { .key($0) }, below: target)
+                let changed = exact ?? [KeySelection(folderOf: keys, below: target)]
+                KeySelection.printUndo(of: changed, from: first, options, with: &client)
             }
         }
         try carryOut(plan, in: &store)
@@ -123,7 +126,9 @@ struct FileImport: ParsableArguments {
                 + "end the prefix with a separator, as in \(quoted(target + "/".utf8)).")
     }
 
-    private func checkSelection(_ contents: SourceContents, of name: String, target: [UInt8]) throws {
+    private func checkSelection(
+        _ contents: SourceContents, of name: String, target: [UInt8], _ options: ClientOptions
+    ) throws {
         let entries = contents.entries
         if entries.isEmpty, let select {
             throw EntryError("\(name) has no key that begins with \(quoted(Array(select.utf8))).")
@@ -132,7 +137,7 @@ struct FileImport: ParsableArguments {
         if entries.isEmpty, prune {
             throw EntryError(
                 "\(name) has no keys, so --prune would delete all. "
-                    + "For that, use `rast delete --prefix \(folder)`."
+                    + "For that, use `\(KeySelection.prefix(target).command("delete", options.words))`."
             )
         }
         if contents.isDumpAsSettings {

@@ -8,6 +8,8 @@ extension KeySelection {
     private enum UndoCheck {
         /// It leaves out this many keys.
         case works(skipped: UInt64 = 0)
+        /// All changed keys are locks, or have a TTL or lease.
+        case skipsAll(UInt64)
         /// Fewer keys or smaller values could be reverted.
         case tooLarge(String)
         case impossible(String)
@@ -19,21 +21,42 @@ extension KeySelection {
         "one revert changes at most 100,000 keys. Smaller folders can be reverted."
     private static let expiringKeys = "no revert restores locks, or keys with a TTL or lease."
 
-    /// Prints the command that undoes the changes of these keys from a revision on, if a dry run of it works.
-    func printUndo(of revision: UInt64, _ cluster: ClientOptions, with client: inout ClusterClient) {
+    /// Prints the commands that undo the changes of these keys from a revision on, if their dry runs work.
+    static func printUndo(
+        of changed: [KeySelection], from revision: UInt64, _ cluster: ClientOptions,
+        with client: inout ClusterClient
+    ) {
         let before = max(revision, 2) - 1
-        let options = ["--to", "\(before)"] + Self.words(of: cluster)
-        switch checkUndo(to: .revision(before), with: &client) {
-        case .works(let skipped):
-            if skipped > 0 {
-                printError("the undo leaves out \(keyCount(skipped)): \(Self.expiringKeys)")
+        let options = ["--to", "\(before)"] + cluster.words
+        let cover = Self.cover(of: changed)
+        var (steps, skipped) = ([KeySelection](), UInt64(0))
+        for keys in cover ?? [.prefix([])] {
+            switch keys.checkUndo(to: .revision(before), with: &client) {
+            case .works(let count):
+                steps.append(keys)
+                skipped += count
+            case .skipsAll(let count): skipped += count
+            case .tooLarge(let reason), .impossible(let reason):
+                return printError("this cannot be undone: \(reason)")
+            case .unknown(let reason):
+                printError("it is not known whether this can be undone: \(reason)")
+                return printReverts(of: cover, ["--dry-run"] + options, purpose: "to find out")
             }
-            printError("to undo this: \(command("revert", options))")
-        case .tooLarge(let reason), .impossible(let reason): printError("this cannot be undone: \(reason)")
-        case .unknown(let reason):
-            printError("it is not known whether this can be undone: \(reason)")
-            printError("to find out: \(command("revert", ["--dry-run"] + options))")
         }
+        if steps.isEmpty { return printError("this cannot be undone: \(expiringKeys)") }
+        if skipped > 0 { printError("the undo leaves out \(keyCount(skipped)): \(expiringKeys)") }
+        printReverts(of: cover == nil ? nil : steps, options, purpose: "to undo this and later changes there")
+    }
+
+    /// Without steps, the command has a placeholder that a shell refuses.
+    private static func printReverts(of steps: [KeySelection]?, _ options: [String], purpose: String) {
+        guard let steps else {
+            let command = "rast revert \(options.map(pasted).joined(separator: " ")) --prefix <FOLDER>"
+            return printError("the keys have no common folder. In each folder, \(purpose): \(command)")
+        }
+        let commands = steps.map { $0.command("revert", options) }
+        if commands.count == 1 { return printError("\(purpose): \(commands[0])") }
+        printError("\(purpose), in \(commands.count) steps:" + commands.map { "\n  \($0)" }.joined())
     }
 
     /// Says so if no revert could undo a deletion of these keys.
@@ -64,6 +87,7 @@ extension KeySelection {
     private static func warn(_ check: UndoCheck) {
         switch check {
         case .works: break
+        case .skipsAll: printError("that cannot be undone: \(expiringKeys)")
         case .tooLarge(let reason), .impossible(let reason): printError("that cannot be undone: \(reason)")
         case .unknown(let reason): printError("it is not known whether that can be undone: \(reason)")
         }
@@ -99,20 +123,6 @@ extension KeySelection {
         }
         let skipped = plan?["skipped"]?.number ?? 0
         return restored == 0 && deleted == 0 && skipped > 0
-            ? .impossible(Self.expiringKeys) : .works(skipped: skipped)
-    }
-
-    /// The options that select the same cluster and credentials.
-    private static func words(of cluster: ClientOptions) -> [String] {
-        let credentials = cluster.credentials
-        let given: KeyValuePairs = [
-            "--endpoints": cluster.endpoints, "--token-file": credentials.tokenFile,
-            "--cacert": credentials.cacert, "--cert": credentials.cert, "--cert-key": credentials.certKey,
-            // The user may switch to another context before pasting the command.
-            "--context": (try? credentials.context(for: cluster.endpoints))?.name,
-        ]
-        return given.flatMap { name, value -> [String] in
-            value.map { $0.hasPrefix("-") ? ["\(name)=\($0)"] : [name, $0] } ?? []
-        }
+            ? .skipsAll(skipped) : .works(skipped: skipped)
     }
 }

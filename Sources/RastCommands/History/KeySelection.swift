@@ -3,7 +3,7 @@ internal import RastBlockingClient
 internal import RastProgram
 
 /// One key, or all keys with a prefix.
-enum KeySelection {
+enum KeySelection: Hashable {
     case key([UInt8])
     /// An empty prefix selects all keys.
     case prefix([UInt8])
@@ -27,13 +27,16 @@ enum KeySelection {
 
     /// The innermost folder that has all these keys, but no shorter than their known prefix.
     init(folderOf keys: [[UInt8]], below prefix: [UInt8]) {
-        let first = keys.first ?? []
-        let shared = commonPrefixCount(of: keys)
-        // A command line has only text.
-        let text = zip(first.prefix(shared), String(decoding: first, as: UTF8.self).utf8).prefix { $0 == $1 }
-        let end = first.prefix(text.count).lastIndex(of: UInt8(ascii: "/"))
-        let folder = end.map { Array(first[...$0]) } ?? []
+        let shared = Self.typable(keys.first ?? []).prefix(commonPrefixCount(of: keys))
+        let folder = shared.lastIndex(of: UInt8(ascii: "/")).map { Array(shared[...$0]) } ?? []
         self = .prefix(folder.count > prefix.count ? folder : prefix)
+    }
+
+    /// The beginning of a key that a command line can have: UTF-8 without NUL.
+    static func typable(_ key: [UInt8]) -> [UInt8] {
+        let text = String(decoding: key, as: UTF8.self).utf8
+        let valid = text.elementsEqual(key) ? key[...] : key.prefix { $0 < 0x80 }
+        return Array(valid.prefix { $0 != 0 })
     }
 
     /// For messages, such as `the key "a"`.
@@ -93,7 +96,7 @@ enum KeySelection {
     }
 
     /// Quotes a word for a shell. Characters that a terminal would interpret need the form `$'\n'`.
-    private static func pasted(_ word: String) -> String {
+    static func pasted(_ word: String) -> String {
         let shown = printable(Array(word.utf8))
         if shown.utf8.elementsEqual(word.utf8) { return shellWord(word) }
         return "$'\(shown.unicodeScalars.map { $0 == "'" ? "\\'" : String($0) }.joined())'"

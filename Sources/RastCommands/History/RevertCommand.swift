@@ -77,7 +77,7 @@ struct RevertCommand: ParsableCommand {
             printError("left alone because of a lock, TTL or lease: \(names)")
         }
         if isChange, dryRun, case .prefix = keys { keys.warnOfRevert(with: &client) }
-        if isChange && !dryRun { keys.printUndo(of: revision, options, with: &client) }
+        if isChange && !dryRun { KeySelection.printUndo(of: [keys], from: revision, options, with: &client) }
     }
 
     private static func beforeLastChange(

@@ -68,7 +68,9 @@ struct DeleteCommand: ParsableCommand {
         if output == .json {
             try writeOutput(response.body)
         } else if JSONValue(response.body)?["deleted"]?.number == 0 {
-            let hint = FolderHint(at: key, options).map { " \($0.text): rast delete --prefix \($0.prefix)" }
+            let hint = FolderHint(at: key, options).map {
+                " \($0.text): \($0.keys.command("delete", options.words))"
+            }
             printError("there is no key \(quoted(key)): nothing was deleted.\(hint ?? "")")
         } else {
             try writeLine("\(revision)")
@@ -95,7 +97,7 @@ struct DeleteCommand: ParsableCommand {
         var deleted = DeletedKeys()
         defer {
             if let first = deleted.firstRevision {
-                KeySelection.prefix(prefix).printUndo(of: first, options, with: &client)
+                KeySelection.printUndo(of: [.prefix(prefix)], from: first, options, with: &client)
             }
         }
         do {

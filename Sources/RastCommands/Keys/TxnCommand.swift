@@ -10,7 +10,7 @@ struct TxnCommand: ParsableCommand {
         discussion: """
             FILE has the JSON for POST /txn: {"if":[...],"then":[...],"else":[...]}. If a condition is \
             false, the operations in "else" run, and the exit status is 1. Errors name the line and the \
-            column in FILE. If it changes several keys, standard error has the command that undoes that.
+            column in FILE. If it changes several keys, standard error has the commands that undo that.
 
             The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
             If the response would exceed 64 KiB, it is sent without such a key, and not retried. "Outcome \
@@ -50,24 +50,30 @@ struct TxnCommand: ParsableCommand {
         let result = JSONValue(response.body)
         let isElse = result?["succeeded"]?.boolean == false
         let operations = JSONValue(text.text)?[isElse ? "else" : "then"]?.elements ?? []
-        Self.undoKeys(of: operations, result?["results"]?.elements ?? [])?
-            .printUndo(of: revision, options, with: &client)
+        if let changed = Self.undoKeys(of: operations, result?["results"]?.elements ?? []) {
+            KeySelection.printUndo(of: changed, from: revision, options, with: &client)
+        }
         if isElse { throw failed("a condition is false: the \"else\" operations were applied.") }
     }
 
-    /// The folder of the keys that the operations have changed; nil for fewer than two.
-    private static func undoKeys(of operations: [JSONValue], _ results: [JSONValue]) -> KeySelection? {
-        var (bounds, count) = ([[UInt8]](), UInt64(0))
+    /// The keys that the operations have changed; nil for fewer than two.
+    private static func undoKeys(of operations: [JSONValue], _ results: [JSONValue]) -> [KeySelection]? {
+        var (keys, count) = ([KeySelection](), UInt64(0))
         for (operation, result) in zip(operations, results) {
             let changed = result["delete"]?["deleted"]?.number ?? 1
             guard changed > 0, let write = operation["put"] ?? operation["add"] ?? operation["delete"] else {
                 continue
             }
             func bytes(_ name: String) -> [UInt8]? { write[name]?.bytes ?? write[name]?["base64"]?.base64 }
-            let key = write["keyBase64"]?.base64 ?? bytes("key") ?? bytes("prefix")
-            bounds += key.map { [$0] } ?? [bytes("start") ?? [], bytes("end") ?? []]
+            if let key = write["keyBase64"]?.base64 ?? bytes("key") {
+                keys.append(.key(key))
+            } else if let prefix = bytes("prefix") {
+                keys.append(.prefix(prefix))
+            } else {
+                keys.append(KeySelection(folderOf: [bytes("start") ?? [], bytes("end") ?? []], below: []))
+            }
             count += changed
         }
-        return count > 1 ? KeySelection(folderOf: bounds, below: []) : nil
+        return count > 1 ? keys : nil
     }
 }

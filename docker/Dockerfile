@@ -34,9 +34,14 @@ COPY --from=build /out/ /usr/local/bin/
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /usr/lib/ssl/cert.pem
 
 # The binary is static; the base image supplies a shell for compose and for operators.
-# A new volume gets the owner of the folder that it is mounted on.
+# A new volume gets the owner and the mode of the folder that it is mounted on. Every user id may write to /data.
 RUN rast --version \
-    && install -d -o 10001 -g 10001 -m 0750 /data /secrets
+    && install -d -o 10001 -g 10001 -m 0750 /secrets \
+    && install -d -o 10001 -g 10001 -m 1777 /data \
+    && echo '{"listen":"*:8001","data":"/data","redirect":"no"}' >/etc/rast-defaults.json
+
+# Flags in CMD would override a user's variables, and variables such as RAST_DATA would override a user's --config.
+ENV RAST_DEFAULTS=/etc/rast-defaults.json
 
 # A numeric user, because Kubernetes' runAsNonRoot cannot check names. Only /data is written.
 USER 10001:10001
@@ -47,4 +52,4 @@ EXPOSE 8001
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 CMD ["rast", "health"]
 
 ENTRYPOINT ["rast"]
-CMD ["serve", "--listen", "*:8001", "--data", "/data", "--redirect", "no"]
+CMD ["serve"]

@@ -32,6 +32,20 @@ extension CLI {
         }
 
         @Test(
+            "every other source overrides the defaults of an image, and leaves the other defaults",
+            arguments: [
+                ("rast serve --log-format json", "of-the-image"),
+                ("rast serve --config own", "of-the-file"),
+                ("RAST_LISTEN='of-the-environment' rast serve", "of-the-environment"),
+            ])
+        func defaults(command: String, listen: String) throws {
+            let shell = try ShellSession()
+            try shell.run(#"echo '{"listen":"of-the-image","data":"x"}' >defaults"#)
+            try shell.run(#"echo '{"listen":"of-the-file"}' >own"#)
+            try shell.run("RAST_DEFAULTS=defaults \(command)", 2, listen)
+        }
+
+        @Test(
             "an invalid configuration file is refused with its error",
             arguments: [
                 (#"{"lisen":"x"}"#, "lisen"), (#"{"listen":["x"]}"#, "listen"),

@@ -45,6 +45,8 @@ struct DevCommand: ParsableCommand {
         var cluster = LocalCluster(
             try urls.map { try Endpoint($0, credentials: secrets?.credentials ?? .anonymous) },
             folder: folder.path, options: ["--log-level", logLevel] + (secrets?.serveArguments ?? []))
+        // The defaults of an image are for its single node.
+        unsetenv("RAST_DEFAULTS")
         try cluster.start()
         let hasSucceeded = cluster.supervise(until: signals) { introduce(urls, folder, secrets) }
         cluster.stop()

@@ -23,8 +23,8 @@ enum ServeOptions {
     /// A node creates these paths, so a boolean must not become their name.
     private static let createdPaths = ["data", "audit-log"]
 
-    /// Completes the arguments of `serve`. The command line overrides the environment, which overrides the
-    /// file.
+    /// Completes the arguments of `serve`. The command line overrides the environment, which overrides
+    /// `--config`, which overrides the file in `RAST_DEFAULTS`.
     static func completed(_ arguments: [String]) throws(UsageError) -> [String] {
         // SIGHUP must not end a node, not even before it handles signals.
         holdHangUpSignal()
@@ -34,8 +34,14 @@ enum ServeOptions {
             guard let value = environmentValue(variable) else { continue }
             try add(name, value, from: variable, to: &all)
         }
-        if let path = value(of: "config", in: all) {
-            for (name, value) in try file(path) where !isGiven(name, in: all) {
+        let files = [
+            ("--config", value(of: "config", in: all)), ("RAST_DEFAULTS", environmentValue("RAST_DEFAULTS")),
+        ]
+        // An empty list adds no argument, but overrides a default too.
+        var named: Set<String> = []
+        for case (let source, let path?) in files {
+            for (name, value) in try file(path, of: source)
+            where named.insert(name).inserted && !isGiven(name, in: all) {
                 if let value { try add(name, value, from: path, to: &all) }
             }
         }
@@ -69,12 +75,14 @@ enum ServeOptions {
     }
 
     /// Reads the options from a JSON object. An empty list has no value.
-    private static func file(_ path: String) throws(UsageError) -> [(name: String, value: String?)] {
+    private static func file(
+        _ path: String, of source: String
+    ) throws(UsageError) -> [(name: String, value: String?)] {
         let file = JSONFile(
-            try contents(of: path, for: "--config", bytesMax: 64 << 10), name: "--config \(path)")
+            try contents(of: path, for: source, bytesMax: 64 << 10), name: "\(source) \(path)")
         if let error = file.syntaxError { throw UsageError(error) }
         guard let document = JSONValue(file.text), case .object(let members) = document.variant else {
-            throw UsageError("--config \(path) expects a JSON object of options.")
+            throw UsageError("\(source) \(path) expects a JSON object of options.")
         }
         var found: [(name: String, value: String?)] = []
         for member in members {

@@ -50,7 +50,7 @@ public struct Frontend: ~Copyable {
     }
     public var isStopping: Bool { phase.isStopping }
     public var identity: FrontendIdentity { calls.identity }
-    /// Nanoseconds of the monotonic clock at the beginning of the iteration.
+    /// Nanoseconds of the monotonic clock at the beginning of the iteration, or after its last input.
     public var now: UInt64 { calls.now }
 
     /// Takes over the settings that can change while the node runs.
@@ -126,6 +126,8 @@ public struct Frontend: ~Copyable {
     /// reads and the like have their replies here: the others wait for the end of the iteration or longer.
     public mutating func exchange(with service: inout Service) {
         while !calls.requests.isEmpty {
+            calls.readClock()
+            service.advance(to: Instant(nanoseconds: now), wallClock: calls.clocks.wallClockMilliseconds)
             service.execute(&calls.requests)
             take(&service.replies[0], service.state)
             continueAnswered()

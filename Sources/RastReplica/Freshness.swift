@@ -9,6 +9,9 @@ struct Freshness: Sendable {
     /// The oldest heartbeat whose commit index was not applied when the next one arrived.
     private var awaited: (commit: LogIndex, at: Instant)?
 
+    /// The beginning of the iteration. Its heartbeats count from then, because a pause may have followed.
+    var tickedAt = Instant(nanoseconds: 0)
+
     /// After a pause of this process, heartbeats may have waited in their socket for as long.
     var distrustedUntil = Instant(nanoseconds: 0)
 
@@ -30,6 +33,9 @@ struct Freshness: Sendable {
 }
 
 extension Replica {
+    /// Advances the time for the following requests. Timers fire only with the next `tick`.
+    public mutating func advance(to now: Instant) { self.now = max(now, self.now) }
+
     /// How old the commit index in a heartbeat may be. If the other voters are a majority, they may have
     /// elected a successor at any time since they last answered the leader.
     var heartbeatAge: Interval {
@@ -43,6 +49,7 @@ extension Replica {
     public mutating func resumedFromSuspension() {
         let trustedFrom = now + settings.electionTimeout
         freshness = Freshness()
+        freshness.tickedAt = now
         freshness.distrustedUntil = trustedFrom
         freshness.contactsValidFrom = trustedFrom
     }

@@ -43,7 +43,7 @@ extension Replica {
             leaderExchanges.heartbeat = exchange
             health.heard(envelope, applied: applied, at: now, lagMax: settings.lagMax)
             if let commit = envelope.leaderCommit {
-                freshness.heard(commit: commit, applied: applied, at: now, age: heartbeatAge)
+                freshness.heard(commit: commit, applied: applied, at: freshness.tickedAt, age: heartbeatAge)
             }
             if let hash = envelope.hashExchange, verifier.differs(from: hash) {
                 becomeDiverged(at: hash.index)

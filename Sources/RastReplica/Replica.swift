@@ -131,10 +131,11 @@ public struct Replica: Sendable {
     /// Advances the time, which must come from one monotonic clock. Called at least every 10 ms, and at the
     /// start of each iteration.
     public mutating func tick(_ now: Instant) {
-        if now > self.now + settings.heartbeat + settings.heartbeat {
+        if now > freshness.tickedAt + settings.heartbeat + settings.heartbeat {
             freshness.distrustedUntil = now + settings.electionTimeout
         }
         self.now = max(now, self.now)
+        freshness.tickedAt = self.now
         if isStarted {
             if self.now >= bootstrap.nextHelloAt { sendHellos() }
             if self.now >= contacts.nextRoundAt { announce() }

@@ -9,11 +9,19 @@ internal import RastWire
 
 extension Service {
     public mutating func beginIteration(at now: Instant) {
-        self.now = now
+        self.now = max(now, self.now)
         measureDisk()
         replica.tick(now)
         expireTransfer()
         publish()
+    }
+
+    /// Advances the clocks within an iteration. A TTL or the age of a state must not count from a time before
+    /// its request (rule 17). `wallClock` is in milliseconds since 1970.
+    public mutating func advance(to now: Instant, wallClock: UInt64) {
+        self.now = max(now, self.now)
+        replica.advance(to: now)
+        replica.wallClock = wallClock
     }
 
     /// Has the replica decide, and carries its effects out. The replies are complete afterwards.

@@ -15,6 +15,7 @@ internal import RastWire
 ///
 /// 1. Call ``beginIteration(at:)``.
 /// 2. Pass on everything that is ready: requests, responses of peers, and results of the disk and of tasks.
+///    Call ``advance(to:wallClock:)`` before requests that were received after step 1.
 /// 3. Call ``finishIteration()``. So one write to the disk and one append to each peer carry all of it.
 /// 4. Take ``operations`` and ``tasks``, and carry each list out in order.
 public struct Service: ~Copyable {
@@ -52,7 +53,7 @@ public struct Service: ~Copyable {
     var forwarding: (header: ForwardingHeader?, line: [UInt8]) = (nil, [])
     /// As an existential, it also keeps the compiler's ownership checks from counting all fields at each use.
     let addresses: any AddressRules
-    /// The beginning of the iteration.
+    /// The last reading of the clock.
     var now: Instant
 
     /// Opens the log: the first ``operations`` wait afterwards.

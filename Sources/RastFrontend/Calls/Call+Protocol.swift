@@ -39,7 +39,7 @@ extension Call {
 
     /// The time until the client's own deadline; 0 without one. A forwarded call has only a long one.
     private func millisecondsLeft(at now: UInt64) -> UInt64 {
-        guard isFromPeer else { return expiresAt == .max ? 0 : (expiresAt - now) / 1_000_000 + 1 }
+        guard isFromPeer else { return expiresAt == .max ? 0 : (max(expiresAt, now) - now) / 1_000_000 + 1 }
         return message.field(named: "rast-timeout").flatMap { UInt64(String(decoding: $0, as: UTF8.self)) }
             ?? 0
     }

@@ -54,7 +54,7 @@ internal import RastWire
     /// Whether its client prefers an error to a node without a leader.
     var needsLeader: Bool { call.stream?.needsLeader == true }
     var hasClientEnded: Bool { call.sender.isEnding }
-    var arrival: Instant { calls.arrival(id) }
+    var arrival: Instant { Instant(nanoseconds: call.startedAt) }
     /// Its share of an old state of the store.
     var pin: StorePin? { call.pin }
     var encoder: ResponseEncoder { call.encoder(calls.writer(id)) }

@@ -106,10 +106,4 @@ extension CallTable {
         key.setOwner(Array(name.utf8))
         return key
     }
-
-    /// When a keepalive has arrived. Its lease may have been granted since an I/O thread read the clock.
-    func arrival(_ id: CallID) -> Instant {
-        let isExact = identity.isOnMainThread || calls[id].heldAt != 0
-        return Instant(nanoseconds: isExact ? calls[id].startedAt : clocks.monotonicNanoseconds)
-    }
 }

@@ -27,7 +27,7 @@ struct CallTable: ~Copyable {
     /// As the service last published it.
     private(set) var service = ServiceState()
     var phase = ServicePhase()
-    /// Nanoseconds of the monotonic clock at the beginning of the iteration.
+    /// Nanoseconds of the monotonic clock. It is read after each input, so no request is later (rule 17).
     private(set) var now: UInt64 = 0
     var settings: FrontendSettings { didSet { limits = FrontendLimits(settings) } }
     private(set) var limits: FrontendLimits
@@ -61,11 +61,14 @@ struct CallTable: ~Copyable {
     }
 
     mutating func beginIteration(at now: UInt64, _ service: ServiceState) {
-        self.now = now
+        self.now = max(now, self.now)
         follow(service)
         budget.begin(at: now)
         responses.updateDate(at: now, clocks)
     }
+
+    /// The process may have been paused since the iteration began.
+    mutating func readClock() { now = max(now, clocks.monotonicNanoseconds) }
 
     mutating func follow(_ service: ServiceState) {
         access.follow(service)

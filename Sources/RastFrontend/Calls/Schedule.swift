@@ -58,6 +58,7 @@ struct Deadline {
 /// clients request much.
 struct TimeBudget {
     private let clocks: any Clocks
+    private(set) var beganAt: UInt64 = 0
     /// After this moment, no further large response is begun.
     private var largeEnd: UInt64 = .max
     /// After this moment, no further request is processed, except those of peers.
@@ -94,6 +95,7 @@ struct TimeBudget {
 
     /// An iteration begins.
     mutating func begin(at start: UInt64) {
+        beganAt = start
         largeEnd = start + Self.largeTime
         end = start + Self.time
         steps = 0

@@ -42,7 +42,9 @@ extension Frontend {
                 guard mayHaveMore || connection.sender.isEnding else { return }
                 readsLeft -= 1
                 switch connection.transport.receive(into: &connection.inbound, pool: &calls.memory.pool) {
-                case .received(_, let hasMore): mayHaveMore = hasMore
+                case .received(_, let hasMore):
+                    calls.readClock()
+                    mayHaveMore = hasMore
                 case .nothing, .full: return connection.inbound.release(to: &calls.memory.pool)
                 // A client that sends no more cannot open its windows, so it has left.
                 case .ended: return connection.session.terminate(.none)

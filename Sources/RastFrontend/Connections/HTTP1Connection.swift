@@ -103,6 +103,7 @@ struct HTTP1Connection: ~Copyable {
         let wasSilent = isSilent
         switch mayRead ? transport.receive(into: &inbound, pool: &calls.memory.pool) : .nothing {
         case .received(_, let mayHaveMore):
+            calls.readClock()
             if !mayHaveMore, !calls[id].sender.isEnding { mayRead = false }
             // The header timeout starts at the first byte, against slowloris.
             if wasSilent {

@@ -37,7 +37,7 @@ extension WatchHub {
     private func serveSlice(_ calls: inout CallTable) {
         let clocks = calls.clocks
         let (began, processorTime) = (clocks.monotonicNanoseconds, clocks.threadNanoseconds)
-        let end = began + max(LiveFeed.sliceTime, began - calls.now)
+        let end = began + max(LiveFeed.sliceTime, began - calls.budget.beganAt)
         var (turns, length) = (0, 0)
         while feed.hasTurns {
             guard let subscription = feed.nextTurn(at: calls.now) else { continue }

@@ -22,14 +22,18 @@ extension ServiceHost {
     mutating func beginIteration(at now: UInt64) {
         self.now = now
         exchanges.now = now
-        let suspended = suspendedNanoseconds()
         service.replica.wallClock = wallClockMilliseconds()
         service.beginIteration(at: Instant(nanoseconds: now))
-        if suspended > suspendedTime + Self.suspensionMin { service.replica.resumedFromSuspension() }
-        suspendedTime = max(suspendedTime, suspended)
         reclaimer.check(&service.replica, hasCopies: !service.pins.isEmpty, now: now)
         monitorMembers()
         exchanges.beginIteration(for: &service)
+    }
+
+    /// Reports a suspension of the machine. It must follow the input, which may have arrived after one.
+    mutating func checkSuspension() {
+        let suspended = suspendedNanoseconds()
+        if suspended > suspendedTime + Self.suspensionMin { service.replica.resumedFromSuspension() }
+        suspendedTime = max(suspendedTime, suspended)
     }
     /// Smaller differences come from reading two clocks.
     private static let suspensionMin: UInt64 = 10_000_000

@@ -100,6 +100,7 @@ struct Node: ~Copyable {
         host.expirePeerTimers()
         frontend.expireTimers()
         meter.note(.events)
+        host.checkSuspension()
         frontend.exchange(with: &host.service)
         ioThreads.executeRequests(on: &host)
         host.finishIteration()

@@ -7,7 +7,7 @@ internal import RastNetwork
 internal import RastService
 internal import RastWire
 
-/// Replaces reads with the same guarantee and deadline by one request for the store's records.
+/// Replaces reads with the same guarantee and timeout by one request for the store's records.
 ///
 /// All reads of a group have arrived before its request, so a state with the guarantee serves each of them.
 /// The group travels under the ticket of its first read.
@@ -25,15 +25,19 @@ struct ReadGroups {
     /// While this thread holds the records, each write copies a path of the tree. That costs the service less
     /// than this many reads do.
     private static let readsPerWriteMin: UInt64 = 4
+    /// The reads of one iteration arrive at different times. Their group has the latest deadline.
+    private static let deadlineSpreadMax = Interval.milliseconds(10)
 
     /// Groups the reads that are like the first one, unless writes are frequent.
     mutating func combine(_ requests: inout [ServiceRequest], storeRevision: Revision) {
         guard requests.count > 1, let index = requests.firstIndex(where: { $0.keyRead != nil }),
             let guarantee = requests[index].keyRead?.guarantee
         else { return }
-        let (ticket, deadline) = (requests[index].ticket, requests[index].deadline)
+        let ticket = requests[index].ticket
+        var deadline = requests[index].deadline
+        let deadlines = deadline...(deadline + Self.deadlineSpreadMax)
         func key(ofMember request: ServiceRequest) -> ByteSlice? {
-            guard request.deadline == deadline, let read = request.keyRead else { return nil }
+            guard deadlines.contains(request.deadline), let read = request.keyRead else { return nil }
             return read.guarantee == guarantee ? read.key : nil
         }
         let writes = storeRevision.rawValue - min(storeRevision, revision).rawValue
@@ -45,6 +49,7 @@ struct ReadGroups {
         for request in requests {
             if let key = key(ofMember: request) {
                 reads.append(GroupedRead(ticket: request.ticket, key: key))
+                deadline = max(deadline, request.deadline)
             } else {
                 others.append(request)
             }

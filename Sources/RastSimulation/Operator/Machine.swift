@@ -38,6 +38,8 @@ final class Machine {
     private(set) var snapshotCount = 0
     var connections: [TCPConnection] = []
     var acceptedAt: UInt64 = 0
+    /// While it is set, all events belong to one iteration that has begun at this time.
+    var longIterationSince: Instant?
 
     private unowned let site: Site
     private var random: Random
@@ -156,7 +158,8 @@ final class Machine {
     func iterate(_ event: (NodeProcess) -> Void) {
         guard let process else { return }
         checkElectionTimer(of: process)
-        process.beginIteration(at: site.clock)
+        process.beginIteration(at: longIterationSince ?? site.clock)
+        process.host.time = site.now
         process.exchanges.beginIteration(for: &process.service)
         event(process)
         process.exchanges.describeNews(to: &process.service)

@@ -51,6 +51,7 @@ final class Operator {
         then { [self] in
             let began = site.now
             checkReactions()
+            checkLongIterations()
             then { [self] in
                 reactionTime = site.now - began
                 makeMistakes()

@@ -348,6 +348,10 @@ public enum Mutant: String, CaseIterable, Sendable {
     case canceledCallReused
     /// A blocked stream does not continue when its window opens.
     case windowIgnored
+    /// A keepalive counts from the beginning of its iteration, which may be before it was sent (rule 17).
+    case clockReadBeforeRequest
+    /// So do the TTL of a key, and the age of the state for a read (rule 17).
+    case serviceKeepsOldTime
     /// Followers learn of a commit only with the next append or regular heartbeat (rule 32).
     case commitNotAnnounced
     /// A busy leader does not wake up to send its last commit index (rule 32).

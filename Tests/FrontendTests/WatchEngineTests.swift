@@ -113,23 +113,6 @@ struct WatchEngineTests {
         #expect(http.node.frontend.turnCount == 1)
     }
 
-    @Test("spaced events go out when their round is due, or when many bytes wait", arguments: [false, true])
-    func spacing(isFull: Bool) throws {
-        let stream = http.call("Watch/Watch")
-        let watches = Array(repeating: creation("crowd"), count: 600) + [creation("other/", "other0")]
-        try #require(try http.send(watches, on: stream).count == 601)
-        // Each write takes an iteration of 1 ms.
-        for _ in 1...7 { put(["crowd"]) }
-        #expect(http.node.frontend.turnCount == 5 * 600)
-        if isFull {
-            put((1...10).map { "other/\($0)" }, value: String(repeating: "v", count: 30_000))
-        } else {
-            http.node.wait(for: .milliseconds(12), step: .milliseconds(1))
-        }
-        #expect(http.node.frontend.turnCount == 6 * 600 + (isFull ? 1 : 0))
-        #expect(http.node.frontend.wakeAt > http.node.frontend.now)
-    }
-
     @Test("watches that catch up across a large revision get what their filters want, in order")
     func largeRevision() throws {
         let keys = (1_000..<1_900).map { "k\($0)" }

@@ -15,10 +15,6 @@ struct LiveFeed {
     /// The topics with events for the next round, and the size of these events.
     private var touched: [Topic] = []
     private var touchedBytes = 0
-    /// The touched topics that wait for their ``RoundSpacing``, and when the first of them is due. While
-    /// there are any, ``touchedBytes`` keeps growing, so that it covers their events.
-    private var spaced: [Topic] = []
-    private var spacedUntil = UInt64.max
     /// The topics of the present round, each with the position that all its subscribers reach in it.
     private var round: [(topic: Topic, end: Int)] = []
     private var roundBytes = 0
@@ -55,12 +51,9 @@ struct LiveFeed {
     }
 
     /// Passes on the events of the queue, up to a gap.
-    mutating func match(_ index: TopicIndex, at now: UInt64) {
+    mutating func match(_ index: TopicIndex) {
         while let event = queue.first, event.revision <= served.next, match(event, index) { dropFirst() }
         effortLeft = Self.effortMax
-        guard !spaced.isEmpty, now >= spacedUntil || isFull else { return }
-        touched += exchange(&spaced, with: [])
-        spacedUntil = .max
     }
 
     /// Passes on the events of a gap, which the history must have.
@@ -107,8 +100,8 @@ struct LiveFeed {
     var roundLength: Int { turns.count }
 
     /// The next subscriber that may lack events; nil after each round. It may have stopped being live.
-    mutating func nextTurn(at now: UInt64) -> Subscription? {
-        if round.isEmpty { beginRound(at: now) }
+    mutating func nextTurn() -> Subscription? {
+        if round.isEmpty { beginRound() }
         if turnsTaken < turns.count {
             turnsTaken += 1
             return turns[turnsTaken - 1]
@@ -124,27 +117,19 @@ struct LiveFeed {
         return nil
     }
 
-    private mutating func beginRound(at now: UInt64) {
+    private mutating func beginRound() {
         for topic in touched {
-            if now < topic.spacing.dueAt, !isFull {
-                spaced.append(topic)
-                spacedUntil = min(spacedUntil, topic.spacing.dueAt)
-                continue
-            }
             topic.isTouched = false
-            topic.spacing.noteRound(
-                at: now, subscribers: topic.live.all.count,
-                hasSeveralRevisions: topic.events.first?.id.revision != topic.events.last?.id.revision)
             round.append((topic, topic.end))
             turns += topic.live.all
         }
         turnCount += turns.count
         touched.removeAll(keepingCapacity: true)
-        if spaced.isEmpty { roundBytes = exchange(&touchedBytes, with: 0) }
+        roundBytes = exchange(&touchedBytes, with: 0)
     }
 
     /// When the next turns are due though nothing else happens.
-    var serveAt: UInt64 { hasTurns ? repaidAt - min(repaidAt, Self.aheadTime) : spacedUntil }
+    var serveAt: UInt64 { hasTurns ? repaidAt - min(repaidAt, Self.aheadTime) : .max }
 
     /// A slice took this much processor time: the turns pause until that is made up for.
     ///

@@ -14,7 +14,6 @@ final class Topic {
     var scanned: [MatchedEvent] = []
     /// It has events that came after the present round of turns began.
     var isTouched = false
-    @safe @exclusivity(unchecked) var spacing = RoundSpacing()
 
     /// The number of all its subscribers.
     fileprivate var count = 0

@@ -16,9 +16,9 @@ extension WatchHub {
     /// Sends the new events, and ends the streams that must end. It is called once in each iteration.
     func serve(_ calls: inout CallTable) {
         health.follow(calls.service, at: calls.now, electionTimeout: calls.settings.electionTimeout)
-        guard waiterCount > 0 || feed.serveAt != .max || !expiring.isEmpty else { return }
+        guard waiterCount > 0 || feed.hasTurns || !expiring.isEmpty else { return }
         endUnserved(&calls)
-        feed.match(index, at: calls.now)
+        feed.match(index)
         if calls.now >= feed.serveAt { serveSlice(&calls) }
         expireBacklogs(&calls)
         reportProgress(&calls)
@@ -40,7 +40,7 @@ extension WatchHub {
         let end = began + max(LiveFeed.sliceTime, began - calls.budget.beganAt)
         var (turns, length) = (0, 0)
         while feed.hasTurns {
-            guard let subscription = feed.nextTurn(at: calls.now) else { continue }
+            guard let subscription = feed.nextTurn() else { continue }
             (turns, length) = (turns + 1, max(length, feed.roundLength))
             takeTurn(subscription, &calls)
             // At least one is served, also if the thread has lost the processor for the whole slice.

@@ -1,4 +1,4 @@
-// Many watches on one stream: they share a linearizable read, and their events are joined (rules 24, 42).
+// Many watches on one stream: they share a linearizable read, and get their events at once (rules 24, 42).
 internal import RaftCore
 internal import RastFrontend
 internal import RastReplica
@@ -87,10 +87,9 @@ extension Operator {
 
     private static let crowdedWatches = 600
 
-    /// Frequent writes reach many watches of one stream in rounds of 12 ms: no later, and in no more
-    /// messages. Other watches do not wait for these rounds.
+    /// Frequent writes reach many watches of one stream as soon as a single watch.
     func checkCrowdedStream() {
-        let (writeCount, roundTime) = (20, 12 * millisecond)
+        let writeCount = 20
         let machine = anyMember()
         let (crowd, other) = (WatchBurst(at: machine), checker.open("/watch?prefix=c", at: machine))
         site.crowded = machine
@@ -101,16 +100,11 @@ extension Operator {
             createdCount += crowd.takeMessages().count
             return createdCount >= Self.crowdedWatches && !other.written.isEmpty
         }
-        func checkMessages(since began: UInt64) {
+        func checkMessages() {
             isDone = true
-            let messages = crowd.takeMessages()
-            let count = messages.reduce(0) { $0 + $1.messages(11).count }
+            let count = crowd.takeMessages().reduce(0) { $0 + $1.messages(11).count }
             if count != Self.crowdedWatches * writeCount {
                 site.fail("promptness: the crowd on n\(machine.number) has \(count) events")
-            }
-            // The first five rounds are not spaced.
-            if messages.count > Self.crowdedWatches * Int(5 + (site.now - began) / roundTime) {
-                site.fail("streams: the crowd on n\(machine.number) gets \(messages.count) messages")
             }
         }
         func checkOther(has key: String) {
@@ -118,45 +112,26 @@ extension Operator {
             site.fail("promptness: a watch beside the crowd on n\(machine.number) still lacks \(key)")
         }
         then { [self] in
-            let began = site.now
             for step in 0..<UInt64(writeCount) {
                 put("crowd\(step)", at: machine, delay: step * 2 * millisecond) { [self] in
                     site.after(eventTimeMax) { checkOther(has: "crowd\(step)") }
                     answeredCount += 1
                     guard answeredCount == writeCount else { return }
-                    site.after(eventTimeMax + roundTime) { checkMessages(since: began) }
+                    site.after(eventTimeMax) { checkMessages() }
                 }
             }
         }
         expect("the crowd has its events") { _ in isDone }
-        then { [self] in
-            (isDone, other.capacity) = (false, 0)
-            writeInLockstep(9, under: crowd, at: machine) { isDone = true }
+        then {
+            other.capacity = 0
+            crowd.close()
         }
-        expect("the waiting writer is done") { _ in isDone }
-        then { crowd.close() }
         // Go's client notes the number of turns meanwhile.
         wait(100...100)
         then { [site] in site.crowded = nil }
     }
 
-    private func put(_ key: String, at machine: Machine, delay: UInt64 = 0, _ onEnd: @escaping () -> Void) {
+    private func put(_ key: String, at machine: Machine, delay: UInt64, _ onEnd: @escaping () -> Void) {
         site.request("PUT /kv/\(key)?redirect=no", body: [0x31], to: machine, delay: delay) { _ in onEnd() }
-    }
-
-    /// Each write waits for the events of the last one. No spacing can join them, so it must end.
-    private func writeInLockstep(
-        _ count: Int, under crowd: WatchBurst, at machine: Machine, _ onEnd: @escaping () -> Void
-    ) {
-        func awaitEvents(missing: Int, since answeredAt: UInt64) {
-            let missing = missing - crowd.takeMessages().count
-            if missing > 0 {
-                return site.after(millisecond) { awaitEvents(missing: missing, since: answeredAt) }
-            }
-            if count > 1 { return writeInLockstep(count - 1, under: crowd, at: machine, onEnd) }
-            if site.now > answeredAt { site.fail("promptness: n\(machine.number) holds events back in vain") }
-            onEnd()
-        }
-        put("crowd", at: machine) { [site] in awaitEvents(missing: Self.crowdedWatches, since: site.now) }
     }
 }

@@ -372,12 +372,6 @@ public enum Mutant: String, CaseIterable, Sendable {
     case sleepsThroughCommit
     /// The leader sleeps on after its sync, although the next batch waits (rule 32).
     case sleepsThroughBatch
-    /// Many watches on one stream get a message for each revision, however many follow (rule 24).
-    case eventsNeverJoined
-    /// The pauses between rounds of events go on, although they join nothing (rule 24).
-    case eventsHeldInVain
-    /// Events that wait for a spaced round go out only when enough further ones have come (rule 24).
-    case spacedEventsForgotten
     /// A follower answers a forwarded write before it has applied it (rule 32).
     case respondsBeforeApplying
     /// A follower ignores the commit index in the response to a forwarded request (rule 32).

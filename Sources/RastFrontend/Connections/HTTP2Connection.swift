@@ -11,9 +11,9 @@ internal import RastService
 final class HTTP2Connections {
     fileprivate(set) var all: [HTTP2Connection] = []
     /// Those with frames for the next flush.
-    @safe @exclusivity(unchecked) var unflushed: [HTTP2Connection] = []
+    var unflushed: [HTTP2Connection] = []
     /// Those that have owed the answer to a ping, with its time limit. Most have sent it since.
-    @safe @exclusivity(unchecked) var pinged: Deque<(name: SlotToken, dueAt: UInt64)> = []
+    var pinged: Deque<(name: SlotToken, dueAt: UInt64)> = []
 
     var wakeAt: UInt64 { pinged.first?.dueAt ?? .max }
 }
@@ -56,9 +56,9 @@ final class HTTP2Connection {
     var sender: Call.Sender
     var inbound: ReceiveBuffer
     private(set) var sink: ResponseSink
-    @safe @exclusivity(unchecked) var parser = RequestParser()
+    var parser = RequestParser()
     /// The call of each slot. It may be closed, or wait for the slot's next stream.
-    @safe @exclusivity(unchecked) var streams: [CallID?] = []
+    var streams: [CallID?] = []
     /// The number of those that are open.
     var callCount = 0
     /// The streams that wait for the connection's window, or for the kernel to take its frames.
@@ -71,7 +71,7 @@ final class HTTP2Connection {
     private(set) var bytesCounted = 0
     private(set) lazy var localPort = transport.localPort
     private var deadline = Deadline()
-    @safe @exclusivity(unchecked) private var isUnflushed = false
+    private var isUnflushed = false
     private unowned let owner: HTTP2Connections
     /// Its index in the owner's list.
     private var index: Int

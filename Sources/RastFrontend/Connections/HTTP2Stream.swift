@@ -18,24 +18,24 @@ final class HTTP2Stream: Transport {
     let connection: HTTP2Connection
     let slot: Int
     var call = CallID(rawValue: 0)
-    @safe @exclusivity(unchecked) var framer = ResponseFramer(0)
+    var framer = ResponseFramer(0)
     /// The head, in the syntax of HTTP/1.1.
-    @safe @exclusivity(unchecked) var head: [UInt8] = []
+    var head: [UInt8] = []
     /// The part of the body that has arrived, and that the call has not taken.
-    @safe @exclusivity(unchecked) var body: [UInt8] = []
-    @safe @exclusivity(unchecked) var intake = GRPCIntake()
+    var body: [UInt8] = []
+    var intake = GRPCIntake()
     /// When the oldest part of a duplex call's ``body`` arrived, or when the call last took one.
-    @safe @exclusivity(unchecked) var pendingSince: UInt64 = 0
+    var pendingSince: UInt64 = 0
     /// Whether the request is complete.
-    @safe @exclusivity(unchecked) var hasEnded = false
+    var hasEnded = false
     /// `hasleader`, from etcd's clients.
-    @safe @exclusivity(unchecked) var needsLeader = false
+    var needsLeader = false
     /// The head of a gRPC stream is due, though no message may follow for long.
-    @safe @exclusivity(unchecked) var owesHead = false
+    var owesHead = false
     /// It follows the bytes in the call's sink.
-    @safe @exclusivity(unchecked) var end: End?
+    var end: End?
     /// Its connection had its share of streams already. So it serves only a probe, and only one.
-    @safe @exclusivity(unchecked) var isBeyondShare = false
+    var isBeyondShare = false
     /// It is in ``HTTP2Connection/blocked``.
     var isBlocked = false
 

@@ -24,7 +24,7 @@ final class EtcdWatchCall: CallHandler {
     private var sharesReadUntil: UInt64 = 0
     private var checkedToken: AccessToken?
     /// The messages of all its watches are written one after the other.
-    @safe @exclusivity(unchecked) fileprivate var envelope = EtcdEnvelope()
+    fileprivate var envelope = EtcdEnvelope()
 
     /// In nanoseconds.
     private static let sharedReadTime: UInt64 = 20_000_000
@@ -202,9 +202,9 @@ final class EtcdWatchCall: CallHandler {
 private final class EtcdWatcher: EventReceiver {
     let request: EtcdWatch
     /// The subscription has this watcher until it ends.
-    @safe @exclusivity(unchecked) private(set) var subscription: Subscription?
+    private(set) var subscription: Subscription?
     /// The revision at which Go would resume it: after its last event, or at the header of a later message.
-    @safe @exclusivity(unchecked) private(set) var resumesAt: Revision
+    private(set) var resumesAt: Revision
     /// The store's revision when it was created.
     private let createdAt: Revision
     /// Its subscriptions end before it does.

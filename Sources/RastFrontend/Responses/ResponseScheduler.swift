@@ -11,16 +11,16 @@ internal import RastService
 /// calls in the lists may be closed. All times are nanoseconds.
 final class ResponseScheduler {
     /// Calls that an earlier iteration had no time for, oldest first.
-    @safe @exclusivity(unchecked) private var postponed: Deque<CallID> = []
+    private var postponed: Deque<CallID> = []
     /// The service reads their state again.
-    @safe @exclusivity(unchecked) private var resumed: [CallID] = []
+    private var resumed: [CallID] = []
     /// The number of resumed ones that were postponed once more. They keep their positions.
     private var returned = 0
     /// Calls that wait for other long responses, oldest first, and the number of those being written.
-    @safe @exclusivity(unchecked) private var long: [CallID] = []
+    private var long: [CallID] = []
     private var longCount = 0
     /// The lists that pause, oldest first, and when the next one continues.
-    @safe @exclusivity(unchecked) private var paused: Deque<CallID> = []
+    private var paused: Deque<CallID> = []
     private var resumesAt: UInt64 = 0
     /// The log's number of batches, and when it last changed.
     private var log: (batches: UInt64, writtenAt: UInt64) = (0, 0)

@@ -26,7 +26,7 @@ final class MatchedEvent {
     let event: Event
     /// Reading it from the event would copy that.
     let id: EventID
-    @safe @exclusivity(unchecked) private var encodings: [(key: Int, bytes: [UInt8])] = []
+    private var encodings: [(key: Int, bytes: [UInt8])] = []
 
     init(_ event: Event) { (self.event, id) = (event, event.id) }
 
@@ -53,9 +53,9 @@ final class EventPortion {
     /// That of the last event.
     let revision: Revision
     /// The encoded events.
-    @safe @exclusivity(unchecked) var bytes: [UInt8] = []
+    var bytes: [UInt8] = []
     /// The owner of the bytes of a large portion.
-    @safe @exclusivity(unchecked) var large: LargePortion?
+    var large: LargePortion?
 
     init(_ events: ArraySlice<MatchedEvent>, endsRevision: Bool, isMessage: Bool, isLarge: Bool) {
         self.events = events

@@ -64,19 +64,19 @@ final class Subscription {
     let waiter: Waiter
     let topic: Topic
     /// Nil if it only waits for the first event.
-    @safe @exclusivity(unchecked) var delivery: EventDelivery?
-    @safe @exclusivity(unchecked) var mode = Mode.behind
+    var delivery: EventDelivery?
+    var mode = Mode.behind
     /// All its events up to here are sent, or in the backlog. It may be ahead of the store. While it is live,
     /// ``position`` says more.
-    @safe @exclusivity(unchecked) var cursor: EventID
+    var cursor: EventID
     /// While it is live: the position of its next event in its topic.
-    @safe @exclusivity(unchecked) var position = 0
+    var position = 0
     /// Unsent events. They are whole revisions, except that the first may be sent in part.
-    @safe @exclusivity(unchecked) var backlog: ArraySlice<MatchedEvent> = []
+    var backlog: ArraySlice<MatchedEvent> = []
     /// The size of the events that were added while the backlog was not empty, or in the present scan.
-    @safe @exclusivity(unchecked) var backlogBytes = 0
+    var backlogBytes = 0
     /// It is in ``Waiter/stalled``, and in the hub's list of backlogs that expire.
-    @safe @exclusivity(unchecked) var isStalled = false
+    var isStalled = false
     var hasExpiry = false
     /// Its index in its topic's ``SubscriptionSet``.
     fileprivate var index = 0
@@ -179,9 +179,9 @@ final class Waiter {
     let terms: StreamTerms?
     /// Oldest first. Up to half of them may have ended.
     var subscriptions: [Subscription] = []
-    @safe @exclusivity(unchecked) var openCount = 0
+    var openCount = 0
     /// The subscriptions that continue once the call takes more, in turn.
-    @safe @exclusivity(unchecked) var stalled: Deque<Subscription> = []
+    var stalled: Deque<Subscription> = []
     /// The large portion that is encoded for it. Nothing releases that before the call has had its turn.
     var awaitedPortion: LargePortion?
     /// The stream is to report its progress, once it has everything through this revision.
@@ -189,7 +189,7 @@ final class Waiter {
     /// The index of the subscription that has last kept it from that.
     var laggard = 0
     /// The present slice of turns has written to its call, and not flushed it.
-    @safe @exclusivity(unchecked) var isUnflushed = false
+    var isUnflushed = false
     var isEnded = false
 
     init(_ id: CallID, _ terms: StreamTerms?) {

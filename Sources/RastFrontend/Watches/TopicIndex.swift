@@ -8,8 +8,8 @@ final class Topic {
     var live = SubscriptionSet()
     var scanning = SubscriptionSet()
     /// The new events that not all live subscribers have taken, and the number of those before them.
-    @safe @exclusivity(unchecked) var events: [MatchedEvent] = []
-    @safe @exclusivity(unchecked) var takenCount = 0
+    var events: [MatchedEvent] = []
+    var takenCount = 0
     /// Its events in the revision that the scan is reading.
     var scanned: [MatchedEvent] = []
     /// It has events that came after the present round of turns began.

@@ -7,26 +7,26 @@ internal import RastService
 /// An API only spells the messages.
 final class WatchHub {
     var index = TopicIndex()
-    @safe @exclusivity(unchecked) var feed = LiveFeed()
+    var feed = LiveFeed()
     var scan = HistoryScan()
     /// The subscriptions that the history has overtaken, oldest first. Some may have ended.
     private var overtaken: Deque<Subscription> = []
     /// The number of subscriptions.
-    @safe @exclusivity(unchecked) private(set) var count = 0
+    private(set) var count = 0
     /// Oldest first. Up to half of them may have ended.
     private(set) var waiters: [Waiter] = []
-    @safe @exclusivity(unchecked) private(set) var waiterCount = 0
+    private(set) var waiterCount = 0
     /// The waiters that are to report their progress.
     var reporting: [Waiter] = []
     /// The subscriptions whose calls did not take their backlog, with the moment at which it is dropped.
-    @safe @exclusivity(unchecked) var expiring: Deque<(subscription: Subscription, at: UInt64)> = []
+    var expiring: Deque<(subscription: Subscription, at: UInt64)> = []
     /// The waiters with unflushed events of the present slice.
-    @safe @exclusivity(unchecked) var unflushed: [Waiter] = []
+    var unflushed: [Waiter] = []
     /// The last small portion, whose slice keeps its whole backlog alive. The next subscriber mostly needs
     /// the same.
-    @safe @exclusivity(unchecked) var lastPortion: EventPortion?
-    @safe @exclusivity(unchecked) var lastBacklog: BacklogKey?
-    @safe @exclusivity(unchecked) var health = StreamHealth()
+    var lastPortion: EventPortion?
+    var lastBacklog: BacklogKey?
+    var health = StreamHealth()
 
     /// Subscriptions refer to their topics and waiters, and these to them.
     deinit { for waiter in waiters { leave(waiter) } }

@@ -203,6 +203,7 @@ let package = Package(
             "Frontend",
             [
                 "RastFrontend", "RastSimulation", "RastService", "RastAPI", "RastAccess", "RastHTTP",
+                "RastIO",
                 "RastWire", "RastKeyValue", "RastReplica", "RastSnapshot", "RaftCore", "TestSupport",
             ],
             exclude: ["malformed.requests"]),

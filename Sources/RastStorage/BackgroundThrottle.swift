@@ -1,5 +1,6 @@
 // Throttles long background work while the log is being written.
 internal import Glibc
+internal import RastIO
 package import RastJournal
 internal import RastNetwork
 
@@ -9,6 +10,7 @@ internal import RastNetwork
 /// machine with two cores halve the rate of writes. All times are nanoseconds.
 package final class BackgroundThrottle {
     private let log: DiskThread
+    private var throttle = Throttle(onePartIn: 4)
     /// The thread's processor time at the beginning of the step.
     private var began: UInt64
     private var batches: UInt64
@@ -17,9 +19,6 @@ package final class BackgroundThrottle {
     /// The log's growth is limited by the progress of this task.
     private let isSnapshot: Bool
 
-    /// A pause takes this many times the processor time of the step before it: the task gets a quarter of a
-    /// core.
-    private static let pauseRatio: UInt64 = 3
     /// Shorter steps are put together.
     private static let stepTimeMin: UInt64 = 1_000_000
     private static let pauseMax: UInt64 = 250_000_000
@@ -46,8 +45,10 @@ package final class BackgroundThrottle {
         let before = batches
         batches = log.batches
         if batches != before, !(isSnapshot && log.growthLimit.isNear) {
-            let time = min(Self.pauseRatio * taken, Self.pauseMax, left)
-            left -= time
+            let now = monotonicNanoseconds()
+            throttle.charge(taken, from: now - min(now, taken), periodMax: taken + min(Self.pauseMax, left))
+            let time = max(throttle.resumesAt, now) - now
+            left -= min(time, left)
             // There is no event to wait for: the pause limits the task's rate.
             if time > 0 { usleep(UInt32(time / 1_000)) }
         }

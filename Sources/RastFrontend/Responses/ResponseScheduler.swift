@@ -2,6 +2,7 @@
 internal import DequeModule
 internal import RaftCore
 internal import RastAPI
+internal import RastIO
 internal import RastKeyValue
 internal import RastService
 
@@ -21,19 +22,17 @@ final class ResponseScheduler {
     private var longCount = 0
     /// The lists that pause, oldest first, and when the next one continues.
     private var paused: Deque<CallID> = []
-    private var resumesAt: UInt64 = 0
+    private var throttle = Throttle(onePartIn: 8, credit: ResponseScheduler.idleTimeMax)
     /// The log's number of batches, and when it last changed.
     private var log: (batches: UInt64, writtenAt: UInt64) = (0, 0)
 
     /// The second long response follows the first without a pause.
     private static let longCountMax = 2
-    /// A pause takes this many times the processor time of the chunk before it.
-    private static let pauseRatio: UInt64 = 7
     /// Between two writes of one client, the log is idle for this long.
     private static let idleTimeMax: UInt64 = 2_000_000
 
     var hasWork: Bool { hasPostponedWork || hasLongWork }
-    var wakeAt: UInt64 { paused.isEmpty ? .max : resumesAt }
+    var wakeAt: UInt64 { paused.isEmpty ? .max : throttle.resumesAt }
     private var hasPostponedWork: Bool { !postponed.isEmpty && resumed.isEmpty }
     private var hasLongWork: Bool { !long.isEmpty && longCount < Self.longCountMax }
 
@@ -109,14 +108,16 @@ final class ResponseScheduler {
 
     /// Makes a list wait if the pause after the last chunk is not over. Returns whether it does.
     func pausesList(_ id: CallID, _ calls: inout CallTable) -> Bool {
-        guard calls.now < resumesAt else { return false }
+        guard calls.now < throttle.resumesAt else { return false }
         if !exchange(&calls[id].isRunnable, with: true) { paused.append(id) }
         return true
     }
 
     /// Continues the list that has paused for the longest time.
     func resumeList(_ calls: inout CallTable) {
-        if !paused.isEmpty, calls.now >= resumesAt { calls.schedule.runnable.append(paused.removeFirst()) }
+        if !paused.isEmpty, calls.now >= throttle.resumesAt {
+            calls.schedule.runnable.append(paused.removeFirst())
+        }
     }
 
     /// Sends a chunk of a list. While the log is being written, a pause follows.
@@ -131,8 +132,6 @@ final class ResponseScheduler {
         calls.flushLater(id)
         calls.sendIfLarge(id)
         guard let began else { return }
-        // An iteration that began late shortens the next pause.
-        let start = max(resumesAt, now - min(now, Self.idleTimeMax))
-        resumesAt = start + (1 + Self.pauseRatio) * (calls.clocks.threadNanoseconds - began)
+        throttle.charge(calls.clocks.threadNanoseconds - began, from: now)
     }
 }

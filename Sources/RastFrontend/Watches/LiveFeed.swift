@@ -1,5 +1,6 @@
 // Finds the live subscribers of new events, and decides whose turn it is (rule 24).
 internal import DequeModule
+internal import RastIO
 internal import RastKeyValue
 
 /// Passes new events to their topics, and gives the subscribers of those topics their turns, in rounds.
@@ -22,8 +23,8 @@ struct LiveFeed {
     private var turnsTaken = 0
     /// The number of turns in all rounds so far.
     private(set) var turnCount = 0
-    /// When the time is made up for that the turns took so far.
-    private var repaidAt: UInt64 = 0
+    /// Writes keep their share of the loop.
+    private var throttle = Throttle(onePartIn: 5, credit: Self.aheadTime)
 
     private static let effortMax = 8_192
     /// No further revision is passed on while the topics hold this many bytes.
@@ -129,9 +130,9 @@ struct LiveFeed {
     }
 
     /// When the next turns are due though nothing else happens.
-    var serveAt: UInt64 { hasTurns ? repaidAt - min(repaidAt, Self.aheadTime) : .max }
+    var serveAt: UInt64 { hasTurns ? throttle.resumesAt : .max }
 
-    /// A slice took this much processor time: the turns pause until that is made up for.
+    /// Throttles the turns after a slice. If a round would take too long, they get up to half of the time.
     ///
     /// - Parameters:
     ///   - spent: the processor time of the slice.
@@ -140,16 +141,13 @@ struct LiveFeed {
     ///   - length: the number of turns in a round.
     mutating func pause(after spent: UInt64, from moment: UInt64, turns: Int, of length: Int) {
         let share = UInt64(turns) * Self.roundTime / UInt64(max(length, 1))
-        repaidAt = max(repaidAt, moment) + max(2 * spent, min(share, Self.timeParts * spent))
+        throttle.charge(spent, from: moment, periodMax: max(2 * spent, share))
     }
 
     // All times are nanoseconds.
 
     /// One slice takes this long, or as long as the rest of the iteration before it.
     static let sliceTime: UInt64 = 500_000
-    /// Turns take one part in this many of the loop's time. If a round would take longer than `roundTime`,
-    /// they take more, up to one half.
-    private static let timeParts: UInt64 = 5
     static let roundTime: UInt64 = 12_000_000
     /// Turns may begin this long before the last slice is made up for, so that a single event is not delayed.
     private static let aheadTime: UInt64 = 10_000_000

@@ -68,8 +68,7 @@ public struct Frontend: ~Copyable {
     /// When the next iteration is due though nothing happens.
     public var wakeAt: UInt64 {
         let owners = min(calls.forwarder.wakeAt, calls.scheduler.wakeAt, calls.watches.wakeAt)
-        return min(
-            owners, calls.schedule.timers.next ?? .max, calls.memory.wakeAt(now), calls.multiplexed.wakeAt)
+        return min(owners, calls.schedule.timers.next ?? .max, calls.memory.wakeAt(now))
     }
 
     public mutating func beginIteration(at now: UInt64, _ service: ServiceState) {

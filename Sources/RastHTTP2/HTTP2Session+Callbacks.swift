@@ -64,7 +64,6 @@ extension HTTP2Session {
         unsafe append(offered.baseAddress, count)
         unsafe offered = UnsafeBufferPointer(rebasing: offered[count...])
         controlFrames.earn()
-        pings.noteBody(bytes: count)
     }
 
     // Frames ----------------------------------------------------------------------------------------------
@@ -108,10 +107,6 @@ extension HTTP2Session {
             if unsafe withUnsafeBytes(of: payload, { unsafe $0.elementsEqual(Self.farewell) }) {
                 isFarewellAnswered = true
             }
-        case NGHTTP2_PING.rawValue:
-            let payload = unsafe unsafeBitCast(frame.pointee.ping.opaque_data, to: UInt64.self)
-            if let earlier = pings.deferred.take() { answerPing(earlier.payload) }
-            if !pings.defers(payload) { answerPing(payload) }
         default: return
         }
     }

@@ -33,7 +33,6 @@ internal import RastHTTP
     var responseFields: [nghttp2_nv] = unsafe []
     /// The client has answered the ping that follows the first GOAWAY.
     var isFarewellAnswered = false
-    var pings = PingAnswers()
     /// The library has failed, and may only be released.
     private var hasFailed = false
 
@@ -52,7 +51,6 @@ internal import RastHTTP
         defer { unsafe nghttp2_option_del(option) }
         unsafe nghttp2_option_set_no_http_messaging(option, 1)
         unsafe nghttp2_option_set_no_closed_streams(option, 1)
-        unsafe nghttp2_option_set_no_auto_ping_ack(option, 1)
         // `FloodLimit` replaces these two limits: the first is below the needs of real clients, and reads a
         // clock. The library still ends a connection after 8 CONTINUATION frames for one head.
         unsafe nghttp2_option_set_stream_reset_rate_limit(option, 1 << 62, 1 << 30)
@@ -92,7 +90,6 @@ internal import RastHTTP
         if hasFailed { return }
         resets.refill(at: now)
         controlFrames.refill(at: now)
-        pings.now = now
         unsafe bytes.withUnsafeBufferPointer { bytes in
             unsafe input = bytes.baseAddress
             // Errors of the client are answered with frames. The results are those after which no frame
@@ -123,27 +120,6 @@ internal import RastHTTP
     public func ping() {
         if !hasFailed { check(unsafe nghttp2_submit_ping(raw, 0, nil)) }
         writeFrames()
-    }
-
-    /// When the answer to a ping must be sent, if no other frames take it along before.
-    public var pingAnswerDueAt: UInt64? { pings.deferred?.dueAt }
-
-    /// Whether ``output`` takes that answer along at this time.
-    public func takesPingAnswer(at now: UInt64) -> Bool { !output.isEmpty && pings.followsFrames(at: now) }
-
-    /// Appends that answer to ``output``.
-    public func answerDeferredPing() {
-        guard let payload = pings.deferred.take()?.payload else { return }
-        answerPing(payload)
-        writeFrames()
-    }
-
-    func answerPing(_ payload: UInt64) {
-        if hasFailed { return }
-        unsafe withUnsafeBytes(of: payload) {
-            let bytes = unsafe $0.assumingMemoryBound(to: UInt8.self).baseAddress
-            check(unsafe nghttp2_submit_ping(raw, UInt8(NGHTTP2_FLAG_ACK.rawValue), bytes))
-        }
     }
 
     /// Asks the client to begin no further stream. Those on their way are still served: ``goAway()`` follows

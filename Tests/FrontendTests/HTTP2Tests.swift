@@ -203,42 +203,16 @@ struct HTTP2Tests {
         #expect(http.client.goAways.map(\.code) == [11] && http.pipe.hasNodeEnded)
     }
 
-    @Test("a busy connection answers a ping with later responses, or after 25 ms; a quiet one at once")
+    @Test("a busy connection answers each ping at once")
     func pingAnswers() throws {
         let http = LocalHTTP2(try LocalNode.leader())
-        var sent: [[UInt8]] = []
-        func isAnsweredAtOnce() -> Bool {
-            sent.append([UInt8(sent.count), 2, 3, 4, 5, 6, 7, 8])
-            http.client.send(.ping, sent[sent.count - 1])
+        for number: UInt8 in 1...3 {
+            let payload = [number, 2, 3, 4, 5, 6, 7, 8]
+            http.ask("GET", "/livez")
+            http.client.send(.ping, payload)
             http.run()
-            return http.client.answeredPings == sent
+            #expect(http.client.answeredPings.last == payload)
         }
-        http.ask("GET", "/livez")
-        #expect(isAnsweredAtOnce())
-        http.ask("GET", "/livez")
-        #expect(!isAnsweredAtOnce())
-        http.ask("GET", "/livez")
-        #expect(http.client.answeredPings != sent)
-        http.node.wait(for: .milliseconds(13), step: .milliseconds(13))
-        http.ask("GET", "/livez")
-        #expect(http.client.answeredPings == sent)
-        // The client may have to widen its window for a large response.
-        try LocalClient(http.node).ask("PUT /kv/large", String(repeating: "v", count: 16 << 10))
-        #expect(!isAnsweredAtOnce())
-        http.ask("GET", "/kv/large")
-        #expect(http.client.answeredPings == sent)
-        #expect(!isAnsweredAtOnce())
-        #expect(http.node.frontend.wakeAt <= http.node.host.time + 25_000_000)
-        http.node.wait(for: .milliseconds(25), step: .milliseconds(25))
-        http.run()
-        #expect(http.client.answeredPings == sent)
-        // One that follows no body, and takes the deferred one along.
-        http.ask("GET", "/livez")
-        #expect(!isAnsweredAtOnce())
-        #expect(isAnsweredAtOnce())
-        http.node.wait(for: .milliseconds(100))
-        http.ask("GET", "/livez")
-        #expect(isAnsweredAtOnce())
     }
 
     @Test("a silent connection lasts while it answers pings, and an incomplete head does not")

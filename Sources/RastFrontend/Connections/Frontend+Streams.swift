@@ -68,25 +68,9 @@ extension Frontend {
     /// Sends the frames of all connections, each with one write.
     mutating func flushFrames() {
         if announced != (calls.phase.isLeaving, calls.refusesClients) { announceEnd() }
-        answerPings()
         while let connection = calls.multiplexed.unflushed.popLast() {
             takeEvents(of: connection, in: ByteSlice([]))
             connection.flush(&calls)
-        }
-    }
-
-    /// Answers the pings that have waited in vain for other frames.
-    private func answerPings() {
-        while let (name, dueAt) = calls.multiplexed.pinged.first {
-            if let connection = connection(named: name), connection.listedPingDueAt == dueAt {
-                if connection.session.pingAnswerDueAt != nil {
-                    if now < dueAt { return }
-                    connection.session.answerDeferredPing()
-                    connection.flushLater()
-                }
-                connection.listedPingDueAt = nil
-            }
-            calls.multiplexed.pinged.removeFirst()
         }
     }
 

@@ -1,5 +1,4 @@
 // An HTTP/2 connection: its session, its unsent frames, its timer, and its end (decision 30).
-internal import DequeModule
 internal import RaftCore
 internal import RastAPI
 internal import RastHTTP
@@ -12,10 +11,6 @@ final class HTTP2Connections {
     fileprivate(set) var all: [HTTP2Connection] = []
     /// Those with frames for the next flush.
     var unflushed: [HTTP2Connection] = []
-    /// Those that have owed the answer to a ping, with its time limit. Most have sent it since.
-    var pinged: Deque<(name: SlotToken, dueAt: UInt64)> = []
-
-    var wakeAt: UInt64 { pinged.first?.dueAt ?? .max }
 }
 
 extension SlotToken {
@@ -77,8 +72,6 @@ final class HTTP2Connection {
     private var index: Int
     private var liveness = Liveness.heard
     private var frameCount = 0
-    /// The time of its last entry in ``HTTP2Connections/pinged``; nil if that is removed.
-    var listedPingDueAt: UInt64?
 
     /// The most reads in an iteration, for the sake of other connections.
     static let readsMax = 16
@@ -148,7 +141,6 @@ final class HTTP2Connection {
         }
         isUnflushed = false
         if liveness == .mute || liveness == .lingering || liveness == .closed { return }
-        if session.takesPingAnswer(at: calls.now) { session.answerDeferredPing() }
         var frames = exchange(&session.output, with: [])
         sink.buffer.append(whole: frames)
         let result = sink.send()
@@ -185,9 +177,6 @@ final class HTTP2Connection {
     /// Sets the deadline after bytes have arrived. Only complete frames gain time.
     func noteReceived(_ calls: inout CallTable) {
         updateMemory(&calls)
-        if let dueAt = session.pingAnswerDueAt, exchange(&listedPingDueAt, with: dueAt) != dueAt {
-            owner.pinged.append((name, dueAt))
-        }
         let bytesMax = calls.settings.connectionBytesMax
         if BufferPool.excess(session.bytesHeld) > 0, calls.memory.bytesHeld > bytesMax,
             !calls.evict(downTo: bytesMax, sparing: name)

@@ -136,10 +136,10 @@ final class GoClient {
         site.fail("streams: the removed n\(channel.machine.number) keeps a client of gRPC")
     }
 
-    /// An answer may wait 25 ms for other frames (decision 30). The network takes at most 12 ms.
+    /// A node answers at once. The network takes at most 12 ms.
     private func checkPing(_ channel: GoChannel) {
         guard channel.isReady, channel.process != nil, channel.awaitsPingAnswer,
-            site.now > channel.pings.sentAt + 50 * millisecond
+            site.now > channel.pings.sentAt + 25 * millisecond
         else { return }
         site.fail("http2: n\(channel.machine.number) does not answer a ping")
     }

@@ -334,8 +334,6 @@ public enum Mutant: String, CaseIterable, Sendable {
     case quietWatchCanceled
     /// A watch behind the history continues, although it has missed an event (rule 24).
     case droppedEventSkipped
-    /// The answer to a ping waits for other frames without a time limit (decision 30).
-    case pingAnswerForgotten
     /// Live watches get their events only from the history, which a purge has shortened by then (rule 24).
     case purgeOvertakesWatches
     /// Each event gives all watches a turn (rule 24).

@@ -52,15 +52,6 @@ public struct Shutdown {
     private var nextTransferAt: UInt64 = 0
     private let electionTimeout: UInt64
 
-    /// How long requests in flight may take.
-    private static let finishTime: UInt64 = 5_000_000_000
-    /// How long long polls and locks may take before that. A follower waits half as long for its leader.
-    private static let waitsTime: UInt64 = 1_000_000_000
-    /// How long a connection that was accepted last may take to send its request.
-    private static let firstRequestTime: UInt64 = 100_000_000
-    /// Signals this soon after one are repetitions: `timeout` signals a process, and then its group.
-    private static let repeatTime: UInt64 = 1_000_000_000
-
     public init(electionTimeout: Interval) { self.electionTimeout = electionTimeout.nanoseconds }
 
     public var hasBegun: Bool { requestedAt != nil }
@@ -72,7 +63,7 @@ public struct Shutdown {
         switch stage {
         case .running: .max
         case .announced(let until): until
-        case .endingWaits, .draining, .closingJournal, .over: now + 5_000_000
+        case .endingWaits, .draining, .closingJournal, .over: now + FrontendTimes.shutdownCheck
         }
     }
 
@@ -81,7 +72,7 @@ public struct Shutdown {
         signal: Int32, drainTime: Interval, _ frontend: inout Frontend, _ service: inout Service
     ) {
         let now = frontend.now
-        if let requestedAt, now - requestedAt < Self.repeatTime { return }
+        if let requestedAt, now < requestedAt + FrontendTimes.repeatedSignal { return }
         requestedAt = now
         switch stage {
         case .running:
@@ -127,13 +118,15 @@ public struct Shutdown {
             frontend.phase.lastPolledRevision = frontend.phase.lastPolledRevision ?? service.state.revision
             if now < until, frontend.hasWaits || host.hasWaits { return }
             service.close()
-            (stage, isDraining) = (.draining(until: now + Self.finishTime), true)
+            (stage, isDraining) = (.draining(until: now + FrontendTimes.shutdownDrain), true)
             transferLeadership(&service, at: now)
         case .draining(let until):
             // Streams end once the store has every write that this node acknowledges.
             let isForwarding = service.state.otherLeader.map { exchanges.isForwarding(to: $0) } ?? false
             let isCurrent = service.hasAppliedOwnWrites && !isForwarding
-            if frontend.phase.lastStreamedRevision == nil, isCurrent || now + Self.finishTime / 2 >= until {
+            if frontend.phase.lastStreamedRevision == nil,
+                isCurrent || now + FrontendTimes.shutdownStreams >= until
+            {
                 frontend.phase.lastStreamedRevision = service.state.revision
             }
             drain(frontend, &service, host, until: until)
@@ -142,8 +135,8 @@ public struct Shutdown {
     }
 
     private mutating func stopServing(_ frontend: inout Frontend, _ service: inout Service) {
-        let read = service.catchUp(until: Instant(nanoseconds: frontend.now + Self.waitsTime / 2))
-        stage = .endingWaits(until: frontend.now + Self.waitsTime, read: read)
+        let read = service.catchUp(until: Instant(nanoseconds: frontend.now + FrontendTimes.shutdownCatchUp))
+        stage = .endingWaits(until: frontend.now + FrontendTimes.shutdownWaits, read: read)
         frontend.phase.isStopping = true
     }
 
@@ -154,7 +147,7 @@ public struct Shutdown {
         let isBusy = service.hasWaitingRequests || service.leadsOthers || frontend.isBusy || host.isBusy
         if isBusy, now < until { return transferLeadership(&service, at: now) }
         guard exchange(&refusesConnections, with: true),
-            now >= min(until, host.acceptedAt + Self.firstRequestTime)
+            now >= min(until, host.acceptedAt + FrontendTimes.firstRequest)
         else { return }
         if service.leadsOthers { log(.warning, "leadership could not be transferred") }
         if now >= until,
@@ -162,7 +155,7 @@ public struct Shutdown {
         {
             log(.warning, "5 s have passed: requests that are still in flight get no response")
         }
-        stage = .closingJournal(until: max(until, now + Self.finishTime / 5))
+        stage = .closingJournal(until: max(until, now + FrontendTimes.shutdownJournal))
         service.stopJournal()
     }
 

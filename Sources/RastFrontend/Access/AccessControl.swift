@@ -69,7 +69,7 @@ struct AccessControl {
     /// Whether it is time to check the requests that have begun. Tokens expire, so they need it every 250 ms.
     mutating func beginsReview(at now: UInt64) -> Bool {
         if now < reviewAt { return false }
-        reviewAt = requiresTokens ? now + 250_000_000 : .max
+        reviewAt = requiresTokens ? now + FrontendTimes.accessReview : .max
         return true
     }
 

@@ -19,7 +19,7 @@ struct ResponseContext {
     init(node: NodeID) { commonFields = CommonFields(node: node.rawValue) }
 
     mutating func updateDate(at now: UInt64, _ clocks: any Clocks) {
-        guard now >= updatedAt + 1_000_000_000 else { return }
+        guard now >= updatedAt + FrontendTimes.dateRefresh else { return }
         updatedAt = now
         commonFields.setTime(secondsSince1970: Int(clocks.wallClockMilliseconds / 1_000))
     }

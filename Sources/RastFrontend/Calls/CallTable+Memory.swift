@@ -41,13 +41,6 @@ struct ConnectionMemory {
     /// When this frontend may next wait for others to release memory.
     private var waitsAgainAt: UInt64 = 0
 
-    /// Connections without progress for this time are closed when others need their memory.
-    fileprivate static let slowNanoseconds: UInt64 = 2_000_000_000
-    /// Watchers are closed before others, and after this time: they can continue at their cursor.
-    fileprivate static let slowWatcherNanoseconds: UInt64 = 100_000_000
-    fileprivate static let checkInterval: UInt64 = 10_000_000
-    private static let reclaimTimeMax: UInt64 = 100_000_000
-
     init(_ identity: FrontendIdentity) {
         self.identity = identity
         pool = BufferPool(oneOf: max(1, identity.group.shares.count - 1))
@@ -89,7 +82,8 @@ struct ConnectionMemory {
         let began = clocks.monotonicNanoseconds
         let waits = !identity.isOnMainThread && began >= waitsAgainAt
         identity.group.reclaimMemory(
-            downTo: bytesMax, for: identity.share, until: waits ? began + Self.reclaimTimeMax : 0, host)
+            downTo: bytesMax, for: identity.share, until: waits ? began + FrontendTimes.memoryReclaim : 0,
+            host)
         if waits, bytesHeld > bytesMax { waitsAgainAt = began + 10 * (clocks.monotonicNanoseconds - began) }
     }
 
@@ -97,7 +91,7 @@ struct ConnectionMemory {
     /// another thread may have released memory.
     func wakeAt(_ now: UInt64) -> UInt64 {
         if starved.isEmpty { return .max }
-        return now + (identity.isOnMainThread ? Self.slowWatcherNanoseconds : Self.checkInterval)
+        return now + (identity.isOnMainThread ? FrontendTimes.slowWatcher : FrontendTimes.memoryCheck)
     }
 }
 
@@ -175,7 +169,7 @@ extension CallTable {
     /// name of a connection of HTTP/2.
     mutating func evict(downTo bytesMax: Int, sparing one: SlotToken) -> Bool {
         releaseLargeEvents(isMemoryShort: true)
-        if now >= memory.checkedAt + ConnectionMemory.checkInterval {
+        if now >= memory.checkedAt + FrontendTimes.memoryCheck {
             memory.checkedAt = now
             closeSlow(except: one, downTo: bytesMax)
             memory.reclaimFromOthers(downTo: bytesMax, host)
@@ -291,7 +285,7 @@ extension CallTable {
             let free = shares.streamsMax - identity.group.streams.load(ordering: .relaxed)
             return max(free, 1) - connection.callCount
         }
-        guard room <= 0, now >= memory.streamsCheckedAt + ConnectionMemory.slowWatcherNanoseconds else {
+        guard room <= 0, now >= memory.streamsCheckedAt + FrontendTimes.slowWatcher else {
             return room
         }
         memory.streamsCheckedAt = now
@@ -299,7 +293,7 @@ extension CallTable {
             let isKept = calls[id].phase.isIdle && calls[id].sink.isEmpty && !calls[id].sink.isUnflushed
             let isOwed = calls[id].phase.isIdle || calls[id].phase.isReceiving
             let since = calls[id].stalledSince ?? now
-            if isKept || isOwed && since + ConnectionMemory.slowNanoseconds <= now { close(id) }
+            if isKept || isOwed && since + FrontendTimes.slowClient <= now { close(id) }
         }
         return room
     }
@@ -315,10 +309,10 @@ extension CallTable {
             stalledBytes += calls[id].memory.bytesCounted
             let lastProgress = calls[id].sink.progress.at
             if calls[id].hasOpenStream, calls[id].sink.blockedSince != nil,
-                lastProgress + ConnectionMemory.slowWatcherNanoseconds <= now
+                lastProgress + FrontendTimes.slowWatcher <= now
             {
                 slow.append((true, lastProgress, id, nil))
-            } else if since + ConnectionMemory.slowNanoseconds <= now {
+            } else if since + FrontendTimes.slowClient <= now {
                 slow.append((false, since, id, nil))
             }
         }
@@ -326,7 +320,7 @@ extension CallTable {
         // A stream would end with its connection.
         let own = one.flatMap { isOpen($0) ? calls[$0].stream?.connection.name : $0 }
         for connection in multiplexed.all where connection.name != own && connection.bytesCounted > 0 {
-            guard let since = connection.sink.blockedSince, since + ConnectionMemory.slowNanoseconds <= now
+            guard let since = connection.sink.blockedSince, since + FrontendTimes.slowClient <= now
             else { continue }
             slow.append((false, since, connection.name, connection))
         }

@@ -83,9 +83,9 @@ extension CallTable {
         endRequest(id)
         let idleTime = sender.isReserved ? headTime(isReserved: true) : settings.idleTime
         // The rest of a refused body is discarded, and has the time of a head.
-        setDeadline(id, after: surplus < 0 ? settings.headTime : sender.isPeer ? Self.peerIdleTime : idleTime)
+        setDeadline(
+            id, after: surplus < 0 ? settings.headTime : sender.isPeer ? FrontendTimes.peerIdle : idleTime)
     }
-    private static let peerIdleTime = Interval.milliseconds(600_000)
 
     /// Drops the request, with the memory that it holds.
     mutating func endRequest(_ id: CallID) {

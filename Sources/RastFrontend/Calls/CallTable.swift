@@ -180,12 +180,12 @@ struct CallTable: ~Copyable {
 
     /// How long a head may take.
     func headTime(isReserved: Bool) -> Interval {
-        isReserved ? min(settings.headTime, .milliseconds(1_000)) : settings.headTime
+        isReserved ? min(settings.headTime, FrontendTimes.reservedHead) : settings.headTime
     }
 
     /// A body has the time of a head, and another second for each 16 KiB that have arrived.
     mutating func awaitBody(_ id: CallID, after count: Int) {
-        let earned = UInt64(count) * (1_000_000_000 / (16 << 10))
+        let earned = UInt64(count) * (FrontendTimes.bodyPer16KiB.nanoseconds / (16 << 10))
         setDeadline(id, at: calls[id].startedAt + settings.headTime.nanoseconds + earned)
     }
 

@@ -70,10 +70,6 @@ struct TimeBudget {
     private var streamRequests = 0
     private(set) var isOver = false
 
-    private static let largeTime: UInt64 = 2_000_000
-    /// An iteration sends parts of large responses for this long.
-    static let sendingTime: UInt64 = 2_000_000
-    private static let time: UInt64 = 10_000_000
     /// A client of HTTP/2 sends its next requests when it gets responses. If one iteration took all of them,
     /// client, leader and disks would only take turns (write-path.md).
     private static let streamRequestsMax = 128
@@ -96,8 +92,8 @@ struct TimeBudget {
     /// An iteration begins.
     mutating func begin(at start: UInt64) {
         beganAt = start
-        largeEnd = start + Self.largeTime
-        end = start + Self.time
+        largeEnd = start + FrontendTimes.largeResponseBudget
+        end = start + FrontendTimes.requestBudget
         steps = 0
         streamRequests = 0
         isPastLargeEnd = false

@@ -113,7 +113,7 @@ extension Frontend {
     }
 
     private mutating func continueSending() {
-        let end = calls.clocks.monotonicNanoseconds + TimeBudget.sendingTime
+        let end = calls.clocks.monotonicNanoseconds + FrontendTimes.sendingBudget
         repeat {
             guard let id = calls.schedule.sending.popFirst() else { return }
             guard calls.isOpen(id) else { continue }

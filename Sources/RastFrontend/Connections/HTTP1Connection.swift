@@ -312,7 +312,7 @@ struct HTTP1Connection: ~Copyable {
         calls.endRequest(id)
         discardInput(to: &calls.memory.pool)
         (phase, calls[id].sink.closesWhenSent) = (.closing, false)
-        calls.setDeadline(id, after: .milliseconds(2_000))
+        calls.setDeadline(id, after: FrontendTimes.linger)
         calls.makeRunnable(id)
     }
 
@@ -328,7 +328,7 @@ struct HTTP1Connection: ~Copyable {
             // Otherwise the client does not read its responses.
             guard calls[id].sink.isEmpty else { return calls.close(id) }
             refuse(.requestTimeout, &calls)
-            calls.setDeadline(id, after: .milliseconds(2_000))
+            calls.setDeadline(id, after: FrontendTimes.linger)
         }
     }
 }

@@ -83,8 +83,6 @@ final class HTTP2Connection {
     /// The streams beyond its share, for probes and refusals.
     static let reservedStreams = 16
     private static let keptOutputBytesMax = 4 << 10
-    private static let farewellTime: UInt64 = 250_000_000
-    private static let lingerTime: UInt64 = 2_000_000_000
 
     /// Takes over from the call of HTTP/1.1. `inbound` begins with the client's preface.
     init(
@@ -101,7 +99,7 @@ final class HTTP2Connection {
         index = owner.all.count
         owner.all.append(self)
         if calls.refusesClients { liveness = .mute }
-        setDeadline(liveness == .mute ? calls.now + Self.farewellTime : calls[id].deadline.at, &calls)
+        setDeadline(liveness == .mute ? calls.now + FrontendTimes.farewell : calls[id].deadline.at, &calls)
         makeRunnable(&calls)
     }
 
@@ -219,7 +217,7 @@ final class HTTP2Connection {
         if !isOpen || liveness == .mute || awaitsFarewell || session.hasGoneAway { return }
         session.announceEnd()
         liveness = .leaving
-        setDeadline(calls.now + Self.farewellTime, &calls)
+        setDeadline(calls.now + FrontendTimes.farewell, &calls)
         flushLater()
     }
 
@@ -238,7 +236,7 @@ final class HTTP2Connection {
         transport.announceEnd()
         transport.shutDownWriting()
         liveness = .lingering
-        setDeadline(calls.now + Self.lingerTime, &calls)
+        setDeadline(calls.now + FrontendTimes.linger, &calls)
         discardInput(&calls)
     }
 

@@ -147,6 +147,3 @@ extension CallContext {
         return (request, body)
     }
 }
-
-/// After this many nanoseconds, watches get their progress, and a candidate notices that its own key is gone.
-let etcdReviewTime: UInt64 = 5_000_000_000

@@ -63,7 +63,7 @@ final class EtcdKeepAliveCall: CallHandler {
             }
             (leases, body) = ([], ByteSlice([]))
             if call.stream.hasTakenLastMessage { return call.stream.end() }
-            call.changes.listen(until: call.now + etcdReviewTime)
+            call.changes.listen(until: call.now + FrontendTimes.etcdReview)
         } catch {
             call.stream.interrupt(.failure(error, cause: nil))
         }

@@ -99,7 +99,7 @@ final class EtcdLockCall: CallHandler {
             standing = .queued((own, before))
             if call.hasClientEnded { return call.close() }
             call.changes.subscribe(to: .key(before.key), after: .end(of: store.revision), nil)
-            return call.changes.listen(until: call.now + etcdReviewTime)
+            return call.changes.listen(until: call.now + FrontendTimes.etcdReview)
         }
         guard case .queued = standing else {
             return call.respond(Response(message: candidate.victory(own, call.header(at: store.revision))))
@@ -120,7 +120,7 @@ final class EtcdLockCall: CallHandler {
             AccessToken.node.appendForwardedFields(withGrants: false, to: &head)
             head += "Content-Length: \(body.count)\r\n\r\n".utf8
             call.writeForNode(
-                .forward(request: head + body, to: leader, timeout: Interval(nanoseconds: etcdReviewTime)))
+                .forward(request: head + body, to: leader, timeout: FrontendTimes.etcdReview))
         } else if case .write(let transaction) = try? EtcdRequest(
             .transaction, body: body.span, limits: EtcdLimits(valueBytesMax: 0))
         {

@@ -38,7 +38,7 @@ final class EtcdObserveCall: CallHandler, EventReceiver {
         } else {
             subscription = call.changes.subscribe(to: .prefix(prefix), after: cursor, nil)
         }
-        call.changes.listen(until: call.now + etcdReviewTime)
+        call.changes.listen(until: call.now + FrontendTimes.etcdReview)
     }
 
     func changed(_ change: CallChange, _ call: borrowing CallContext) {
@@ -49,7 +49,7 @@ final class EtcdObserveCall: CallHandler, EventReceiver {
             if call.hasClientEnded { return call.close() }
             // A client that does not read gets no further leaders meanwhile.
             guard subscription?.mode == .ended, !call.stream.hasUnsentBytes else {
-                return call.changes.listen(until: call.now + etcdReviewTime)
+                return call.changes.listen(until: call.now + FrontendTimes.etcdReview)
             }
             call.restartTimeout()
             begin(call)

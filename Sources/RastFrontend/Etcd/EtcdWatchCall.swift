@@ -26,9 +26,6 @@ final class EtcdWatchCall: CallHandler {
     /// The messages of all its watches are written one after the other.
     fileprivate var envelope = EtcdEnvelope()
 
-    /// In nanoseconds.
-    private static let sharedReadTime: UInt64 = 20_000_000
-
     init(_ commands: [EtcdWatchCommand]) { self.commands = commands }
 
     private var orderedWatches: [EtcdWatcher] { created.filter { watches[$0.id] === $0 } }
@@ -41,7 +38,7 @@ final class EtcdWatchCall: CallHandler {
     }
 
     private func open(_ call: borrowing CallContext) -> Bool {
-        (notifiesAt, checkedToken) = (call.now + etcdReviewTime, call.caller?.token)
+        (notifiesAt, checkedToken) = (call.now + FrontendTimes.etcdReview, call.caller?.token)
         return call.openMessages()
     }
 
@@ -87,7 +84,7 @@ final class EtcdWatchCall: CallHandler {
             // Patroni overlooks the cancellation of a watch, and would keep a stale cache. It notices the end
             // of the response. That comes only now, so that a client which repeats its request does not spin.
             if !call.isDuplex, watches.isEmpty { return call.stream.end() }
-            notifiesAt = call.now + etcdReviewTime
+            notifiesAt = call.now + FrontendTimes.etcdReview
             if hasNotifiedWatches, !call.stream.hasUnsentBytes {
                 for watch in orderedWatches where watch.request.wantsProgress { watch.sendProgress(call) }
             }
@@ -117,7 +114,7 @@ final class EtcdWatchCall: CallHandler {
     private func nextGuarantee(at now: UInt64) -> ReadGuarantee {
         guard awaitsLeader else { return .local(atLeast: Revision(0)) }
         if now < sharesReadUntil, !commands.contains(where: \.isProgress) { return .afterKnownWrites }
-        sharesReadUntil = now + Self.sharedReadTime
+        sharesReadUntil = now + FrontendTimes.sharedWatchRead
         return .current
     }
 

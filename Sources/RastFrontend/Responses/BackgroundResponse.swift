@@ -39,7 +39,6 @@ final class BackgroundResponse {
 
     /// The memory of a zlib stream.
     static let deflaterBytes = 256 << 10
-    private static let peerDelayMax: UInt64 = 1_000_000_000
 
     init(_ source: any ChunkSource, _ kind: ResponseKind, bytesHeld: Int = 0, chunkBytes: Int = 0) {
         self.chunkBytes = chunkBytes
@@ -86,7 +85,7 @@ final class BackgroundResponse {
         guard let origin = calls[id].origin, calls.isOpen(origin.call) else { return false }
         let peer = calls[origin.call].sink.peerRequests
         if !peer.isFirst(origin.number) { beganAt = calls.now }
-        return calls.now >= beganAt + Self.peerDelayMax && !peer.isLast(origin.number)
+        return calls.now >= beganAt + FrontendTimes.peerResponseStall && !peer.isLast(origin.number)
     }
 
     // Chunks ----------------------------------------------------------------------------------------------

@@ -22,14 +22,12 @@ final class ResponseScheduler {
     private var longCount = 0
     /// The lists that pause, oldest first, and when the next one continues.
     private var paused: Deque<CallID> = []
-    private var throttle = Throttle(onePartIn: 8, credit: ResponseScheduler.idleTimeMax)
+    private var throttle = Throttle(onePartIn: 8, credit: FrontendTimes.listCredit.nanoseconds)
     /// The log's number of batches, and when it last changed.
     private var log: (batches: UInt64, writtenAt: UInt64) = (0, 0)
 
     /// The second long response follows the first without a pause.
     private static let longCountMax = 2
-    /// Between two writes of one client, the log is idle for this long.
-    private static let idleTimeMax: UInt64 = 2_000_000
 
     var hasWork: Bool { hasPostponedWork || hasLongWork }
     var wakeAt: UInt64 { paused.isEmpty ? .max : throttle.resumesAt }
@@ -127,7 +125,7 @@ final class ResponseScheduler {
     func sendThrottled(_ id: CallID, _ calls: inout CallTable, _ write: (inout CallTable) -> Void) {
         let now = calls.now
         if calls.service.logBatches != log.batches { log = (calls.service.logBatches, now) }
-        let began = now < log.writtenAt + Self.idleTimeMax ? calls.clocks.threadNanoseconds : nil
+        let began = now < log.writtenAt + FrontendTimes.logIdle ? calls.clocks.threadNanoseconds : nil
         write(&calls)
         calls.flushLater(id)
         calls.sendIfLarge(id)

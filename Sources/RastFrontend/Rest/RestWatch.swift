@@ -10,9 +10,6 @@ final class RestWatch: RestHandler, EventReceiver {
     /// Nil while the current keys are sent.
     private var subscription: Subscription?
 
-    /// A quiet watch gets a progress event after this many nanoseconds.
-    private static let progressTime: UInt64 = 15_000_000_000
-
     private init(_ request: WatchRequest, after start: EventID) {
         self.request = request
         self.start = start
@@ -86,7 +83,7 @@ final class RestWatch: RestHandler, EventReceiver {
     private func subscribe(_ call: borrowing CallContext) {
         let delivery = EventDelivery(receiver: self, coding: request.form, grouping: .any)
         subscription = call.changes.subscribe(to: request.keys, after: start, delivery)
-        call.changes.listen(until: call.now + Self.progressTime)
+        call.changes.listen(until: call.now + FrontendTimes.watchProgress)
     }
 
     private func send(_ call: borrowing CallContext, _ write: (inout [UInt8]) -> Void) {
@@ -105,9 +102,9 @@ final class RestWatch: RestHandler, EventReceiver {
             subscribe(call)
         case .timeIsOver:
             sendProgress(call)
-            call.changes.listen(until: call.now + Self.progressTime)
+            call.changes.listen(until: call.now + FrontendTimes.watchProgress)
         // The client may be gone: an early progress event tells.
-        case .clientEnded: call.changes.listen(until: call.now + 1_000_000_000)
+        case .clientEnded: call.changes.listen(until: call.now + FrontendTimes.halfClosedProgress)
         // So the client resumes at a revision that other nodes still have.
         case .streamEnds: if call.service.historyFloor > start.revision { sendProgress(call) }
         case .woken, .turnHasCome, .progress: return

@@ -25,7 +25,7 @@ final class LargePortion {
     fileprivate init(_ portion: EventPortion, coding: Int, bytes: Int, number: UInt64, at now: UInt64) {
         ids = portion.events.map(\.event.id)
         endsRevision = portion.endsRevision
-        staleAt = portion.last.record.expiry.end == nil ? nil : now + 1_000_000_000
+        staleAt = portion.last.record.expiry.end == nil ? nil : now + FrontendTimes.encodedTTL
         self.coding = coding
         self.number = number
         bytesHeld = bytes
@@ -39,9 +39,6 @@ struct LargePortions {
     private var last: UInt64 = 0
     /// The memory of all portions. Each counts once, however many connections send it.
     private(set) var bytesHeld = 0
-
-    /// Subscribers that catch up need the same portion within this time. (In nanoseconds.)
-    private static let keptTime: UInt64 = 200_000_000
 
     /// The portion in this coding, if it was needed before.
     func known(_ portion: EventPortion, _ coding: any EventCoding, at now: UInt64) -> LargePortion? {
@@ -90,7 +87,7 @@ struct LargePortions {
     ///   - isMemoryShort: whether to release those, too, that further subscribers may need soon.
     mutating func releaseUnused(at now: UInt64, isMemoryShort: Bool) {
         for index in portions.indices.reversed() where portions[index].bytes != nil {
-            guard isMemoryShort || portions[index].neededAt + Self.keptTime <= now,
+            guard isMemoryShort || portions[index].neededAt + FrontendTimes.largeEventKept <= now,
                 isKnownUniquelyReferenced(&portions[index])
             else { continue }
             bytesHeld -= portions.remove(at: index).bytesHeld

@@ -1,5 +1,6 @@
 // Finds the live subscribers of new events, and decides whose turn it is (rule 24).
 internal import DequeModule
+internal import RaftCore
 internal import RastIO
 internal import RastKeyValue
 
@@ -24,7 +25,7 @@ struct LiveFeed {
     /// The number of turns in all rounds so far.
     private(set) var turnCount = 0
     /// Writes keep their share of the loop.
-    private var throttle = Throttle(onePartIn: 5, credit: Self.aheadTime)
+    private var throttle = Throttle(onePartIn: 5, credit: FrontendTimes.fanOutCredit.nanoseconds)
 
     private static let effortMax = 8_192
     /// No further revision is passed on while the topics hold this many bytes.
@@ -140,15 +141,7 @@ struct LiveFeed {
     ///   - turns: the number of turns in it.
     ///   - length: the number of turns in a round.
     mutating func pause(after spent: UInt64, from moment: UInt64, turns: Int, of length: Int) {
-        let share = UInt64(turns) * Self.roundTime / UInt64(max(length, 1))
+        let share = UInt64(turns) * FrontendTimes.fanOutRound.nanoseconds / UInt64(max(length, 1))
         throttle.charge(spent, from: moment, periodMax: max(2 * spent, share))
     }
-
-    // All times are nanoseconds.
-
-    /// One slice takes this long, or as long as the rest of the iteration before it.
-    static let sliceTime: UInt64 = 500_000
-    static let roundTime: UInt64 = 12_000_000
-    /// Turns may begin this long before the last slice is made up for, so that a single event is not delayed.
-    private static let aheadTime: UInt64 = 10_000_000
 }

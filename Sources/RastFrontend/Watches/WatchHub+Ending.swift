@@ -31,7 +31,7 @@ struct StreamHealth {
     mutating func noteNewWaiter() { if reason != nil { needsReview = true } }
 
     mutating func follow(_ service: ServiceState, at now: UInt64, electionTimeout: Interval) {
-        patience = 3 * max(electionTimeout.nanoseconds, 1_000_000_000)
+        patience = max(3 * electionTimeout.nanoseconds, FrontendTimes.leaderlessMin.nanoseconds)
         if service.hasLeader, leaderlessSince != nil { hasNewLeader = true }
         leaderlessSince = service.hasLeader ? nil : leaderlessSince ?? now
         let isLong = now >= (leaderlessSince ?? now) + patience

@@ -1,5 +1,6 @@
 // Sends events to subscribers: in turns, and as fast as their calls take them (http-api.md §3).
 internal import DequeModule
+internal import RaftCore
 internal import RastIO
 internal import RastKeyValue
 internal import RastService
@@ -7,11 +8,9 @@ internal import RastService
 extension WatchHub {
     /// A call with this many unsent bytes gets no further events.
     private static let unsentBytesMax = 64 << 10
-    /// While its call takes nothing, a subscriber stays live for this many further bytes, and keeps its
-    /// backlog for this many nanoseconds. Afterwards it keeps only its position, and continues from the
-    /// history.
+    /// While its call takes nothing, a subscriber stays live for this many further bytes. Afterwards it
+    /// continues from the history.
     private static let backlogBytesMax = 256 << 10
-    private static let backlogTime: UInt64 = 1_000_000_000
 
     /// Sends the new events, and ends the streams that must end. It is called once in each iteration.
     func serve(_ calls: inout CallTable) {
@@ -37,7 +36,7 @@ extension WatchHub {
     private func serveSlice(_ calls: inout CallTable) {
         let clocks = calls.clocks
         let (began, processorTime) = (clocks.monotonicNanoseconds, clocks.threadNanoseconds)
-        let end = began + max(LiveFeed.sliceTime, began - calls.budget.beganAt)
+        let end = began + max(FrontendTimes.fanOutSlice.nanoseconds, began - calls.budget.beganAt)
         var (turns, length) = (0, 0)
         while feed.hasTurns {
             guard let subscription = feed.nextTurn() else { continue }
@@ -189,7 +188,7 @@ extension WatchHub {
             if isNext { waiter.stalled.prepend(subscription) } else { waiter.stalled.append(subscription) }
         }
         if subscription.backlog.isEmpty || exchange(&subscription.hasExpiry, with: true) { return }
-        expiring.append((subscription, now + Self.backlogTime))
+        expiring.append((subscription, now + FrontendTimes.watchBacklog))
     }
 
     /// Has a later iteration send the backlog of a subscriber, or look for its next events.
@@ -231,7 +230,9 @@ extension WatchHub {
             let id = subscription.waiter.id
             guard subscription.isStalled, !subscription.backlog.isEmpty, calls.isOpen(id) else { continue }
             let blockedSince = calls[id].sink.blockedSince ?? calls.now
-            guard blockedSince + Self.backlogTime <= calls.now || calls[id].memory.bytesAwaited != nil else {
+            guard
+                blockedSince + FrontendTimes.watchBacklog <= calls.now || calls[id].memory.bytesAwaited != nil
+            else {
                 stall(subscription, at: calls.now)
                 continue
             }

@@ -1,0 +1,100 @@
+// The time constants of connections, calls and watches. timing.md lists them.
+internal import RaftCore
+
+/// The times that no flag changes. ``FrontendSettings`` has the others.
+enum FrontendTimes {
+    // Iterations ------------------------------------------------------------------------------------------
+
+    /// An iteration reads clients' requests for this time, so that peers get through.
+    static let requestBudget = Interval.milliseconds(10)
+    /// An iteration begins large responses for this time, so that small ones get through.
+    static let largeResponseBudget = Interval.milliseconds(2)
+    /// An iteration sends parts of large responses for this time.
+    static let sendingBudget = Interval.milliseconds(2)
+    /// The `Date` field has whole seconds.
+    static let dateRefresh = Interval.milliseconds(1_000)
+    /// Open calls end within this time after their token has expired.
+    static let accessReview = Interval.milliseconds(250)
+
+    // Throttled work --------------------------------------------------------------------------------------
+
+    /// Fan-out runs this long at a time, or as long as the iteration before it.
+    static let fanOutSlice = Interval(nanoseconds: 500_000)
+    /// Fan-out gets a larger share if serving all subscribers once would take longer.
+    static let fanOutRound = Interval.milliseconds(12)
+    /// Fan-out may be this far ahead of its share, so that a single event does not wait.
+    static let fanOutCredit = Interval.milliseconds(10)
+    /// Lists may be this far ahead of their share, because timers fire late.
+    static let listCredit = Interval.milliseconds(2)
+    /// Lists are throttled for this time after a write, which bridges the gap to a client's next one.
+    static let logIdle = Interval.milliseconds(2)
+
+    // Connections -----------------------------------------------------------------------------------------
+
+    /// Beyond `--max-connections`, a head must arrive in this time, so that probes find a slot.
+    static let reservedHead = Interval.milliseconds(1_000)
+    /// Each 16 KiB of a body extend its timeout by this time, against slow uploads.
+    static let bodyPer16KiB = Interval.milliseconds(1_000)
+    /// A peer's connection may be idle this long, since some serve only elections.
+    static let peerIdle = Interval.milliseconds(600_000)
+    /// A closing connection discards input for this time. A reset would drop unread responses.
+    static let linger = Interval.milliseconds(2_000)
+    /// A client of HTTP/2 has this time to answer the first GOAWAY.
+    static let farewell = Interval.milliseconds(250)
+    /// A long response may hold up a peer's later requests for this time.
+    static let peerResponseStall = Interval.milliseconds(1_000)
+
+    // Memory of connections -------------------------------------------------------------------------------
+
+    /// A client without progress for this time is closed when others need its memory.
+    static let slowClient = Interval.milliseconds(2_000)
+    /// A watcher is closed sooner, because it can resume.
+    static let slowWatcher = Interval.milliseconds(100)
+    /// Searches for slow clients are this far apart, because each visits all calls.
+    static let memoryCheck = Interval.milliseconds(10)
+    /// A thread waits at most this long for other threads to free memory.
+    static let memoryReclaim = Interval.milliseconds(100)
+
+    // Watches ---------------------------------------------------------------------------------------------
+
+    /// New watches of a gRPC stream share one linearizable read for this time.
+    static let sharedWatchRead = Interval.milliseconds(20)
+    /// A blocked subscriber keeps its events for this time. Then it continues from the history.
+    static let watchBacklog = Interval.milliseconds(1_000)
+    /// A large encoded event is kept this long for further subscribers.
+    static let largeEventKept = Interval.milliseconds(200)
+    /// An event with a TTL is encoded again after this time, because it names the seconds left.
+    static let encodedTTL = Interval.milliseconds(1_000)
+    /// A quiet watch gets a progress event, so that proxies keep it open.
+    static let watchProgress = Interval.milliseconds(15_000)
+    /// After a client has closed its half, an early progress event shows whether it is gone.
+    static let halfClosedProgress = Interval.milliseconds(1_000)
+    /// In etcd's API, watches get their progress, and a candidate notices that its key is gone.
+    static let etcdReview = Interval.milliseconds(5_000)
+    /// A stream with `hasleader` outlasts this time without a leader, or 3 election timeouts.
+    static let leaderlessMin = Interval.milliseconds(3_000)
+
+    // Shutdown --------------------------------------------------------------------------------------------
+
+    /// Long polls and locks get this time to end.
+    static let shutdownWaits = Interval.milliseconds(1_000)
+    /// Meanwhile, a follower waits this long for its leader's revision.
+    static let shutdownCatchUp = Interval.milliseconds(500)
+    /// Then requests in flight get this time.
+    static let shutdownDrain = Interval.milliseconds(5_000)
+    /// Streams end at least this long before that limit, so that their last events arrive.
+    static let shutdownStreams = Interval.milliseconds(2_500)
+    /// The journal gets at least this time to close.
+    static let shutdownJournal = Interval.milliseconds(1_000)
+    /// The connection that was accepted last gets this time to send its request.
+    static let firstRequest = Interval.milliseconds(100)
+    /// A second signal in this time is ignored: `timeout` signals a process, and then its group.
+    static let repeatedSignal = Interval.milliseconds(1_000)
+    /// A stopping node checks this often whether its threads are done.
+    static let shutdownCheck = Interval.milliseconds(5)
+}
+
+extension Interval {
+    /// The frontend keeps readings of the monotonic clock as nanoseconds.
+    static func + (moment: UInt64, interval: Interval) -> UInt64 { moment + interval.nanoseconds }
+}

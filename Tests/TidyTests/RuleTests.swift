@@ -155,6 +155,13 @@ struct RuleTests {
         #expect(lines(Rules.leakingAssignments(files, except: ["a?.count"])) == [2, 3])
     }
 
+    @Test("an addressor is found in an extension, but not in the declaration of a type")
+    func addressors() {
+        let body = "{ func f() {}\n var a: A { unsafeAddress { p } } }\n"
+        let file = source("extension P where Self: ~Copyable \(body)struct B \(body)")
+        #expect(lines(Rules.addressorsInExtensions(file)) == [2])
+    }
+
     @Test("fatalError and @testable are found")
     func words() {
         let file = source("@testable import A\nfatalError(\"x\")\n// fatalError\n")

@@ -34,13 +34,16 @@ extension FaultInjector {
             }
             world.counts.count(.versionChanged)
             processes.crash(node, isPower: false)
-            // Some upgrades stop at a release in between.
-            let between: FormatVersion = plan.seed % 16 == 4 ? .memberRecords : .versions
-            let upgraded =
-                world.hasFaults && plan.seed % 8 == 4 && node.disk.format == .first ? between : .newest
-            node.installation.format = isOld ? upgraded : .first
+            node.installation.format = isOld ? upgradedFormat(of: node) : .first
             world.line(node, isOld ? "is upgraded" : "is downgraded")
         }
+    }
+
+    /// Some upgrades stop at a release in between, until that is active.
+    private func upgradedFormat(of node: SimulatedNode) -> FormatVersion {
+        guard world.hasFaults, plan.seed % 8 == 4, node.disk.format == .first else { return .newest }
+        let stops: [FormatVersion] = [.memberRecords, .versions, .folderVersions]
+        return stops[Int(plan.seed / 8 % 3)]
     }
 
     /// The newest format of the version that starts. An older one would refuse a marked directory.

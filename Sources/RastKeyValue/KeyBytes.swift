@@ -11,6 +11,13 @@ public func compareBytes(_ one: Span<UInt8>, _ other: Span<UInt8>) -> Int {
     }
 }
 
+/// The number of leading bytes that are equal.
+func commonPrefixCount(_ one: Span<UInt8>, _ other: Span<UInt8>) -> Int {
+    var count = 0
+    while count < one.count, count < other.count, one[count] == other[count] { count += 1 }
+    return count
+}
+
 /// The bytes of a key during a lookup. The memory is borrowed, and must outlive this value.
 @unsafe struct KeyBytes {
     let start: UnsafeRawPointer

@@ -16,6 +16,7 @@ extension SnapshotRow {
     /// {"gap":"lock/a","value":"lock/z","revision":9,"createdRevision":2,"version":0,"time":1800000000}
     /// {"older":true}
     /// ```
+    /// From format 6 on, the first row is `kept`, with the same numbers.
     static func append(_ summary: Versions.Summary, of versions: Versions, to out: inout [UInt8]) {
         let unit: UInt64 = versions.isPerFolder ? 1 : 1_000
         var numbers = [UInt64(summary.bytesMax), summary.epoch, summary.timeFloor / unit]
@@ -23,7 +24,8 @@ extension SnapshotRow {
             numbers += [moment.revision.rawValue, moment.stamp.milliseconds / unit]
         }
         numbers += versions.repeatedTimes.flatMap { [$0.lowerBound, $0.upperBound] }
-        out.append(literal: versions.isPerFolder ? "{\"past\":[" : "{\"versions\":[")
+        let name = versions.isIncremental ? "kept" : versions.isPerFolder ? "past" : "versions"
+        out += "{\"\(name)\":[".utf8
         out.append(separated: numbers) { $1.append(decimal: $0) }
         out.append(literal: "]}\n")
     }
@@ -42,6 +44,8 @@ extension SnapshotRowReader {
             isAdded = try summary(bytes, isPerFolder: false, into: &restoration)
         } else if accept("{\"past\":[", bytes) {
             isAdded = try summary(bytes, isPerFolder: true, into: &restoration)
+        } else if accept("{\"kept\":[", bytes) {
+            isAdded = try summary(bytes, isPerFolder: true, isIncremental: true, into: &restoration)
         } else if accept("{\"older\":true}\n", bytes) {
             isAdded = restoration.markOlder()
         } else if accept("{\"gap\":", bytes) {
@@ -58,7 +62,8 @@ extension SnapshotRowReader {
     }
 
     private mutating func summary(
-        _ bytes: Span<UInt8>, isPerFolder: Bool, into restoration: inout Restoration
+        _ bytes: Span<UInt8>, isPerFolder: Bool, isIncremental: Bool = false,
+        into restoration: inout Restoration
     ) throws(WireError) -> Bool {
         var numbers: [UInt64] = []
         for index in 0..<7 {
@@ -79,7 +84,8 @@ extension SnapshotRowReader {
             bytesMax: Int(numbers[0]), epoch: numbers[1], timeFloor: times[2].milliseconds,
             start: WriteMoment(Revision(numbers[3]), times[4]),
             floor: WriteMoment(Revision(numbers[5]), times[6]))
-        return restoration.add(summary, repeatedTimes: isPerFolder ? repeated : nil)
+        return restoration.add(
+            summary, repeatedTimes: isPerFolder ? repeated : nil, isIncremental: isIncremental)
     }
 
     private mutating func record(_ bytes: Span<UInt8>, _ add: (Record) -> Bool) throws(WireError) -> Bool {

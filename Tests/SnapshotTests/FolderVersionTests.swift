@@ -1,4 +1,4 @@
-// The promises of format 5: other folders, compactions, imports and locks take no undo away (rule 40).
+// From format 5 on, other folders, compactions, imports and locks take no undo away (rule 40).
 import RastKeyValue
 import RastSnapshot
 import Testing
@@ -6,8 +6,10 @@ import Testing
 @Suite("versions of folders")
 struct FolderVersionTests {
     /// A store in which the folder has had `good` at the returned point, and has `bad` now.
-    private func broken(_ folder: String, budget: Int = 1 << 20) -> (Modelled, good: PastPoint) {
-        var model = Modelled(events: 2, budget: budget)
+    private func broken(
+        _ folder: String, budget: Int = 1 << 20, format: Int = 6
+    ) -> (Modelled, good: PastPoint) {
+        var model = Modelled(events: 2, budget: budget, format: format)
         model.put(folder + "a", "good")
         let good = model.present
         model.put(folder + "a", "bad")
@@ -52,7 +54,9 @@ struct FolderVersionTests {
             for value in ["1", "2"] { model.put("\(cache)\(number)\(suffix)", value) }
             if number % 250 == 249 { try model.reload() }
         }
-        #expect(model.values(of: "\(cache)0\(suffix)") == ["2"])
+        let evicted = (0..<600).filter { model.values(of: "\(cache)\($0)\(suffix)") == ["2"] }
+        #expect(evicted.count > 200)
+        #expect(evicted.allSatisfy { $0 < 450 })
         #expect(model.plan(folder, to: good) == [1, 1])
     }
 
@@ -73,9 +77,10 @@ struct FolderVersionTests {
         arguments: [
             ("prod/app/", "prod/cache/", ""), ("prod/app/", "prod/cache/", "/x"), ("prod/app/", "prod/k", ""),
             ("prod/app/", "prod/k", "/x"), ("prod/a/b/app/", "prod/a/b/cache/", ""),
-        ])
-    func deleteOfParent(folder: String, cache: String, suffix: String) throws {
-        var (model, good) = broken(folder, budget: 100_000)
+        ], [5, 6])
+    func deleteOfParent(layout: (String, String, String), format: Int) throws {
+        let (folder, cache, suffix) = layout
+        var (model, good) = broken(folder, budget: 100_000, format: format)
         for number in 0..<100 {
             model.put("\(cache)\(100 + number)\(suffix)", String(repeating: "x", count: 2_000))
         }
@@ -105,7 +110,7 @@ struct FolderVersionTests {
     @Test("a copy from a snapshot spares the same ones among many uneven folders", arguments: 0..<2)
     func unevenFolders(seed: Int) throws {
         var random = SplitMix64(seed: UInt64(seed))
-        var model = Modelled(events: 1, budget: 200_000)
+        var model = Modelled(events: 1, budget: 200_000, format: 5 + seed % 2)
         for step in 0..<1_000 {
             let (parent, folder) = (step % 500 < 250 ? "" : "t/", random.below(150))
             let key = "\(parent)\(folder)/\(random.below(folder % 4 == 0 ? 1 : 9))"
@@ -127,9 +132,9 @@ struct FolderVersionTests {
         #expect(model.plan("app/", to: good) == [1, 1])
     }
 
-    @Test("large values of another folder shorten no list of a small one")
-    func largeValues() {
-        var model = Modelled(events: 1, budget: 400_000)
+    @Test("large values of another folder shorten no list of a small one", arguments: [5, 6])
+    func largeValues(format: Int) {
+        var model = Modelled(events: 1, budget: 400_000, format: format)
         for _ in 0..<10 { model.put("app/a", String(repeating: "x", count: 8_000)) }
         for number in 0..<300 { model.put("cache/\(number % 60)", String(repeating: "x", count: 3_500)) }
         #expect(model.values(of: "cache/0").count < 5)
@@ -139,7 +144,7 @@ struct FolderVersionTests {
     @Test("a copy from a snapshot drops the same versions, while folders grow and shrink", arguments: 0..<4)
     func changingFolders(seed: Int) throws {
         var random = SplitMix64(seed: UInt64(seed))
-        var model = Modelled(events: 1, budget: 40_000)
+        var model = Modelled(events: 1, budget: 40_000, format: 5 + seed % 2)
         var busy = ""
         func path() -> String { (0..<random.below(4)).map { _ in "\(random.below(3))/" }.joined() }
         for step in 0..<1_200 {

@@ -10,8 +10,12 @@ struct Modelled {
     var twin = Store()
     var states: [Revision: [[UInt8]: Record]] = [.empty: [:]]
     var now: UInt64 = 1_000
+    /// Whether it adds entries until the versions fit, as a leader does.
+    var hasUpkeep = true
 
-    init(events: Int, budget: Int, format: Int = 5) {
+    var isOverBudget: Bool { store.versions.bytes > store.versions.summary?.bytesMax ?? .max }
+
+    init(events: Int, budget: Int, format: Int = 6) {
         apply { $1 += "{\"at\":\($0.milliseconds),\"members\":{\"format\":\(format)}}".utf8 }
         apply {
             Command.append(Store.HistoryLimits(historyEvents: events, historyBytes: 1 << 30), at: $0, to: &$1)
@@ -26,6 +30,9 @@ struct Modelled {
         _ = twin.apply(command.span, index: store.appliedIndex + 1)
         let reply = store.apply(command.span, index: store.appliedIndex + 1)
         if store.count < 100 { states[store.revision] = Self.keys(of: store, in: .all) }
+        if hasUpkeep, store.versions.isIncremental, isOverBudget {
+            apply { [limits = store.settings] in Command.append(limits, at: $0, to: &$1) }
+        }
         return reply
     }
 
@@ -46,6 +53,14 @@ struct Modelled {
                 lifetime: lifetime,
                 at: $0, to: &$1)
         }
+    }
+
+    /// Puts all keys at one revision.
+    mutating func put(_ keys: [String], _ value: String, _ lifetime: Lifetime = .unbounded) {
+        let steps: [Transaction.Step] = keys.map {
+            .put(key: Array($0.utf8), value: Array(value.utf8), contentType: [], lifetime: lifetime)
+        }
+        apply { Command.append(Transaction(then: steps), at: $0, to: &$1) }
     }
 
     mutating func delete(prefix: String) {

@@ -7,7 +7,7 @@ import Testing
 struct VersionTests {
     @Test(
         "a past state is exact or refused, also in a copy from a snapshot",
-        arguments: 0..<12 as Range<UInt64>, [4, 5]
+        arguments: 0..<12 as Range<UInt64>, [4, 5, 6]
     )
     func model(seed: UInt64, format: Int) throws {
         var random = SplitMix64(seed: seed)
@@ -94,7 +94,7 @@ struct VersionTests {
         #expect(result.skippedKeys.allSatisfy { $0.first == UInt8(ascii: "0") })
     }
 
-    @Test("expiring keys and a few large, busy ones displace no versions", arguments: [4, 5])
+    @Test("expiring keys and a few large, busy ones displace no versions", arguments: [4, 5, 6])
     func neighbours(format: Int) {
         var model = Modelled(events: 10, budget: 200_000, format: format)
         for number in 1...12 { model.put("config", "\(number)") }
@@ -108,7 +108,7 @@ struct VersionTests {
 
     @Test(
         "beyond the events, a revert is refused where a key with a TTL has ended, not where it is renewed",
-        arguments: [4, 5]
+        arguments: [4, 5, 6]
     )
     func endedKey(format: Int) throws {
         var model = Modelled(events: 1, budget: 1 << 20, format: format)
@@ -133,7 +133,7 @@ struct VersionTests {
 
     @Test(
         "a write drops the versions of only a few keys, and of those that were changed longest ago",
-        arguments: [4, 5])
+        arguments: [4, 5, 6])
     func boundedTrim(format: Int) {
         var model = Modelled(events: 1, budget: 2 << 20, format: format)
         var effort = 0

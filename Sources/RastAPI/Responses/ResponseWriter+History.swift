@@ -60,7 +60,7 @@ extension ResponseWriter {
             return refuse(tooMany: store.count(in: request.range))
         }
         let point = request.isAfterDelete ? .revision(store.revision) : request.point
-        let planned = request.isAfterDelete ? store.afterDeleting(request.range) : store
+        let planned = request.isAfterDelete ? store.afterDeleting(request.range) : store.afterEviction
         do throws(OperationFailure) {
             let plan = try RevertPlan(request.range, to: point, in: planned, now: wallClockSeconds)
             var reply = plan.reply
@@ -70,7 +70,7 @@ extension ResponseWriter {
         } catch {
             let refusal =
                 error == .compacted && !request.isAfterDelete
-                ? Refusal(unknown: point, of: request.range, in: store) : Refusal(revertFailure: error)
+                ? Refusal(unknown: point, of: request.range, in: planned) : Refusal(revertFailure: error)
             return HTTPParts { append(refusal, storeRevision: store.revision, to: &$0) }
         }
     }

@@ -260,13 +260,16 @@ extension Restoration {
     /// Begins the versions. This and the next functions return false if the row is invalid here.
     ///
     /// `repeatedTimes` is nil in format 4.
-    public mutating func add(_ summary: Versions.Summary, repeatedTimes: [Range<UInt64>]?) -> Bool {
+    public mutating func add(
+        _ summary: Versions.Summary, repeatedTimes: [Range<UInt64>]?, isIncremental: Bool
+    ) -> Bool {
         let times = repeatedTimes ?? []
         guard store.versions.summary == nil, Versions.bytesRange.contains(summary.bytesMax),
             summary.start.revision <= summary.floor.revision, summary.floor.revision <= store.revision,
             times.count <= Versions.repeatedTimesMax,
             zip(times, times.dropFirst()).allSatisfy({ $0.upperBound < $1.lowerBound })
         else { return false }
+        store.versions.isIncremental = isIncremental
         store.versions.summary = summary
         (store.versions.isPerFolder, store.versions.repeatedTimes) = (repeatedTimes != nil, times)
         return true
@@ -275,6 +278,7 @@ extension Restoration {
     /// Sets the format of the snapshot's last entry.
     public mutating func setFormat(_ format: UInt64) {
         store.versions.isPerFolder = format >= Versions.perFolderFormat
+        store.versions.isIncremental = format >= Versions.incrementalFormat
     }
 
     /// Adds the next name of a writer. They precede the records.

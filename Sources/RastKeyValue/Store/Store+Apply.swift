@@ -17,7 +17,8 @@ extension Store {
     public mutating func apply(_ command: Span<UInt8>, index: UInt64, isAwaited: Bool = true) -> Reply {
         precondition(index > appliedIndex, "entries are applied once, and in order")
         appliedIndex = index
-        defer { if versions.mayNeedTrim { effort += versions.trim(beside: tree) } }
+        let newer = versions.newerBytes
+        defer { if versions.mayNeedTrim { effort += versions.trim(beside: tree, newerBytesBefore: newer) } }
         var range = command.indices
         if command.count > 3, command[2] == UInt8(ascii: "e"), command[3] == UInt8(ascii: "p") {
             guard let (clock, inner) = try? LeaderClock.read(command) else { return malformed() }
@@ -91,6 +92,7 @@ extension Store {
                 history.previousFloor = revision
             }
             if format >= Versions.perFolderFormat, !versions.isPerFolder { beginFolderVersions(at: at) }
+            if format >= Versions.incrementalFormat { versions.isIncremental = true }
             advance(to: at)
             return finish(.none, .none)
         case .compact(let first): return compact(before: first, at)

@@ -1,13 +1,20 @@
 // Applies commands that grant, revoke and expire leases, and expires keys (http-api.md §4, rules 21 to 23).
 
 extension Store {
-    /// Grants a lease with the requested id, or with the first free one, beginning with the entry's index.
+    private static let consecutiveLeaseIDsMax: UInt64 = 64
+
+    /// Grants a lease with the requested id, or with a free one, beginning with the entry's index.
     mutating func grant(_ requestedID: UInt64?, ttlMilliseconds: UInt64, _ at: ClusterTime) -> Reply {
         advance(to: at)
         var id = requestedID ?? appliedIndex
         if requestedID == nil {
-            // A client may have chosen this id for its lease.
-            while leases.lease(id) != nil, id < Lease.idMax { id += 1 }
+            // A client may have chosen this id for its lease. From format 6 on, the distance doubles within a
+            // long run of such ids.
+            while leases.lease(id) != nil, id < Lease.idMax {
+                let distance = id - appliedIndex
+                let isFar = versions.isIncremental && distance >= Self.consecutiveLeaseIDsMax
+                id = min(id + (isFar ? distance : 1), Lease.idMax)
+            }
         }
         guard leases.lease(id) == nil else { return finish(.refused, .leaseExists) }
         leases.grant(id, ttlMilliseconds: ttlMilliseconds)

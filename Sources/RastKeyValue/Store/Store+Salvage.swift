@@ -11,6 +11,7 @@ extension Store {
         if history.previousFloor != nil { store.history.previousFloor = revision }
         store.versions = Versions()
         store.versions.isPerFolder = versions.isPerFolder
+        store.versions.isIncremental = versions.isIncremental
         return store
     }
 }

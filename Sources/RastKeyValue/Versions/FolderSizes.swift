@@ -1,4 +1,4 @@
-// Finds the folder whose older versions take the most memory (rule 40).
+// Finds the folder whose older versions take the most memory, in format 5 (rule 40).
 
 /// The exact memory of the older lists of versions, by folder.
 ///

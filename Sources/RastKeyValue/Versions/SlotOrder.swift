@@ -22,6 +22,7 @@ struct SlotOrder: Sendable {
     }
 
     var oldest: Int? { slot(after: nil) }
+    var newestSlot: Int? { newest == 0 ? nil : Int(newest) - 1 }
 
     /// The next newer slot; for nil, the oldest one.
     func slot(after slot: Int?) -> Int? {

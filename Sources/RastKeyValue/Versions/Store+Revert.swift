@@ -106,6 +106,15 @@ extension Store {
         current == nil ? versions.contains { isLock($0) } : isLock(current)
     }
 
+    /// The store once its versions fit their budget. A dry run must not promise an undo from versions that
+    /// the next entries evict.
+    public var afterEviction: Store {
+        guard versions.isIncremental, versions.bytes > versions.bytesMax else { return self }
+        var store = self
+        _ = store.versions.evict(steps: .max, beside: tree)
+        return store
+    }
+
     /// The store after `rast delete --prefix`, which takes several steps for many keys. It tells beforehand
     /// whether a revert can undo that.
     public func afterDeleting(_ range: KeyRange) -> Store {
@@ -121,7 +130,8 @@ extension Store {
                 step.end = last.map { $0.key + [0] }
             }
             guard case .deleted = store.apply(step, clusterTime) else { break }
-            _ = store.versions.trim(beside: store.tree)
+            store = store.afterEviction
+            _ = store.versions.trim(beside: store.tree, newerBytesBefore: 0)
         }
         return store
     }

@@ -32,6 +32,10 @@ struct VersionGaps: Sendable {
     private(set) var latest = Revision(0)
 
     private static let recentCountMin = 256
+    /// From format 6 on, these bound the work of a merge: the memory of the merged gaps and of the recent
+    /// ones, and the expiring keys that it reads between two gaps.
+    fileprivate static let bytesMax = 1 << 20
+    fileprivate static let expiringKeysMax = 32
 
     var mergedCount: Int { merged.count }
     var marks: [Record] { merged + recent.all(in: .all) }
@@ -65,9 +69,11 @@ struct VersionGaps: Sendable {
         return true
     }
 
-    /// A merge may read all gaps and all expiring keys, so it waits for a proportionate number of new gaps.
-    func isMergeDue(keyCount: Int) -> Bool {
-        recent.count > max(Self.recentCountMin, merged.count, keyCount / 64)
+    /// A merge reads all gaps, and in format 5 perhaps all expiring keys. So it waits for a proportionate
+    /// number of new gaps.
+    func isMergeDue(keyCount: Int, isBounded: Bool) -> Bool {
+        recent.count > max(Self.recentCountMin, merged.count, isBounded ? 0 : keyCount / 64)
+            || isBounded && recent.memoryBytes > Self.bytesMax
     }
 
     /// Merges the neighbours in a folder, unless `hasVersions` is true for their keys. Returns its effort.
@@ -117,7 +123,10 @@ struct VersionGaps: Sendable {
             var rest = crowded
             while let key = rest.first?.first {
                 let prefix = key.dropFirst(prefixCount).firstIndex(of: UInt8(ascii: "/")).map { key[...$0] }
-                let folder = rest.prefix { run in prefix.map { run.first.starts(with: $0) } ?? false }
+                func isInside(_ run: MergedKeys) -> Bool {
+                    prefix.map { commonPrefixCount(run.first.span, key.span) >= $0.count } ?? false
+                }
+                let folder = rest.last.map(isInside) == true ? rest : rest.prefix(while: isInside)
                 if folder.count > most.count { (most, mostPrefixCount) = (folder, prefix?.count ?? 0) }
                 rest = rest.dropFirst(max(1, folder.count))
             }
@@ -131,7 +140,7 @@ struct VersionGaps: Sendable {
     private static func halved(_ runs: [MergedKeys], _ hasVersions: (KeyRange) -> Bool) -> [MergedKeys] {
         let scores = zip(runs, runs.dropFirst()).map { one, next in
             let isFree = !hasVersions(KeyRange(start: one.first, end: next.last + [0]))
-            return zip(one.first, next.last).prefix { $0 == $1 }.count + (isFree ? Command.keyBytesMax : 0)
+            return commonPrefixCount(one.first.span, next.last.span) + (isFree ? Command.keyBytesMax : 0)
         }
         let joints = Set(
             scores.indices.sorted { (scores[$0], $1) > (scores[$1], $0) }.prefix(runs.count / 2))
@@ -232,17 +241,29 @@ extension Versions {
     mutating func mergeGaps(beside tree: Tree) -> Int {
         hasNewGaps = false
         var effort = 0
-        for index in gaps.indices where gaps[index].isMergeDue(keyCount: tree.count) {
-            guard let cause = GapCause(rawValue: UInt64(index)) else { continue }
-            let (listed, bytesMax) = (slots, max(64 << 10, (summary?.bytesMax ?? 0) / 64))
+        for index in gaps.indices {
+            guard gaps[index].isMergeDue(keyCount: tree.count, isBounded: isIncremental),
+                let cause = GapCause(rawValue: UInt64(index))
+            else { continue }
+            let (listed, share) = (slots, max(64 << 10, (summary?.bytesMax ?? 0) / 64))
+            let bytesMax = isIncremental ? min(share, VersionGaps.bytesMax) : share
+            let expiringMax = isIncremental ? VersionGaps.expiringKeysMax : .max
+            var visits = 0
             effort += gaps[index].merge(cause, bytesMax: bytesMax) { range in
-                var isFound = listed.count(in: range) > 0
-                tree.forEach(in: range) {
-                    isFound = isFound || $0.expiry == .none
+                var isFound = false
+                listed.forEach(in: range) { _ in
+                    isFound = true
+                    return false
+                }
+                if isFound { return true }
+                tree.forEach(in: range, limit: expiringMax) {
+                    visits += 1
+                    isFound = $0.expiry == .none
                     return !isFound
                 }
                 return isFound
             }
+            effort += visits / 16
         }
         return effort
     }

@@ -32,6 +32,10 @@ public struct Versions: Sendable {
     /// Whether the rules of format 5 apply: gaps and displacement stay within folders, compactions hide no
     /// states, and writes have their writers and exact times.
     public internal(set) var isPerFolder = false
+    /// Whether the rules of format 6 apply too: an entry does a bounded part of the eviction.
+    public internal(set) var isIncremental = false {
+        didSet { if isIncremental { (olderSizes, large, largeBytes) = (FolderSizes(), SlotOrder(), .max) } }
+    }
     /// The times that a leader's clock went back over, in milliseconds since 1970, in order. A period from 0
     /// on has the times of format 4.
     public internal(set) var repeatedTimes: [Range<UInt64>] = []
@@ -57,12 +61,21 @@ public struct Versions: Sendable {
     private(set) var order = SlotOrder()
     /// The same for the lists that have left the newer half of the budget, from format 5 on.
     private(set) var olderOrder = SlotOrder()
+    /// Format 5 maintains it too, so that the activation of format 6 need not build it.
+    private(set) var olderLists = EvictionIndex()
+    /// The remaining lists of the revision that is becoming older. Some may have changed since. Not a part of
+    /// the state.
+    var ageing: (revision: Revision, slots: ArraySlice<Int>) = (.empty, [])
+    /// Only in format 5.
     var olderSizes = FolderSizes()
-    /// The slots of the lists above `largeBytes`, which is 1/128 of the budget.
+    /// The slots of the lists above `largeBytes`, before format 6.
     private(set) var large = SlotOrder()
     private(set) var largeBytes = 0
 
     public static let perFolderFormat: UInt64 = 5
+    static let incrementalFormat: UInt64 = 6
+    /// A list is large if it has more than this fraction of the budget.
+    static let largeListDivisor = 128
     private static let chunkLists = 256
 
     private(set) subscript(slot: Int) -> VersionList {
@@ -80,7 +93,8 @@ public struct Versions: Sendable {
     }
 
     private mutating func findLargeLists() {
-        largeBytes = (summary?.bytesMax ?? 0) / 128
+        guard !isIncremental else { return }
+        largeBytes = (summary?.bytesMax ?? 0) / Self.largeListDivisor
         large = SlotOrder()
         for slot in 0..<slotCount where self[slot].bytes > largeBytes { large.append(slot) }
     }
@@ -178,6 +192,7 @@ extension Versions {
         guard self[slot].isOlder else { return order.remove(slot) }
         olderSizes.moveCursors(from: slot, to: olderOrder.slot(before: slot))
         olderOrder.remove(slot)
+        olderLists.remove(slot)
         addOlderBytes(-self[slot].storedBytes, of: slot)
         self[slot].isOlder = false
     }
@@ -186,11 +201,17 @@ extension Versions {
     mutating func makeOlder(_ slot: Int) {
         dequeue(slot)
         olderOrder.append(slot)
+        let list = self[slot]
+        list.entries[0].withKey { key in
+            let nearest = olderLists.nearest(to: key).map { self[$0].entries[0] }
+            olderLists.insert(list, at: slot, key: key, nearest: nearest)
+        }
         addOlderBytes(self[slot].storedBytes, of: slot)
         self[slot].isOlder = true
     }
 
     private mutating func addOlderBytes(_ bytes: Int, of slot: Int) {
+        guard !isIncremental else { return }
         let name = self[slot].entries[0]
         name.withKey { olderSizes.add(bytes, of: $0) }
     }
@@ -199,7 +220,9 @@ extension Versions {
     mutating func shorten(_ slot: Int, while isLong: (VersionList) -> Bool) {
         let before = bytes
         change(slot) { while $0.valueCount > 0, isLong($0) { $0.dropOldest() } }
-        if self[slot].isOlder { addOlderBytes(bytes - before, of: slot) }
+        guard self[slot].isOlder, bytes != before else { return }
+        olderLists.add(bytes - before, to: slot)
+        addOlderBytes(bytes - before, of: slot)
     }
 
     mutating func removeList(_ slot: Int) {
@@ -215,6 +238,8 @@ extension Versions {
         slotCount = 0
         order = SlotOrder()
         olderOrder = SlotOrder()
+        olderLists = EvictionIndex()
+        ageing.slots = []
     }
 
     /// An import has replaced the key.

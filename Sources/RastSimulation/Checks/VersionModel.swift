@@ -54,6 +54,11 @@ struct VersionModel {
         if store.versions.displacedCount > before.versions.displacedCount {
             followDisplacement(from: before, to: store, isImport: Self.isImport(command))
         }
+        if store.versions.isIncremental { checkEvictionWork(of: command, from: before, to: store) }
+        // A dry run does not count on versions that wait for their eviction.
+        if store.versions.isIncremental, store.versions.bytes > store.versions.summary?.bytesMax ?? .max {
+            noteLosses(from: store, to: store.afterEviction)
+        }
         guard store.revision > before.revision else {
             if times.epoch != nil, let first = Self.inner(command).number("compact") {
                 followCompaction(before: first, reply, store)
@@ -71,6 +76,14 @@ struct VersionModel {
         }
     }
 
+    private mutating func checkEvictionWork(of command: [UInt8], from before: Store, to store: Store) {
+        guard store.versions.displacedCount > before.versions.displacedCount, !Self.isImport(command)
+        else { return }
+        let setsLimits =
+            store.revision == before.revision && !Self.inner(command)["settings"].elements.isEmpty
+        problem = EvictionWorkCheck(from: before, to: store, setsLimits: setsLimits).problem ?? problem
+    }
+
     /// Only its own loss excuses a key, and only if no larger folder had to lose first.
     private mutating func followDisplacement(from before: Store, to store: Store, isImport: Bool) {
         // In format 4, one floor stands for all keys.
@@ -80,9 +93,13 @@ struct VersionModel {
         }
         guard changes.contains(where: { !$0.isEmpty }) else { return }
         if !isImport { problem = DisplacementCheck(from: before, to: store).problem ?? problem }
+        noteLosses(from: before, to: store)
+    }
+
+    private mutating func noteLosses(from before: Store, to store: Store) {
         for (index, key) in Self.keyBytes.enumerated() {
-            let kept = store.versions.entries(of: key)
-            var due = before.versions.entries(of: key)
+            let kept = store.versions.keptList(of: key)?.entries ?? []
+            var due = before.versions.keptList(of: key)?.entries ?? []
             if let old = before.record(key.span), old.revision != store.record(key.span)?.revision {
                 due.append(old)
             }
@@ -283,17 +300,6 @@ struct VersionModel {
 
 extension Record {
     fileprivate var hasExpiry: Bool { expiry != KeyExpiry.none }
-}
-
-extension Versions {
-    fileprivate func entries(of key: [UInt8]) -> [Record] {
-        var entries: [Record] = []
-        forEachList(in: KeyRange(key: key)) {
-            entries = $0.entries
-            return false
-        }
-        return entries
-    }
 }
 
 extension Store {

@@ -298,6 +298,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case writerNotNamed
     /// The oldest versions are displaced, whatever the size of their folder (rule 40).
     case smallFolderDisplaced
+    /// The entry that exceeds the budget evicts all older versions (rule 40).
+    case evictionUnbounded
     /// Times of format 4 name states, although its last write is ahead of the clock (rule 40).
     case upgradeTrustsOldTimes
     /// A listed time is refused as a future one after a clock went back (rule 40).

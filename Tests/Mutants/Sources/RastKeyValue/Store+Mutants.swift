@@ -14,6 +14,7 @@ public enum StoreMutants {
     nonisolated(unsafe) public static var gapsSpanFolders = false
     nonisolated(unsafe) public static var repeatedTimeAnswered = false
     nonisolated(unsafe) public static var smallFolderDisplaced = false
+    nonisolated(unsafe) public static var evictionUnbounded = false
     nonisolated(unsafe) public static var upgradeTrustsOldTimes = false
     nonisolated(unsafe) public static var repeatedTimeInFuture = false
     nonisolated(unsafe) public static var endedKeyTakenForAbsent = false

@@ -1,18 +1,13 @@
-// Chooses the versions that are dropped when they exceed their budget (rule 40).
+// Evicts versions for entries of formats 4 and 5, which must replay with their released results (rule 40).
 
 // The result depends only on the lists, and not on their slots, which differ after a snapshot. So the lists
 // of one revision become older together, and are dropped together within a folder.
 extension Versions {
-    private var bytesMax: Int { summary?.bytesMax ?? .max }
     /// Each step frees a little more than necessary, so that few writes need one.
     private var slackBytes: Int { min(bytesMax / 16, 64 << 10) }
 
-    @inline(__always)
-    var mayNeedTrim: Bool { bytes > bytesMax &>> 1 || hasNewGaps }
-
-    /// Follows each entry. Returns its effort.
-    @inline(never)
-    mutating func trim(beside tree: Tree) -> Int {
+    /// Returns its effort, which has no bound.
+    mutating func evictAtOnce(beside tree: Tree) -> Int {
         let count = slots.count
         var effort = 0
         if isPerFolder {
@@ -28,7 +23,6 @@ extension Versions {
             evictNewestIfTooLarge(beside: tree)
             evictOldest(beside: tree)
         }
-        if hasNewGaps { effort += mergeGaps(beside: tree) }
         return effort + count - slots.count
     }
 
@@ -179,18 +173,5 @@ extension Versions {
             last = self[slot].lastChange
             evict(slot, beside: tree)
         }
-    }
-
-    private mutating func evict(_ slot: Int, beside tree: Tree) {
-        let name = self[slot].entries[0]
-        if let removal = self[slot].lastRemoval(current: name.withKey { tree.record($0) }) {
-            if isPerFolder {
-                name.withKey { addGap(.displaced, of: $0, at: removal) }
-            } else if removal.revision > summary?.floor.revision ?? .largest {
-                summary?.floor = removal
-            }
-        }
-        removeList(slot)
-        displacedCount += 1
     }
 }

@@ -1,0 +1,83 @@
+// Keeps the versions within their budget, in a bounded number of steps for each entry (rule 40).
+
+// A step makes one list older, or evicts one. The next step depends only on the lists, so a later entry
+// continues the work, also in a copy from a snapshot. The leader proposes entries until the versions fit.
+extension Versions {
+    /// The further steps of an entry that sets the store's limits.
+    static let upkeepSteps = 2_000
+    private static let entrySteps = 16...10_000
+    /// The smallest list has more than twice as many bytes. So an entry can free as much as it adds.
+    private static let addedBytesPerStep = 128
+    /// A longer key takes further steps, because its path in the index can be longer.
+    private static let keyBytesPerStep = 128
+
+    var bytesMax: Int { summary?.bytesMax ?? .max }
+    @inline(__always)
+    var newerBytes: Int { bytes &- olderLists.bytes }
+    @inline(__always)
+    var mayNeedTrim: Bool { bytes > bytesMax &>> 1 || hasNewGaps }
+
+    /// Follows each entry, with the ``newerBytes`` before it. Returns its effort.
+    @inline(never)
+    mutating func trim(beside tree: Tree, newerBytesBefore: Int) -> Int {
+        let earned = max(0, newerBytes - newerBytesBefore) / Self.addedBytesPerStep
+        let steps = min(Self.entrySteps.lowerBound + earned, Self.entrySteps.upperBound)
+        let effort = isIncremental ? evict(steps: steps, beside: tree) : evictAtOnce(beside: tree)
+        return effort + (hasNewGaps ? mergeGaps(beside: tree) : 0)
+    }
+
+    /// Returns the number of steps taken.
+    mutating func evict(steps stepsMax: Int, beside tree: Tree) -> Int {
+        var steps = 0
+        while steps < stepsMax {
+            // Ageing comes first: a large delete must count in its folder before any folder loses versions.
+            guard let slot = takeListToAge() ?? (bytes > bytesMax ? olderLists.next : nil) else { break }
+            steps += 1 + self[slot].entries[0].keyCount / Self.keyBytesPerStep
+            if self[slot].isOlder { shortenOrEvict(slot, beside: tree) } else { makeOlder(slot) }
+        }
+        return steps
+    }
+
+    /// The next list to leave the newer half of the budget. A revision leaves it as a whole, in the order of
+    /// its keys: a snapshot does not have the order of its writes.
+    private mutating func takeListToAge() -> Int? {
+        guard let oldest = order.oldest else { return nil }
+        let revision = self[oldest].lastChange
+        guard newerBytes > bytesMax / 2 || olderOrder.newestSlot.map({ self[$0].lastChange }) == revision
+        else { return nil }
+        while ageing.revision == revision, let slot = ageing.slots.popFirst() {
+            if self[slot].lastChange == revision, self[slot].bytes > 0 { return slot }
+        }
+        guard order.slot(after: oldest).map({ self[$0].lastChange }) == revision else { return oldest }
+        var (lists, next) = ([(slot: Int, name: Record)](), Optional(oldest))
+        while let slot = next, self[slot].lastChange == revision {
+            lists.append((slot, self[slot].entries[0]))
+            next = order.slot(after: slot)
+        }
+        lists.sort { $0.name.precedes($1.name) }
+        ageing = (revision, lists.map(\.slot)[...])
+        return ageing.slots.popFirst()
+    }
+
+    /// A large list loses one value at a time, so that a key with large values keeps its last ones.
+    private mutating func shortenOrEvict(_ slot: Int, beside tree: Tree) {
+        guard self[slot].bytes > bytesMax / Self.largeListDivisor, case let count = self[slot].valueCount,
+            count > 1
+        else { return evict(slot, beside: tree) }
+        shorten(slot) { $0.valueCount == count }
+        displacedCount += 1
+    }
+
+    mutating func evict(_ slot: Int, beside tree: Tree) {
+        let name = self[slot].entries[0]
+        if let removal = self[slot].lastRemoval(current: name.withKey { tree.record($0) }) {
+            if isPerFolder {
+                name.withKey { addGap(.displaced, of: $0, at: removal) }
+            } else if removal.revision > summary?.floor.revision ?? .largest {
+                summary?.floor = removal
+            }
+        }
+        removeList(slot)
+        displacedCount += 1
+    }
+}

@@ -10,6 +10,8 @@ extension Failures {
             try withCluster(of: nodes, isStarted: false, hasNetworkFaults: true) { cluster in
                 cluster.options = TestCluster.frequentSnapshots
                 if EnvironmentSetting.isSet("NEMESIS_SECURE") { try cluster.secure() }
+                if let old = ProcessInfo.processInfo.environment["NEMESIS_OLD"] { cluster[1].program = old }
+                let disks = try SlowDisks(cluster)
                 try cluster.mountDisks()
                 defer {
                     cluster.kill(cluster.ids)
@@ -19,7 +21,7 @@ extension Failures {
                 try cluster.ready(seconds: 30)
                 let clients = ContendingClients(cluster, seed: seed)
                 clients.start()
-                let nemesis = Nemesis(cluster, clients, seed: seed, kinds: kinds)
+                let nemesis = Nemesis(cluster, clients, disks: disks, seed: seed, kinds: kinds)
                 for fault in kinds {
                     if let need = fault.unmetNeed(on: cluster) {
                         print("skipped: the nemesis' \(fault): \(need)")
@@ -46,7 +48,22 @@ extension Failures {
                 print("nemesis of seed \(seed), \(nodes) nodes: \(clients.summary); linearizable")
                 print(nemesis.effects.lines.joined(separator: "\n"))
                 try Self.require(nemesis.effects)
+                try Self.checkOldNode(of: nemesis)
             }
+        }
+
+        /// No node may activate a format that the older one cannot read.
+        private static func checkOldNode(of nemesis: Nemesis) throws {
+            guard let old = nemesis.oldNode else { return }
+            func formats(_ field: String) throws -> [Int] {
+                try nemesis.cluster.ids.map { id in
+                    try #require(nemesis.cluster.status(id, "cluster", "format", field) as? Int)
+                }
+            }
+            let (supported, active) = (try formats("supported"), try formats("active"))
+            print("  the older node \(old) led after \(nemesis.oldNodeLeadCount) faults")
+            print("  the nodes read the formats \(supported), and use \(active)")
+            #expect(active.max() == supported.min())
         }
 
         /// A fault without any observed effect may not have happened.

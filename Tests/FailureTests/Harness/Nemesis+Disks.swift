@@ -8,9 +8,6 @@ extension Nemesis {
         try cluster.ready(seconds: 60)
         note(fault, "\(id)")
         switch fault {
-        case .slowDisk:
-            let delay = 20_000 + random.next() % 400_000
-            try cluster.withInjectedFault(id, "fdatasync:delay_exit=\(delay)") { waitForRandomTime() }
         case .failedSync: try failedSync(id)
         case .fullDisk: try fullDisk(id)
         case .corruptLog: try corruptLog(id)

@@ -5,9 +5,12 @@ import Testing
 extension Nemesis {
     func members(_ fault: NemesisFault, _ drawn: Int) throws {
         try cluster.ready(seconds: 60)
-        let id = random.next() % 2 == 0 ? leader() : drawn
+        var id = random.next() % 2 == 0 ? leader() : drawn
+        // Without an older member, the others would activate a format with which it cannot return.
+        let kept = fault == .demote ? nil : oldNode
+        if id == kept { id = draw(cluster.ids.filter { $0 != kept }) }
         let others = cluster.ids.filter { $0 != id }
-        let via = draw(others)
+        let via = kept ?? draw(others)
         note(fault, "\(id)")
         let start = Clock.now
         if fault == .demote {

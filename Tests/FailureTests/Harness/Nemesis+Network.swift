@@ -9,6 +9,7 @@ extension Nemesis {
     static let requiredEffects: [(NemesisFault, String)] = [
         (.slow, roundTrip), (.slow, leadersRoundTrip), (.corruptLog, "repaired, after s"),
         (.corruptSnapshot, "log was corrupted too"), (.divergeState, "repaired, after s"),
+        (.slowDisk, slowSync), (.slowDisks, slowSync), (.distance, roundTrip), (.distance, leadersRoundTrip),
     ]
 
     /// Starts a network fault, and checks its effect.
@@ -44,10 +45,10 @@ extension Nemesis {
         default: faults = patterns.split([id])
         }
         note(fault, what)
-        try cluster.networkFaults?.set(faults)
+        try setLinks(faults)
         let ways = faults.keys.sorted { ($0.from, $0.to) < ($1.from, $1.to) }.shuffled(using: &random)
         if let least = faults.values.map(\.delay).min(), least > 0 {
-            try checkDelay(ways, lateBy: 2 * least)
+            try checkDelay(fault, ways, lateBy: 2 * least)
         } else if let link = ways.first, faults[link]?.isCut == true, random.next() % 4 > 0 {
             // In the other cases, the fault may be too short to be noticed.
             try #require(
@@ -58,12 +59,12 @@ extension Nemesis {
     }
 
     /// Checks the delays: each response has crossed both directions, also those of heartbeats.
-    private func checkDelay(_ ways: [Link], lateBy least: Double) throws {
+    func checkDelay(_ fault: NemesisFault, _ ways: [Link], lateBy least: Double) throws {
         for link in ways.prefix(3) {
             // If the node is just starting, tries another one.
             guard let time = cluster.roundTrip(link, milliseconds: 1_500) else { continue }
             try #require(time >= least, "\(link) must have a delay of \(least) s, and had \(time) s")
-            effects.add(.slow, Self.roundTrip, time)
+            effects.add(fault, Self.roundTrip, time)
             break
         }
         var heartbeat = 0.0
@@ -73,12 +74,15 @@ extension Nemesis {
             return heartbeat >= least
         }
         // There may be no leader with such delays. The end of the run requires at least one observation.
-        if isFelt { effects.add(.slow, Self.leadersRoundTrip, heartbeat) }
+        if isFelt { effects.add(fault, Self.leadersRoundTrip, heartbeat) }
     }
 
     /// Ends a network fault.
     func endNetworkFault(_ fault: NemesisFault) throws {
-        if let hits = cluster.networkFaults?.hits, hits > 0 { effects.add(fault, "hits", Double(hits)) }
-        try cluster.networkFaults?.set([:])
+        // A distance hits every segment, which would say nothing about this fault.
+        if distance == nil, let hits = cluster.networkFaults?.hits, hits > 0 {
+            effects.add(fault, "hits", Double(hits))
+        }
+        try setLinks([:])
     }
 }

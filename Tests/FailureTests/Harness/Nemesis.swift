@@ -8,18 +8,23 @@ final class Nemesis {
     let clients: ContendingClients
     var random: SplitMix64
     let patterns: FaultPatterns
+    let disks: SlowDisks?
+    var lasting: [LastingFault] = []
     private let kinds: [NemesisFault]
     var effects = ObservedEffects()
+    /// The number of faults after which `oldNode` was the leader.
+    private(set) var oldNodeLeadCount = 0
     /// The log of this run: each fault, with the seconds since the beginning.
     var events: [String] = []
     private let begun = Clock.now
 
     init(
-        _ cluster: TestCluster, _ clients: ContendingClients, seed: UInt64,
+        _ cluster: TestCluster, _ clients: ContendingClients, disks: SlowDisks?, seed: UInt64,
         kinds: [NemesisFault] = NemesisFault.allCases
     ) {
         self.cluster = cluster
         self.clients = clients
+        self.disks = disks
         random = SplitMix64(seed: seed)
         patterns = FaultPatterns(ids: cluster.ids)
         self.kinds = kinds.filter { $0.isPossible(on: cluster) }
@@ -34,10 +39,14 @@ final class Nemesis {
         while Clock.now < deadline {
             if left.isEmpty { left = kinds.shuffled(using: &random) }
             let fault = left.removeFirst()
-            if fault.affectsNetwork {
+            try ageLastingFaults(before: fault)
+            if fault.isLasting {
+                try begin(fault)
+                waitForRandomTime()
+            } else if fault.affectsNetwork {
                 try startNetworkFault(fault)
                 if random.next() % 3 == 0,
-                    let next = left.firstIndex(where: { !$0.affectsNetwork && !$0.needsRecovery })
+                    let next = left.firstIndex(where: \.mayJoinNetworkFault)
                 {
                     try process(left.remove(at: next))
                 } else {
@@ -53,10 +62,11 @@ final class Nemesis {
                     clients.waitFor(writes: 10, seconds: 40), "no more writes succeed after \(fault)")
                 effects.add(fault, "ten writes later, after s", Clock.now - end)
             }
+            if let oldNode, cluster.currentLeader() == oldNode { oldNodeLeadCount += 1 }
             events.append(String(format: "%.1f s over", Clock.now - begun))
             progress(Clock.now - begun)
         }
-        try cluster.networkFaults?.set([:])
+        try endLastingFaults { _ in true }
         try cluster.start()
         try cluster.ready(seconds: 60)
     }
@@ -65,6 +75,9 @@ final class Nemesis {
         effects.count(fault)
         events.append(String(format: "%.1f s %@ %@", Clock.now - begun, fault.rawValue, what))
     }
+
+    /// The node that runs an older release.
+    var oldNode: Int? { cluster.nodes.first { $0.program != TestCluster.program }?.id }
 
     func draw(_ ids: [Int]) -> Int { ids[Int(random.next() % UInt64(ids.count))] }
 
@@ -100,7 +113,7 @@ final class Nemesis {
         case .pauseLeader: pause([leader()], fault)
         case .pauseMajority:
             pause(Array(cluster.ids.shuffled(using: &random).prefix(cluster.ids.count / 2 + 1)), fault)
-        case .slowDisk, .failedSync, .fullDisk, .corruptLog, .corruptSnapshot, .divergeState, .loseData:
+        case .failedSync, .fullDisk, .corruptLog, .corruptSnapshot, .divergeState, .loseData:
             try disk(fault, id)
         case .demote, .remove, .replace: try members(fault, id)
         default: try kill([id], fault)

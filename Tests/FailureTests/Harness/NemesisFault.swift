@@ -7,8 +7,10 @@ enum NemesisFault: String, CaseIterable {
     case kill, killLeader, killAll, restartLoop, end, pause, pauseLeader, pauseMajority
     // The network.
     case isolate, isolateLeader, split, mute, deaf, chain, ring, slow, lossy, thin
+    // Lasting faults: slow syncs at one node, or at a majority or all, and a delay on all links.
+    case slowDisk, slowDisks, distance
     // Disks and data.
-    case slowDisk, failedSync, fullDisk
+    case failedSync, fullDisk
     case corruptLog = "damage"
     case corruptSnapshot = "damageSnapshot"
     case divergeState = "wrongState"
@@ -25,19 +27,28 @@ enum NemesisFault: String, CaseIterable {
 }
 
 extension NemesisFault {
-    /// Whether the node needs time to recover afterwards, so that no other fault may overlap.
+    /// Whether the fault stays in effect during the next ones.
+    var isLasting: Bool { [.slowDisk, .slowDisks, .distance].contains(self) }
+
+    /// Whether the fault shows only after hundreds of writes, which would take minutes in a slow cluster.
+    var needsManyWrites: Bool { [.fullDisk, .corruptLog, .corruptSnapshot, .divergeState].contains(self) }
+
+    /// Whether the node needs time to recover afterwards, so that no network fault may overlap.
     var needsRecovery: Bool {
         switch self {
-        case .slowDisk, .failedSync, .fullDisk, .corruptLog, .corruptSnapshot, .divergeState, .loseData: true
+        case .failedSync, .fullDisk, .corruptLog, .corruptSnapshot, .divergeState, .loseData: true
         case .demote, .remove, .replace: true
         default: false
         }
     }
 
+    var mayJoinNetworkFault: Bool { !affectsNetwork && !needsRecovery && !isLasting }
+
     /// Why this machine or this kind of run cannot have the fault; nil if it can.
     func unmetNeed(on cluster: TestCluster) -> String? {
         switch self {
-        case .slowDisk, .failedSync: TestCluster.canTrace ? nil : "needs root, and strace that may attach"
+        case .failedSync: TestCluster.canTrace ? nil : "needs root, and strace that may attach"
+        case .slowDisk, .slowDisks: cluster[1].launcher.isEmpty ? "needs seccomp of Linux 5.19" : nil
         case .fullDisk: cluster.hasOwnDisks ? nil : "needs scripts/nemesis as root"
         // A member that is added by request is reached at its own address, which passes the proxies by.
         case .remove, .replace: cluster.networkFaults is FaultProxy ? "needs scripts/nemesis as root" : nil
@@ -50,6 +61,7 @@ extension NemesisFault {
         return switch self {
         case .demote: cluster.nodes.count > 1
         case .remove, .replace: cluster.nodes.count > 2
+        case .distance: cluster.nodes.count > 1 && cluster.networkFaults != nil
         case .ring: cluster.nodes.count > 3
         default: !affectsNetwork || cluster.networkFaults != nil
         }

@@ -54,6 +54,11 @@ package final class FaultProxy: NetworkFaults, @unchecked Sendable {
         var hasEnded = false
         var isEndForwarded = false
         var lastDue = 0.0
+
+        mutating func deliver(by time: Double) {
+            segments = segments.map { (min($0.due, time), $0.bytes) }
+            lastDue = time
+        }
     }
 
     package init(_ nodes: [(id: Int, host: String, port: UInt16)]) throws {
@@ -206,12 +211,13 @@ package final class FaultProxy: NetworkFaults, @unchecked Sendable {
         _ sink: Int32,
         _ fault: LinkFault, _ now: Double
     ) {
-        // Without faults, held data is sent at once. Otherwise, a limited rate would delay it for as long as
-        // before.
-        let isClear = fault == LinkFault()
-        if isClear { stream[keyPath: direction].lastDue = 0 }
+        // An ended fault must not hold data back any longer: a limited rate may have left a long queue.
+        let latest = now + fault.delay + fault.jitter
+        if fault.bytesPerSecond == nil, fault.lostPercent == 0, stream[keyPath: direction].lastDue > latest {
+            stream[keyPath: direction].deliver(by: latest)
+        }
         read(stream, direction, source, fault, now)
-        while let segment = stream[keyPath: direction].segments.first, isClear || segment.due <= now {
+        while let segment = stream[keyPath: direction].segments.first, segment.due <= now {
             let sent = send(sink, segment.bytes, segment.bytes.count, Int32(MSG_NOSIGNAL))
             if sent < 0 {
                 stream[keyPath: direction].isBlocked = errno == EAGAIN

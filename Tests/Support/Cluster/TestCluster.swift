@@ -69,8 +69,9 @@ package final class TestCluster {
 
     package func start(_ id: Int, _ more: [String] = [], environment: [String] = []) throws {
         try #require(nodes[id - 1].child == nil, "node \(id) is already running")
+        let words = self[id].launcher + [self[id].program] + arguments(id) + more
         nodes[id - 1].child = try ChildProcess(
-            Self.program, arguments(id) + more, environment: environment, log: self[id].logPath)
+            words[0], Array(words.dropFirst()), environment: environment, log: self[id].logPath)
     }
 
     /// Starts a node with these flags in place of `--id` and `--peers`.
@@ -81,7 +82,7 @@ package final class TestCluster {
             "\(getpid())",
         ]
         nodes[id - 1].child = try ChildProcess(
-            Self.program, ["serve"] + own + flags + options, log: self[id].logPath)
+            self[id].program, ["serve"] + own + flags + options, log: self[id].logPath)
     }
 
     /// Starts all nodes that are not running.
@@ -107,7 +108,7 @@ package final class TestCluster {
     {
         try #require(nodes[id - 1].child == nil, "node \(id) is already running")
         nodes[id - 1].child = try ChildProcess(
-            program, arguments + [Self.program] + self.arguments(id) + more, log: self[id].logPath)
+            program, arguments + [self[id].program] + self.arguments(id) + more, log: self[id].logPath)
     }
 
     package func signal(_ id: Int, _ signal: Int32) { nodes[id - 1].child?.send(signal) }

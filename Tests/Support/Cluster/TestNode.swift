@@ -8,6 +8,9 @@ package final class TestNode {
     /// 0 until a node that lets the system choose has logged its port.
     package var port: UInt16
     package var scheme = "http"
+    package var program = programUnderTest
+    /// The words before `program` at a plain start: a command that replaces itself by the node.
+    package var launcher: [String] = []
     package let data: String
     package let logPath: String
     /// Nil while the cluster knows that the node does not run.

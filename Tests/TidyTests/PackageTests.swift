@@ -103,6 +103,13 @@ struct PackageTests {
     @Test("a type name has one meaning in all modules")
     func duplicateTypeNames() { expectNone(Rules.duplicateTypeNames(sources)) }
 
+    @Test("no two paths differ only in case")
+    func caseCollisions() throws {
+        let paths = try Checkout.allPaths()
+        expectNone(Rules.caseCollisions(paths))
+        #expect(Rules.caseCollisions(paths + ["scripts/Lib"]).last?.path == "scripts/Lib")
+    }
+
     @Test("no assignment leaks its old value")
     func leaks() {
         let harmless: Set = [

@@ -1,6 +1,16 @@
-// A rule for type names: a name that two modules declare is ambiguous in a file that imports both.
+// Rules against ambiguous names of types and files.
 
 extension Rules {
+    /// Finds paths that differ only in case. They collide in a clone on macOS or Windows.
+    static func caseCollisions(_ paths: [String]) -> [Finding] {
+        var seen: [String: String] = [:]
+        return paths.compactMap { path in
+            seen.updateValue(path, forKey: path.lowercased()).map {
+                Finding(path: path, line: 1, problem: "differs from \($0) only in case")
+            }
+        }
+    }
+
     /// Finds names of top-level types that several modules declare, one finding for each name.
     static func duplicateTypeNames(_ files: [SourceFile]) -> [Finding] {
         let declaring: Set = ["struct", "class", "enum", "actor", "protocol", "typealias"]

@@ -44,6 +44,12 @@ enum Checkout {
         return (names?.compactMap { $0 as? String } ?? []).map { "\(folder)/\($0)" }.sorted()
     }
 
+    /// The paths of all files and folders, except those of git and of builds.
+    static func allPaths() throws -> [String] {
+        let names = try FileManager.default.contentsOfDirectory(atPath: root.path).sorted()
+        return names + names.filter { $0 != ".git" && !$0.hasPrefix(".build") }.flatMap(paths)
+    }
+
     static func text(_ path: String) throws -> String {
         String(decoding: try Data(contentsOf: root.appending(path: path)), as: UTF8.self)
     }

@@ -51,7 +51,7 @@ extension CLI {
             let undo = try shell.run("cat undo", 0, "--to 2", "--token-file 'my token'")
             #expect(try !undo.contains(shell.run("printf $(cat 'my token')")))
             let output = try shell.run(
-                #"eval "$(sed 's/^rast: to undo this[^:]*: //' undo)" && r history --all && r history -- "${p}k""#,
+                #"eval "$(sed 's/^rast: to undo[^:]*: //' undo)" && r history --all && r history -- "${p}k""#,
                 0, "restored 1 key", #"  \x1b[31mred"#)
             #expect(!(undo + output).utf8.contains(0x1B))
             try shell.run("test ! -e bad")

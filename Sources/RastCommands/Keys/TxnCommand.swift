@@ -65,13 +65,8 @@ struct TxnCommand: ParsableCommand {
                 continue
             }
             func bytes(_ name: String) -> [UInt8]? { write[name]?.bytes ?? write[name]?["base64"]?.base64 }
-            if let key = write["keyBase64"]?.base64 ?? bytes("key") {
-                keys.append(.key(key))
-            } else if let prefix = bytes("prefix") {
-                keys.append(.prefix(prefix))
-            } else {
-                keys.append(KeySelection(folderOf: [bytes("start") ?? [], bytes("end") ?? []], below: []))
-            }
+            let key = write["keyBase64"]?.base64 ?? bytes("key")
+            keys.append(key.map { .key($0) } ?? .prefix(bytes("prefix") ?? []))
             count += changed
         }
         return count > 1 ? keys : nil

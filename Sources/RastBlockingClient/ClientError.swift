@@ -19,16 +19,20 @@ public struct NodeFailure: Error, Sendable {
     public let reason: String
     /// The members that the node cannot reach.
     public let missing: [UInt64]
+    /// Whether the node accepts no connection of this client. It may still accept those of its peers.
+    private(set) var isClosedToClient: Bool
 
     init(_ endpoint: Endpoint, _ cause: Cause, _ reason: String, missing: [UInt64] = []) {
         self.endpoint = endpoint
         self.cause = cause
         self.reason = reason
         self.missing = missing
+        isClosedToClient = cause == .unreachable
     }
 
     init(_ endpoint: Endpoint, _ cause: Cause, _ response: ClientResponse) {
         self.init(endpoint, cause, response.errorText, missing: response.problem?.missing ?? [])
+        isClosedToClient = response.problem?.code == "too_many_connections"
     }
 
     /// The failure to report for an attempt close to the deadline. A timeout of that attempt says less than

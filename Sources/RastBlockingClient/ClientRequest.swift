@@ -29,8 +29,7 @@ public struct ClientRequest: Sendable {
     public var sendsTimeout = false
     /// The query parameter `wait`, for a long poll. 0 leaves it out.
     public var waitNanoseconds: UInt64 = 0
-    /// Limit for one of several nodes, and for the target of a redirect: to accept a connection, and to
-    /// respond to a repeatable request. It doubles with each round over all nodes.
+    /// The silence of a node after which the client starts a further attempt.
     public var attemptNanoseconds: UInt64 = 1_000_000_000
 
     public init(_ method: RequestMethod, path: [UInt8]) {
@@ -122,6 +121,7 @@ public struct ClientRequest: Sendable {
 
     /// The request line and header fields, for this endpoint.
     func head(target: [UInt8], at endpoint: Endpoint) -> [UInt8] {
+        let target = Array(endpoint.pathPrefix.utf8) + target
         var head: [UInt8] = []
         MessageWriter.appendRequestLine(
             method.name, target: target.span, host: Array(endpoint.authority.utf8).span, to: &head)

@@ -21,7 +21,7 @@ public struct ClusterClient: Sendable {
     /// here, or their addresses belong to another network. The node that redirects there forwards the request
     /// instead.
     private var unreachableTargets: Set<Endpoint> = []
-    /// Nil until ``learnMembers()`` is called.
+    /// Nil until ``learnMembers()`` is called, or no endpoint has room.
     private var members: KnownMembers?
     /// Whether the last request has failed, or its last round has reached no node.
     private var isStranded = false
@@ -32,16 +32,11 @@ public struct ClusterClient: Sendable {
     static let redirectsMax = 4
     private static let backoffMin: UInt64 = 50_000_000
     private static let backoffMax: UInt64 = 500_000_000
-    /// No attempt starts in the last tenth of the timeout, or in its last 500 ms if that is less.
-    private static let marginMax: UInt64 = 500_000_000
-    private static let attemptTimeoutMax: UInt64 = 60_000_000_000
-    /// The largest part of an attempt's time that a connection to the target of a redirect may take.
+    /// The largest part of the remaining time that a connection to the target of a redirect may take.
     private static let redirectTimeDivisor: UInt64 = 3
     /// The pause after a search in vain is this many times as long as that search, up to the maximum.
     private static let searchPauseRatio: UInt64 = 16
     private static let searchPauseMax: UInt64 = 4_000_000_000
-    /// Retries of a write stop after 9 minutes, because nodes forget idempotency keys after 10 minutes.
-    private static let idempotentRetryMax: UInt64 = 540_000_000_000
 
     /// - Parameters:
     ///   - endpoints: the nodes to try. Without any, every request fails.
@@ -65,65 +60,40 @@ public struct ClusterClient: Sendable {
     public mutating func send(
         _ request: ClientRequest, to sink: (any BodySink)? = nil
     ) throws(ClientError) -> ClientResponse {
-        let start = MonotonicTime.now
-        let waitUntil = start.advanced(by: request.waitNanoseconds)
-        let deadline = waitUntil.advanced(by: timeoutNanoseconds)
-        // A write that starts too late for its response would end as "outcome unknown" without need.
-        let lastStart = waitUntil.advanced(
-            by: timeoutNanoseconds - min(timeoutNanoseconds / 10, Self.marginMax))
+        var pending = HedgedRequest(
+            request, to: sink, timeout: timeoutNanoseconds,
+            idleTimeout: idleTimeoutNanoseconds ?? timeoutNanoseconds)
         var backoff = Self.backoffMin
-        var attemptTimeout = request.attemptNanoseconds
-        var uncertain: NodeFailure?
-        // The last failure of each endpoint. The deadline can cut the last round short, so earlier rounds
-        // count too.
-        var failures: [Endpoint: NodeFailure] = [:]
         let tried = candidates
         while true {
-            if exchange(&isStranded, with: true) { turnToMembers(within: deadline.since(.now) / 3) }
-            var waitNanoseconds: UInt64 = 0
+            if exchange(&isStranded, with: true) { turnToMembers(within: pending.deadline.since(.now) / 3) }
+            let backoffEnd = MonotonicTime.now.advanced(by: Self.jittered(backoff))
             for endpoint in candidates {
-                if let uncertain, request.isWrite, MonotonicTime.now.since(start) >= Self.idempotentRetryMax {
-                    throw .outcomeUnknown(uncertain)
+                try beginAttempt(of: &pending, at: endpoint)
+                if let response = try response(to: &pending, until: \.overdueAt) { return response }
+                for silent in pending.attempts where silent.redirector != nil {
+                    unreachableTargets.insert(silent.exchange.endpoint)
                 }
-                let isLate = deadline.since(.now) < timeoutNanoseconds / 2
-                switch attempt(
-                    request, remainingWait: waitUntil.since(.now), to: sink, at: endpoint,
-                    attemptTimeout: attemptTimeout, until: deadline)
-                {
-                case .answered(let response):
-                    (preferred, hasRepeatedWrite) = (response.endpoint, uncertain != nil)
-                    isStranded = false
-                    if let uncertain, Self.concernsLastAttempt(response) { throw .outcomeUnknown(uncertain) }
-                    return response
-                case .failed(let failure, _) where failure.cause == .mixedClusters:
-                    throw uncertain.map { .outcomeUnknown($0) } ?? .mixedClusters(failure.reason)
-                case .failed(let failure, let seconds):
-                    failures[endpoint] = isLate ? failure.unlessCutShort(after: failures[endpoint]) : failure
-                    waitNanoseconds = max(waitNanoseconds, seconds * 1_000_000_000)
-                case .outcomeUnknown(let failure, let seconds):
-                    guard request.isRepeatable else { throw .outcomeUnknown(failure) }
-                    uncertain = failure
-                    waitNanoseconds = max(waitNanoseconds, seconds * 1_000_000_000)
-                case .interrupted(let failure): throw .interrupted(failure)
-                }
-                if MonotonicTime.now >= lastStart { break }
+                if MonotonicTime.now >= pending.lastStart { break }
             }
             preferred = nil
-            let next = MonotonicTime.now.advanced(by: max(waitNanoseconds, Self.jittered(backoff)))
-            let isFutile = endpoints.allSatisfy { failures[$0]?.cause == .rejected }
-            if next < lastStart, !isFutile { sleep(until: next) }
+            let next = max(pending.retryAt, backoffEnd)
+            let isFutile = endpoints.allSatisfy { pending.failures[$0]?.cause == .rejected }
+            if isFutile || next >= pending.lastStart { break }
+            if let response = try response(to: &pending, until: { _ in next }) { return response }
+            sleep(until: next)
             // The sleep may have ended late.
-            guard !isFutile, max(next, MonotonicTime.now) < lastStart else {
-                if let uncertain { throw .outcomeUnknown(uncertain) }
-                throw ClientError(
-                    tried.compactMap { failures[$0] }, isWrite: request.isWrite,
-                    timeoutNanoseconds: timeoutNanoseconds)
-            }
-            failures = failures.filter { endpoints.contains($0.key) }
-            isStranded = endpoints.allSatisfy { failures[$0]?.cause == .unreachable }
+            if MonotonicTime.now >= pending.lastStart { break }
+            pending.beginNextRound(over: endpoints)
+            isStranded = endpoints.allSatisfy { pending.failures[$0]?.isClosedToClient == true }
+            if isStranded, members == nil { learnMembers(fromFullNodeOf: pending) }
             backoff = min(backoff * 2, Self.backoffMax)
-            attemptTimeout = min(attemptTimeout * 2, Self.attemptTimeoutMax)
         }
+        if let response = try response(to: &pending, until: { _ in .never }) { return response }
+        if let uncertain = pending.uncertain { throw .outcomeUnknown(uncertain) }
+        throw ClientError(
+            tried.compactMap { pending.failures[$0] }, isWrite: request.isWrite,
+            timeoutNanoseconds: timeoutNanoseconds)
     }
 
     /// The same with at most this time budget.
@@ -146,6 +116,15 @@ public struct ClusterClient: Sendable {
         let status = try send(ClientRequest(.get, path: "/status"), within: time)
         members = members ?? KnownMembers(besides: endpoints)
         return members?.learn(from: status)
+    }
+
+    /// A node without room for clients still answers `/status`, and its peers can forward requests to it.
+    private mutating func learnMembers(fromFullNodeOf pending: HedgedRequest) {
+        guard let full = endpoints.first(where: { pending.failures[$0]?.cause == .failed }) else { return }
+        let time = min(pending.deadline.since(.now) / 3, pending.checkTimeout)
+        let status = Self.send(ClientRequest(.get, path: "/status"), to: full, timeoutNanoseconds: time)
+        var known = KnownMembers(besides: endpoints)
+        if let response = try? status.get(), known.learn(from: response) != nil { members = known }
     }
 
     private mutating func turnToMembers(within time: UInt64) {
@@ -193,86 +172,109 @@ public struct ClusterClient: Sendable {
         return [preferred] + endpoints.filter { $0 != preferred }
     }
 
-    private enum AttemptResult {
+    private mutating func beginAttempt(
+        of pending: inout HedgedRequest, at endpoint: Endpoint
+    ) throws(ClientError) {
+        let isLate = pending.isLate
+        let checkTime = min(pending.deadline.since(.now) / 2, pending.checkTimeout)
+        guard let failure = obstacle(at: endpoint, until: MonotonicTime.now.advanced(by: checkTime)) else {
+            let exchange = pending.exchange(with: endpoint)
+            return pending.attempts.append(.init(endpoint: endpoint, isLate: isLate, exchange: exchange))
+        }
+        if failure.cause == .mixedClusters {
+            if pending.mayBeApplied { throw .outcomeUnknown(pending.uncertain ?? failure) }
+            throw .mixedClusters(failure.reason)
+        }
+        pending.record(failure, at: endpoint, isLate: isLate)
+    }
+
+    /// Runs the open attempts. Returns nil if all have failed, or at the time that `end` returns.
+    private mutating func response(
+        to pending: inout HedgedRequest, until end: (HedgedRequest) -> MonotonicTime
+    ) throws(ClientError) -> ClientResponse? {
+        var result: ClientResponse?
+        while let attempt = pending.nextFinished(until: { result == nil ? end($0) : .never }) {
+            guard let response = try conclude(attempt, of: &pending) else { continue }
+            result = response
+            guard pending.hasWriteInFlight, Self.concernsLastAttempt(response) else { break }
+        }
+        guard let result else { return nil }
+        (preferred, hasRepeatedWrite, isStranded) = (result.endpoint, pending.mayBeApplied, false)
+        if let failure = pending.uncertain, Self.concernsLastAttempt(result) {
+            throw .outcomeUnknown(failure)
+        }
+        return result
+    }
+
+    /// Returns the final response of an attempt's exchange, records its failure, or begins its next exchange.
+    private mutating func conclude(
+        _ attempt: HedgedRequest.Attempt, of pending: inout HedgedRequest
+    ) throws(ClientError) -> ClientResponse? {
+        switch outcome(of: attempt.exchange, for: pending.request) {
+        case .answered(let response): return response
+        case .redirected(let node, let target): redirect(attempt, of: &pending, to: node, target: target)
+        case .failed(let failure, let seconds):
+            if let redirector = attempt.redirector, MonotonicTime.now < pending.lastStart,
+                failure.isClosedToClient || [.rejected, .lost].contains(failure.cause)
+            {
+                unreachableTargets.insert(failure.endpoint)
+                Self.forward(attempt, of: &pending, by: redirector)
+            } else {
+                pending.record(failure, at: attempt.endpoint, isLate: attempt.isLate)
+                pending.delayRetry(seconds: seconds)
+            }
+        case .outcomeUnknown(let failure, let seconds):
+            guard pending.request.isRepeatable else { throw .outcomeUnknown(failure) }
+            if attempt.redirector != nil, failure.cause == .lost {
+                unreachableTargets.insert(failure.endpoint)
+            }
+            pending.uncertain = failure
+            pending.delayRetry(seconds: seconds)
+        case .interrupted(let failure): throw .interrupted(failure)
+        }
+        return nil
+    }
+
+    private mutating func redirect(
+        _ attempt: HedgedRequest.Attempt, of pending: inout HedgedRequest, to next: Endpoint,
+        target: [UInt8]
+    ) {
+        let node = attempt.exchange.endpoint
+        // A node that is asked to forward does not redirect, unless a proxy drops the parameter.
+        guard !attempt.isForwarded, attempt.redirects < Self.redirectsMax else {
+            let reason = "the nodes redirect to each other: a leader is being elected"
+            return pending.record(NodeFailure(node, .noLeader, reason), at: attempt.endpoint, isLate: false)
+        }
+        let time = min(pending.deadline.since(.now) / Self.redirectTimeDivisor, pending.checkTimeout)
+        var limit: MonotonicTime { MonotonicTime.now.advanced(by: time) }
+        // Nodes do not know the path prefix of a proxy, so their redirects lack it.
+        guard node.pathPrefix.isEmpty, !unreachableTargets.contains(next),
+            obstacle(at: next, until: limit) == nil
+        else { return Self.forward(attempt, of: &pending, by: node) }
+        var attempt = attempt
+        attempt.exchange = pending.exchange(with: next, location: target, connectBy: limit)
+        (attempt.redirector, attempt.redirects) = (node, attempt.redirects + 1)
+        pending.attempts.append(attempt)
+    }
+
+    /// Asks a follower to forward the request to the leader.
+    private static func forward(
+        _ attempt: HedgedRequest.Attempt, of pending: inout HedgedRequest, by node: Endpoint
+    ) {
+        var attempt = attempt
+        attempt.exchange = pending.exchange(with: node, isForwarded: true)
+        (attempt.redirector, attempt.isForwarded) = (nil, true)
+        pending.attempts.append(attempt)
+    }
+
+    private enum HopOutcome {
         case answered(ClientResponse)
+        case redirected(Endpoint, target: [UInt8])
         /// A read, or a write that was certainly not applied. A retry is safe after this delay.
         case failed(NodeFailure, afterSeconds: UInt64)
         case outcomeUnknown(NodeFailure, afterSeconds: UInt64 = 0)
         /// The sink has already received a part of the body.
         case interrupted(NodeFailure)
-    }
-
-    /// Sends the request to one endpoint, and follows its redirects.
-    ///
-    /// If no connection to the target of a redirect is possible, the node that redirected forwards the
-    /// request (`redirect=no`).
-    private mutating func attempt(
-        _ request: ClientRequest, remainingWait wait: UInt64, to sink: (any BodySink)?, at first: Endpoint,
-        attemptTimeout: UInt64, until deadline: MonotonicTime
-    ) -> AttemptResult {
-        let checkTime = min(deadline.since(.now) / 2, attemptTimeout)
-        if let failure = obstacle(at: first, until: MonotonicTime.now.advanced(by: checkTime)) {
-            return .failed(failure, afterSeconds: 0)
-        }
-        let start = MonotonicTime.now
-        var until = deadline
-        var connectBy = deadline
-        if candidates.count > 1 {
-            connectBy = start.advanced(by: min(deadline.since(start) / 2, attemptTimeout))
-            // A repeatable request does not wait for a node that hangs.
-            if request.isRepeatable { until = connectBy.advanced(by: wait) }
-        }
-        let waitUntil = start.advanced(by: wait)
-        func target(isForwarded: Bool) -> [UInt8] {
-            // A node counts `timeout` from the end of `wait`.
-            let now = MonotonicTime.now
-            let (time, wait) = (until.since(now), waitUntil.since(now))
-            return request.target(timeout: time - min(wait, time), wait: wait, isForwarded: isForwarded)
-        }
-        func forwarded(by node: Endpoint) -> RequestHop {
-            RequestHop(endpoint: node, target: target(isForwarded: true), connectBy: until, isForwarded: true)
-        }
-        var hop = RequestHop(endpoint: first, target: target(isForwarded: false), connectBy: connectBy)
-        for _ in 0...Self.redirectsMax {
-            // Behind the only endpoint, the leader may hang. The next attempt then reaches its successor.
-            let mayGiveUp = hop.redirector != nil && candidates.count == 1 && request.isRepeatable
-            let exchange = HTTPExchange(
-                request, target: hop.target, at: hop.endpoint, connectBy: hop.connectBy,
-                deadline: mayGiveUp ? hop.connectBy.advanced(by: waitUntil.since(.now)) : until,
-                to: sink, idleTimeout: idleTimeoutNanoseconds ?? timeoutNanoseconds)
-            HTTPExchange.run([exchange])
-            // A leader that is only slow gets all the remaining time, through the endpoint.
-            if mayGiveUp, case .failure(let failure) = exchange.outcome, failure.cause == .timedOut {
-                unreachableTargets.insert(hop.endpoint)
-            }
-            if case .failure(let failure) = exchange.outcome, !exchange.wasSent,
-                [.unreachable, .rejected].contains(failure.cause), let redirector = hop.redirector
-            {
-                unreachableTargets.insert(hop.endpoint)
-                hop = forwarded(by: redirector)
-                continue
-            }
-            let (next, nextTarget): (Endpoint, [UInt8])
-            switch outcome(of: exchange, for: request) {
-            case .ended(let result): return result
-            case .redirected(let endpoint, let target): (next, nextTarget) = (endpoint, target)
-            }
-            // A node that is asked to forward does not redirect, unless a proxy drops the parameter.
-            if hop.isForwarded { break }
-            let time = min(until.since(.now) / Self.redirectTimeDivisor, attemptTimeout)
-            var limit: MonotonicTime { MonotonicTime.now.advanced(by: time) }
-            hop =
-                unreachableTargets.contains(next) || obstacle(at: next, until: limit) != nil
-                ? forwarded(by: hop.endpoint)
-                : RequestHop(endpoint: next, target: nextTarget, connectBy: limit, redirector: hop.endpoint)
-        }
-        let reason = "the nodes redirect to each other: a leader is being elected"
-        return .failed(NodeFailure(hop.endpoint, .noLeader, reason), afterSeconds: 0)
-    }
-
-    private enum HopOutcome {
-        case ended(AttemptResult)
-        case redirected(Endpoint, target: [UInt8])
     }
 
     /// Interprets the result of an exchange.
@@ -285,30 +287,19 @@ public struct ClusterClient: Sendable {
                 status: response.status, code: problem?.code, outcome: problem?.outcome,
                 retryAfter: response.number("Retry-After"), isWrite: request.isWrite)
             {
-            case .final: return .ended(.answered(response))
+            case .final: return .answered(response)
             case .redirect:
                 let next = response.field("Location").flatMap(endpoint.resolving)
-                return next.map { .redirected($0, target: $1) } ?? .ended(.answered(response))
+                return next.map { .redirected($0, target: $1) } ?? .answered(response)
             case .retry(let cause, let seconds):
-                return .ended(.failed(NodeFailure(endpoint, cause, response), afterSeconds: seconds))
+                return .failed(NodeFailure(endpoint, cause, response), afterSeconds: seconds)
             case .outcomeUnknown(let cause, let seconds):
-                return .ended(.outcomeUnknown(NodeFailure(endpoint, cause, response), afterSeconds: seconds))
+                return .outcomeUnknown(NodeFailure(endpoint, cause, response), afterSeconds: seconds)
             }
         case .failure(let failure):
-            if exchange.isStreaming { return .ended(.interrupted(failure)) }
-            if request.isWrite && exchange.wasSent { return .ended(.outcomeUnknown(failure)) }
-            return .ended(.failed(failure, afterSeconds: 0))
+            if exchange.isStreaming { return .interrupted(failure) }
+            if request.isWrite && exchange.wasSent { return .outcomeUnknown(failure) }
+            return .failed(failure, afterSeconds: 0)
         }
     }
-}
-
-/// One exchange of an attempt: with an endpoint of the client, or with the target of a redirect.
-private struct RequestHop {
-    let endpoint: Endpoint
-    let target: [UInt8]
-    let connectBy: MonotonicTime
-    /// The node that redirected here.
-    var redirector: Endpoint?
-    /// Whether the request has `redirect=no`.
-    var isForwarded = false
 }

@@ -8,6 +8,8 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
     public let port: UInt16
     /// Whether the scheme is https.
     public let isSecure: Bool
+    /// The path below which a proxy serves the node, such as `/store`; or empty.
+    public private(set) var pathPrefix = ""
     public let credentials: Credentials
     /// Whether an https node has named this http URL. Nothing is sent there: it would expose tokens and
     /// values.
@@ -35,6 +37,19 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
         self = endpoint
     }
 
+    /// Parses a URL that may have a path. The URL of a member has none.
+    public init(prefixed url: String, credentials: Credentials = .anonymous) throws(InvalidURL) {
+        let parts = url.split(separator: "/", omittingEmptySubsequences: false)
+        let segments = parts.dropFirst(3).dropLast(url.hasSuffix("/") ? 1 : 0)
+        let isPath = segments.allSatisfy { segment in
+            !segment.allSatisfy { $0 == "." }
+                && segment.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "-._~%:".contains($0)) }
+        }
+        // The error for any other path names the whole URL.
+        try self.init(isPath ? parts.prefix(3).joined(separator: "/") : url, credentials: credentials)
+        pathPrefix = segments.map { "/\($0)" }.joined()
+    }
+
     /// The endpoint for a URL that this node has named, with the same credentials; nil if the URL is invalid.
     public func referral(to url: String) -> Endpoint? {
         guard var other = try? Endpoint(url, credentials: credentials) else { return nil }
@@ -44,6 +59,7 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
 
     public static func == (one: Endpoint, other: Endpoint) -> Bool {
         (one.host, one.port, one.isSecure) == (other.host, other.port, other.isSecure)
+            && one.pathPrefix == other.pathPrefix
     }
 
     public func hash(into hasher: inout Hasher) { hasher.combine(description) }
@@ -54,7 +70,7 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
     ) throws(InvalidURL) -> [Endpoint] {
         var endpoints: [Endpoint] = []
         for part in Notation.list(text) {
-            let endpoint = try Endpoint(part, credentials: credentials)
+            let endpoint = try Endpoint(prefixed: part, credentials: credentials)
             if !endpoints.contains(endpoint) { endpoints.append(endpoint) }
         }
         return endpoints
@@ -84,7 +100,7 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
 
     /// `host:port`, as in the Host field.
     public var authority: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
-    public var description: String { "\(isSecure ? "https" : "http")://\(authority)" }
+    public var description: String { "\(isSecure ? "https" : "http")://\(authority)\(pathPrefix)" }
 
     /// Resolves the `Location` field of a response from this endpoint: the next endpoint and request target.
     /// Nil if it is not an HTTP URL that this client supports.

@@ -25,6 +25,7 @@ final class HTTPExchange {
     private var socket = Descriptor.none
     private var tls: TLSSession?
     private var addresses: ArraySlice<SocketAddress> = []
+    private let firstAddress: Int
     /// The deadline for the current address.
     private var addressDeadline: MonotonicTime
     private var lastError = "its name cannot be resolved"
@@ -34,6 +35,7 @@ final class HTTPExchange {
     /// The body of a request with `Expect: 100-continue`: sent after `100 Continue`, or after a timeout.
     private var deferredBody: [UInt8]
     private var continueDeadline: MonotonicTime?
+    private let isRepeatable: Bool
     private var mayWrite = true
     private var reader: ResponseReader
 
@@ -45,6 +47,11 @@ final class HTTPExchange {
     var wasSent: Bool { sent > 0 }
     /// Whether a sink receives the body.
     var isStreaming: Bool { reader.isStreaming }
+    var isFinished: Bool { result != nil }
+    /// Whether no other exchange of the request may proceed: it would repeat a write, or the sink's body.
+    var excludesOthers: Bool { isStreaming || wasSent && !isRepeatable }
+    /// When the exchange last made progress.
+    private(set) var activeAt = MonotonicTime.now
 
     /// How long to wait for `100 Continue` before sending the body anyway (RFC 9110 §10.1.1).
     private static let continueTimeoutNanoseconds: UInt64 = 1_000_000_000
@@ -57,13 +64,16 @@ final class HTTPExchange {
     ///   - deadline: the deadline for the response, or for the first chunk of a streamed body.
     ///   - sink: receives the body of a successful response.
     ///   - idleTimeout: nanoseconds that a streamed body may pause.
+    ///   - firstAddress: the index of the address to begin with, if the name has several.
     init(
         _ request: ClientRequest, target: [UInt8], at endpoint: Endpoint, connectBy: MonotonicTime,
         deadline: MonotonicTime,
-        to sink: (any BodySink)? = nil, idleTimeout: UInt64 = 0
+        to sink: (any BodySink)? = nil, idleTimeout: UInt64 = 0, firstAddress: Int = 0
     ) {
         self.endpoint = endpoint
         self.idleTimeout = idleTimeout
+        self.firstAddress = firstAddress
+        isRepeatable = request.isRepeatable
         reader = ResponseReader(to: sink)
         self.deadline = deadline
         self.connectBy = min(connectBy, deadline)
@@ -91,16 +101,33 @@ final class HTTPExchange {
             let open = exchanges.filter { $0.result == nil }
             if open.isEmpty { return }
             let now = MonotonicTime.now
-            let limit = end(now) ?? MonotonicTime(nanoseconds: .max)
+            let limit = end(now) ?? .never
             if now >= limit { return }
-            var polls = open.map(\.pollRequest)
-            let wait = open.map(\.nextDeadline).reduce(limit, min).pollMilliseconds(from: now)
-            // Interrupted by a signal: nothing is ready, but deadlines may have passed.
-            if poll(&polls, nfds_t(polls.count), wait) < 0 {
-                for index in polls.indices { polls[index].revents = 0 }
+            for (exchange, readiness) in zip(open, wait(for: open, until: limit)) {
+                exchange.advance(readiness, at: .now)
             }
-            for (index, exchange) in open.enumerated() { exchange.advance(polls[index].revents, at: .now) }
         }
+    }
+
+    /// Runs exchanges of the same request until one has a result, or until the time that `end` returns. One
+    /// that ``excludesOthers`` runs alone to its end.
+    static func race(_ exchanges: [HTTPExchange], until end: () -> MonotonicTime) {
+        while !exchanges.isEmpty, !exchanges.contains(where: \.isFinished) {
+            for (exchange, readiness) in zip(exchanges, wait(for: exchanges, until: end())) {
+                exchange.advance(readiness, at: .now)
+                if exchange.excludesOthers { return run([exchange]) }
+            }
+            if MonotonicTime.now >= end() { return }
+        }
+    }
+
+    /// Returns the readiness of each exchange.
+    private static func wait(for open: [HTTPExchange], until limit: MonotonicTime) -> [Int16] {
+        var polls = open.map(\.pollRequest)
+        let wait = open.map(\.nextDeadline).reduce(limit, min).pollMilliseconds(from: .now)
+        // Interrupted by a signal: nothing is ready, but deadlines may have passed.
+        let isInterrupted = poll(&polls, nfds_t(polls.count), wait) < 0
+        return polls.map { isInterrupted ? 0 : $0.revents }
     }
 
     private var pollRequest: pollfd {
@@ -123,10 +150,12 @@ final class HTTPExchange {
     }
 
     private func advance(_ readiness: Int16, at now: MonotonicTime) {
+        if readiness != 0 { activeAt = now }
         switch state {
         case .resolving(let lookup):
             if let found = lookup.result {
-                addresses = found[...]
+                let first = firstAddress % max(found.count, 1)
+                addresses = found[first...] + found[..<first]
                 connectNext()
             } else if now >= connectBy {
                 fail(.unreachable, "its name was not resolved in time")

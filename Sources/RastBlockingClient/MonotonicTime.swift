@@ -6,6 +6,7 @@ internal import RastNetwork
 struct MonotonicTime: Comparable, Sendable {
     let nanoseconds: UInt64
 
+    static let never = MonotonicTime(nanoseconds: .max)
     static var now: MonotonicTime { MonotonicTime(nanoseconds: monotonicNanoseconds()) }
 
     static func < (left: MonotonicTime, right: MonotonicTime) -> Bool { left.nanoseconds < right.nanoseconds }

@@ -26,8 +26,8 @@ public struct RastClient: Sendable {
     /// - Parameters:
     ///   - endpoints: the URLs of all nodes, or that of a load balancer. They must belong to one cluster.
     ///   - credentials: the token and the certificates.
-    ///   - timeout: the limit of an operation with all retries, 10 ms to 5 minutes. The client leaves a node
-    ///     that is silent for a quarter of it.
+    ///   - timeout: the limit of an operation with all retries, 10 ms to 5 minutes. If a node is silent for a
+    ///     quarter of it, the client also tries the next one.
     ///   - maxConcurrentRequests: further requests wait. Open watches and renewals of leases do not count.
     ///   - usesIdempotencyKeys: a cluster accepts a million such writes in ten minutes. Without them, a write
     ///     is repeated only if it was certainly not applied.

@@ -45,7 +45,7 @@ struct CredentialOptions: ParsableArguments {
         guard let name = variable ?? file.current else { return nil }
         let context = try file.context(named: name)
         guard let given else { return context }
-        let own = context.endpoints.compactMap { try? Endpoint($0) }
+        let own = context.endpoints.compactMap { try? Endpoint(prefixed: $0) }
         let nodes = try? Endpoint.list(withSchemes(given, isSecure: own.contains(where: \.isSecure)))
         return nodes?.allSatisfy(own.contains) == true ? context : nil
     }

@@ -33,7 +33,7 @@ struct RequestTemplate: Sendable {
         digits = plan.digits
         self.valueBytes = valueBytes ?? 0
         let zeros = [UInt8](repeating: UInt8(ascii: "0"), count: digits)
-        let path = keyPath(plan.prefix + zeros)
+        let path = Array(endpoint.pathPrefix.utf8) + keyPath(plan.prefix + zeros)
         var head: [UInt8] = []
         MessageWriter.appendRequestLine(
             method, target: (path + Array(query.utf8)).span, host: Array(endpoint.authority.utf8).span,

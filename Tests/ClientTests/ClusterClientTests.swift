@@ -345,7 +345,7 @@ struct ClusterClientTests {
             let unknown = try #require(errorSending(write("x"), in: try client(server.url, seconds: 1.5)))
             #expect(unknown.description.hasPrefix("outcome unknown: "))
             #expect((3.0..<10).contains(secondsNow() - start))
-            #expect(becomesTrue { server.requests.count == 2 })
+            #expect(becomesTrue { server.requests.count { $0.hasPrefix("PUT") } == 1 })
         }
     }
 }

@@ -112,6 +112,13 @@ final class CredentialsTests {
         #expect(try client.send(write("x")).isSuccess)
     }
 
+    @Test("a silent handshake of the only endpoint is retried, also for a write without an idempotency key")
+    func silentHandshake() throws {
+        var client = try client(server(.frozen, ok))
+        #expect(try client.send(write("x")).isSuccess)
+        #expect(!client.hasRepeatedWrite)
+    }
+
     @Test("a denial is final, and says nothing about an earlier attempt")
     func denial() throws {
         let denied = ScriptedServer.problem("401 Unauthorized", "unauthorized")

@@ -17,6 +17,8 @@ final class ScriptedServer: Sendable {
         case hangUp
         /// Reads the request, and sends nothing until the client disconnects.
         case silence
+        /// Leaves the connection open and unread, and serves the next ones, as a balancer with a frozen node.
+        case frozen
         /// Sends these parts with a delay before each, then nothing until the client disconnects.
         case delayedParts([String], milliseconds: Int)
     }
@@ -98,10 +100,17 @@ final class ScriptedServer: Sendable {
 
     private func serve() {
         var index = 0
+        var frozen: [Int32] = []
+        defer { for connection in frozen { close(connection) } }
         while true {
             let connection = accept(listener, nil, nil)
             if connection < 0 { break }
             let script = script.withLock { $0 }
+            if case .frozen = script.prefix(index + 1).last {
+                frozen.append(connection)
+                index += 1
+                continue
+            }
             let session = tls.flatMap { TLSSession(accepting: connection, context: $0, peerContext: nil) }
             if !script.isEmpty, session?.handshake() ?? .done == .done {
                 play(script[min(index, script.count - 1)], on: SocketStream(connection, tls: session))
@@ -137,7 +146,7 @@ final class ScriptedServer: Sendable {
         switch answer {
         case .bytes(let bytes, let chunkBytes): send(bytes, chunkBytes: chunkBytes, to: connection)
         case .continued(let bytes): send(bytes, chunkBytes: .max, to: connection)
-        case .hangUp, .early: break
+        case .hangUp, .early, .frozen: break
         case .silence: drain(connection)
         case .delayedParts(let parts, let milliseconds):
             for part in parts {

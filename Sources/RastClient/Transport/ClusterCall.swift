@@ -48,6 +48,7 @@ struct ClusterCall {
     }
 
     func head(for endpoint: Endpoint) -> HTTPRequestHead {
+        let path = endpoint.pathPrefix + self.path
         let target = query.isEmpty ? path : "\(path)?\(query.joined(separator: "&"))"
         var head = HTTPRequestHead(version: .http1_1, method: method, uri: target, headers: headers)
         head.headers.add(name: "Host", value: endpoint.authority)

@@ -14,24 +14,10 @@ final class ClusterTransport: Sendable {
     /// The last probe of each node. All watches share it.
     private let probes = Mutex<[Endpoint: (isReady: Task<Bool, Never>, expires: CallDeadline)]>([:])
 
-    /// The failed attempts of one call.
-    private struct Attempts {
-        var count = 0
-        var reasons: [Endpoint: String] = [:]
-        var rejections: Set<Endpoint> = []
-        var mayBeApplied = false
-        var retryAfter = Duration.zero
+    /// The largest value of the parameter `timeout`.
+    private static let nodeTimeoutMax = Duration.seconds(60)
 
-        var error: RastError {
-            let lines = reasons.map { "\($0): \($1)" }.sorted()
-            let text =
-                lines.isEmpty ? "the time ended before the request was sent" : lines.joined(separator: "; ")
-            if mayBeApplied { return .outcomeUnknown(text) }
-            return !lines.isEmpty && rejections.count == lines.count ? .tls(text) : .unavailable(text)
-        }
-    }
-
-    /// The silence after which a node counts as failed. It leaves time for three others.
+    /// The silence after which a further attempt starts. It leaves time for three others.
     var attemptTime: Duration { timeout / 4 }
 
     init(_ endpoints: [Endpoint], _ pool: ConnectionPool, timeout: Duration, usesIdempotencyKeys: Bool) {
@@ -50,85 +36,153 @@ final class ClusterTransport: Sendable {
         let patience = min(attemptTime, (deadline - .now) / 4)
         if call.deadline == nil { try await pool.acquireSlot() }
         defer { if call.deadline == nil { pool.releaseSlot() } }
+        while true {
+            var attempts = CallAttempts(
+                deadline: deadline, patience: patience, isRepeatable: hasKey || !call.isWrite)
+            try await retry(call, &attempts)
+            guard let response = attempts.response else { throw attempts.error }
+            if attempts.mayBeApplied, !response.isRecorded {
+                throw RastError.outcomeUnknown("\(response.error)")
+            }
+            guard hasKey, response.status == 400, response.problem.code == "answer_too_large" else {
+                return response
+            }
+            // Nodes keep no response over 64 KiB for a key. No attempt was applied, so the key can go.
+            call.headers.remove(name: "Idempotency-Key")
+            hasKey = false
+        }
+    }
+
+    /// Makes attempts until one has a final response, or no further one may start.
+    private func retry(_ call: ClusterCall, _ attempts: inout CallAttempts) async throws {
         let endpoints = nodes.withLock { $0.endpoints }
-        var attempts = Attempts()
-        while .now < deadline {
+        while .now < attempts.deadline {
             try Task.checkCancellation()
-            if let response = try await attempt(call, patience: patience, until: deadline, &attempts) {
-                if attempts.mayBeApplied, !response.isRecorded {
-                    throw RastError.outcomeUnknown("\(response.error)")
-                }
-                guard hasKey, response.status == 400, response.problem.code == "answer_too_large" else {
-                    return response
-                }
-                // Nodes keep no response over 64 KiB for a key. No attempt was applied, so the key can go.
-                call.headers.remove(name: "Idempotency-Key")
-                hasKey = false
-                continue
+            if let silent = try await attempt(call, &attempts) {
+                if attempts.isRepeatable { return try await hedge(call, beside: silent, &attempts) }
+                try await finish(call, silent, &attempts)
             }
-            if attempts.mayBeApplied && !hasKey || attempts.rejections.isSuperset(of: endpoints) {
-                break
-            }
+            if attempts.response != nil || attempts.ambiguity != nil { return }
+            if attempts.mayBeApplied && !attempts.isRepeatable { return }
+            if attempts.rejections.isSuperset(of: endpoints) { return }
             attempts.count += 1
             var pause = exchange(&attempts.retryAfter, with: .zero)
             if attempts.count > endpoints.count {
                 pause += .milliseconds(Int.random(in: 5...15) << min(attempts.count - endpoints.count, 4))
             }
-            if pause > .zero { try await Task.sleep(until: min(deadline, .now + pause)) }
+            if pause > .zero { try await Task.sleep(until: min(attempts.deadline, .now + pause)) }
         }
-        throw attempts.error
     }
 
-    /// Returns nil if the call is to be repeated.
-    private func attempt(
-        _ call: ClusterCall, patience: Duration, until deadline: CallDeadline, _ attempts: inout Attempts
-    ) async throws -> CallResponse? {
-        let (endpoint, needsForwarding) = nodes.withLock { ($0.current, $0.needsForwarding) }
-        var call = call
-        if !call.isStream {
-            // The node gives up first, so that it can report the reason and the outcome.
-            call.add("timeout", max(patience * 0.8, .milliseconds(1)).parameter)
-            if needsForwarding { call.add("redirect", "no") }
+    /// Keeps a silent attempt open beside the next ones, because the cluster may only be slow.
+    private func hedge(
+        _ call: ClusterCall, beside silent: CallAttempts.Sent, _ attempts: inout CallAttempts
+    ) async throws {
+        let before = attempts
+        attempts = try await withThrowingTaskGroup(of: CallAttempts.self) { group in
+            group.addTask {
+                var own = before
+                try await self.finish(call, silent, &own)
+                return own
+            }
+            group.addTask {
+                var own = before
+                try await self.retry(call, &own)
+                return own
+            }
+            defer { group.cancelAll() }
+            var all = before
+            for try await result in group {
+                all.merge(result)
+                if let response = result.response, !call.isWrite || response.isRecorded { break }
+            }
+            return all
         }
+    }
+
+    /// Sends the call to one node. Returns the request if the node stays silent.
+    private func attempt(
+        _ call: ClusterCall, _ attempts: inout CallAttempts
+    ) async throws -> CallAttempts.Sent? {
+        let (endpoint, needsForwarding) = nodes.withLock { ($0.current, $0.needsForwarding) }
+        let (deadline, patience) = (attempts.deadline, attempts.patience)
+        var call = call
         var mayBeApplied = false
         do {
             let connection = try await self.connection(to: endpoint, until: min(deadline, .now + patience))
+            if !call.isStream {
+                // The node gives up first, so that it can report the reason and the outcome.
+                let time: Duration = (deadline - CallDeadline.now) * 0.9
+                call.add("timeout", min(max(time, .milliseconds(1)), Self.nodeTimeoutMax).parameter)
+                if needsForwarding { call.add("redirect", "no") }
+            }
             mayBeApplied = call.isWrite
-            let response = try await perform(call, on: connection, patience: patience, until: deadline)
-            if response.isSuccess { return response }
-            let problem = response.problem
-            let decision = RetryDecision(
-                status: response.status, code: problem.code, outcome: problem.outcome,
-                retryAfter: try? response.number("Retry-After"), isWrite: call.isWrite)
-            if decision != .final { attempts.reasons[endpoint] = "\(response.error)" }
-            switch decision {
-            case .final: return response
-            case .redirect: follow(response, from: endpoint)
-            case .retry(.rejected, _): throw TLSFailure(description: "\(response.error)", isRejection: true)
-            case .retry(let cause, let seconds), .outcomeUnknown(let cause, let seconds):
-                if case .outcomeUnknown = decision { attempts.mayBeApplied = true }
-                attempts.retryAfter = .seconds(seconds)
-                if cause != .overloaded { avoid(endpoint) }
+            let sent = begin(call, on: connection)
+            guard let response = try await receive(call, sent, patience: patience, until: deadline) else {
+                pool.discardConnections(to: endpoint)
+                avoid(endpoint)
+                return sent
             }
-            return nil
+            try record(response, to: call, from: endpoint, &attempts)
         } catch ClusterAgreement.Objection.ambiguous(let text) {
-            if attempts.mayBeApplied { throw RastError.outcomeUnknown(text) }
-            throw RastError.invalidArgument("Nothing was sent, because \(text).")
+            attempts.ambiguity = text
         } catch {
-            try Task.checkCancellation()
-            // An attempt that the deadline has cut short says less than an earlier one.
-            if .now < deadline || attempts.reasons[endpoint] == nil {
-                attempts.reasons[endpoint] = "\(error)"
-            }
-            if (error as? TLSFailure)?.isRejection == true {
-                attempts.rejections.insert(endpoint)
-                mayBeApplied = false
-            }
-            pool.discardConnections(to: endpoint)
+            try record(error, at: endpoint, mayBeApplied: mayBeApplied, &attempts)
         }
-        if mayBeApplied { attempts.mayBeApplied = true }
-        avoid(endpoint)
         return nil
+    }
+
+    /// Waits for a silent node until the deadline.
+    private func finish(
+        _ call: ClusterCall, _ sent: CallAttempts.Sent, _ attempts: inout CallAttempts
+    ) async throws {
+        let (endpoint, deadline) = (sent.connection.endpoint, attempts.deadline)
+        do {
+            guard let response = try await receive(call, sent, patience: timeout, until: deadline) else {
+                throw AttemptFailure.silent
+            }
+            try record(response, to: call, from: endpoint, &attempts)
+        } catch {
+            try record(error, at: endpoint, mayBeApplied: call.isWrite, &attempts)
+        }
+    }
+
+    private func record(
+        _ response: CallResponse, to call: ClusterCall, from endpoint: Endpoint,
+        _ attempts: inout CallAttempts
+    ) throws {
+        let problem = response.isSuccess ? CallResponse.ProblemDocument() : response.problem
+        let retryAfter = response.head.headers.first(name: "Retry-After").flatMap { UInt64($0) }
+        let decision = RetryDecision(
+            status: response.status, code: problem.code, outcome: problem.outcome, retryAfter: retryAfter,
+            isWrite: call.isWrite)
+        if decision != .final { attempts.reasons[endpoint] = "\(response.error)" }
+        switch decision {
+        case .final: attempts.response = response
+        case .redirect: follow(response, from: endpoint)
+        case .retry(.rejected, _): throw TLSFailure(description: "\(response.error)", isRejection: true)
+        case .retry(let cause, let seconds), .outcomeUnknown(let cause, let seconds):
+            if case .outcomeUnknown = decision { attempts.mayBeApplied = true }
+            attempts.retryAfter = .seconds(seconds)
+            if cause != .overloaded { avoid(endpoint) }
+        }
+    }
+
+    private func record(
+        _ error: any Error, at endpoint: Endpoint, mayBeApplied: Bool, _ attempts: inout CallAttempts
+    ) throws {
+        try Task.checkCancellation()
+        // An attempt that the deadline has cut short says less than an earlier one.
+        if .now < attempts.deadline || attempts.reasons[endpoint] == nil {
+            attempts.reasons[endpoint] = "\(error)"
+        }
+        if (error as? TLSFailure)?.isRejection == true {
+            attempts.rejections.insert(endpoint)
+        } else if mayBeApplied {
+            attempts.mayBeApplied = true
+        }
+        pool.discardConnections(to: endpoint)
+        avoid(endpoint)
     }
 
     private func follow(_ redirect: CallResponse, from endpoint: Endpoint) {
@@ -137,15 +191,33 @@ final class ClusterTransport: Sendable {
         let leader = endpoint.referral(to: origin.joined(separator: "/"))
         // Nodes forward requests that have a token, so the token need not go to any other address.
         let hasToken = endpoint.credentials.authorization() != nil
-        let isUsable = !hasToken && leader?.isDowngrade == false && leader != endpoint
+        // Nodes do not know the path prefix of a proxy, so their redirects lack it.
+        let isUsable =
+            !hasToken && endpoint.pathPrefix.isEmpty && leader?.isDowngrade == false && leader != endpoint
         nodes.withLock { $0.noteRedirect(to: isUsable ? leader : nil) }
     }
 
     func perform(
         _ call: ClusterCall, on connection: NodeConnection, patience: Duration, until deadline: CallDeadline
     ) async throws -> CallResponse {
-        let sentAt = CallDeadline.now
+        let sent = begin(call, on: connection)
+        guard let response = try await receive(call, sent, patience: patience, until: deadline) else {
+            throw AttemptFailure.silent
+        }
+        return response
+    }
+
+    private func begin(_ call: ClusterCall, on connection: NodeConnection) -> CallAttempts.Sent {
+        let sent = CallAttempts.Sent(connection: connection, at: .now)
         connection.send(call.head(for: connection.endpoint), body: call.body)
+        return sent
+    }
+
+    /// Returns nil if the response has not begun in time. A later call can still receive it.
+    private func receive(
+        _ call: ClusterCall, _ sent: CallAttempts.Sent, patience: Duration, until deadline: CallDeadline
+    ) async throws -> CallResponse? {
+        let (connection, sentAt) = (sent.connection, sent.at)
         var head: HTTPResponseHead?
         var body = Data()
         while .now < deadline {
@@ -167,6 +239,7 @@ final class ClusterTransport: Sendable {
                 return CallResponse(head: head, body: body, sentAt: sentAt, stream: connection)
             }
         }
+        if head == nil { return nil }
         throw AttemptFailure.silent
     }
 

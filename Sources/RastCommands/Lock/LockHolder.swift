@@ -244,7 +244,7 @@ struct LockHolder {
         let interval = held == nil ? term.waitingInterval : term.holdingInterval
         guard now + term.ttl - interval > leaseValidUntil, let lease else { return }
         var request = ClientRequest(.post, path: "/leases/\(lease)/keepalive")
-        request.sendsTimeout = true
+        (request.sendsTimeout, request.isRepeatable) = (true, true)
         // Do not wait for a node beyond the time at which the command must be ended. After that, the lease
         // may still exist, so keep trying.
         let end = leaseValidUntil - min(leaseValidUntil, held == nil ? 0 : term.grace)

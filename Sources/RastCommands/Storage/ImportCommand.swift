@@ -118,12 +118,11 @@ struct ImportSourceOptions: ParsableArguments {
         }
         do {
             let credentials = try Credentials(ca: etcdCacert, certificate: etcdCert, key: etcdKey)
-            return ImportCluster(
-                try Endpoint.list(
-                    withSchemes(
-                        urls, isSecure: etcdCacert != nil || etcdCert != nil, hasToken: etcdUser != nil,
-                        port: 2379), credentials: credentials), login: try login(),
-                timeoutNanoseconds: timeoutNanoseconds)
+            let isSecure = etcdCacert != nil || etcdCert != nil
+            let list = withSchemes(urls, isSecure: isSecure, hasToken: etcdUser != nil, port: 2379)
+            // Refuses a path, which is most likely the /v3 that the import adds itself.
+            let nodes = try Endpoint.list(list).map { try Endpoint($0.description, credentials: credentials) }
+            return ImportCluster(nodes, login: try login(), timeoutNanoseconds: timeoutNanoseconds)
         } catch let error as CredentialsError {
             throw UsageError("\(error).")
         } catch let error as Endpoint.InvalidURL {

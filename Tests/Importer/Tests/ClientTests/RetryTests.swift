@@ -17,7 +17,7 @@ struct RetryTests {
 
     @Test("invalid settings are refused")
     func settings() async {
-        for urls in [[], ["127.0.0.1:1"], ["http://127.0.0.1/path"]] {
+        for urls in [[], ["127.0.0.1:1"], ["http://127.0.0.1/path?a"]] {
             #expect(await failure { try RastClient(endpoints: urls) } == "invalidArgument")
         }
         let urls = ["http://127.0.0.1"]
@@ -85,6 +85,41 @@ struct RetryTests {
         #expect(
             await failure { try await client(of: silent.url, timeout: .milliseconds(100)).get("a") }
                 == "unavailable")
+    }
+
+    @Test("a silent connection to the only endpoint is retried")
+    func balancer() async throws {
+        let server = try ScriptedServer(.sendAndHang(""), written)
+        #expect(try await client(of: server.url, timeout: .seconds(8)).put("a", "") == 5)
+    }
+
+    @Test("a write may take longer than a quarter of the timeout", arguments: [true, false])
+    func slowWrite(usesKeys: Bool) async throws {
+        let server = try ScriptedServer { number, _ in
+            if number > 0 { return .sendAndHang("") }
+            Thread.sleep(forTimeInterval: 3)
+            return written
+        }
+        let client = try RastClient(endpoints: [server.url], usesIdempotencyKeys: usesKeys)
+        #expect(try await client.put("a", "") == 5)
+    }
+
+    @Test("a refusal says nothing about a write that a silent node has")
+    func refusalBesideSilence() async throws {
+        let server = try ScriptedServer(.sendAndHang(""), .response(507, #"{"code":"store_full"}"#))
+        let client = try client(of: server.url, timeout: .seconds(4))
+        #expect(await failure { try await client.put("a", "") } == "outcomeUnknown")
+    }
+
+    @Test("a follower forwards if the leader has no room, or below a path", arguments: ["", "/store"])
+    func forwarding(path: String) async throws {
+        let leader = try ScriptedServer(.response(503, #"{"code":"too_many_connections"}"#))
+        let follower = try ScriptedServer { _, request in
+            request.contains("redirect=no") ? written : .response(307, field: "Location: \(leader.url)/kv/a")
+        }
+        #expect(try await client(of: follower.url + path).put("a", "") == 5)
+        #expect(follower.requests.all.allSatisfy { $0.hasPrefix("PUT \(path)/kv/a?") })
+        #expect(leader.requests.all.count == (path.isEmpty ? 1 : 0))
     }
 
     @Test("the leader is remembered, and followers forward if it is unreachable or the client has a token")

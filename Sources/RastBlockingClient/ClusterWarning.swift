@@ -39,7 +39,10 @@ extension ClusterView {
     public var warnings: [ClusterWarning] {
         var warnings = mostInformed?.warnings ?? []
         for status in rows.compactMap(\.status) {
-            warnings += status.warnings.filter { $0.member == status.id && !warnings.contains($0) }
+            // A copy of the leader may call only the followers.
+            warnings += status.warnings.filter {
+                ($0.member == status.id || $0.code == "duplicate_node") && !warnings.contains($0)
+            }
         }
         // The leader takes a node that it ignores for a silent one.
         let ignored = warnings.filter { ["outdated_disk", "other_cluster"].contains($0.code) }.map(\.member)

@@ -114,7 +114,8 @@ public struct Listener: ~Copyable, Sendable {
         if isOneOfMany, address.family == AF_INET6 {
             socket.setOption(Int32(IPPROTO_IPV6), IPV6_V6ONLY, 1)
         }
-        // Accepted connections inherit this option.
+        // Accepted connections inherit these options.
+        socket.setKeepAlive()
         socket.setOption(Int32(IPPROTO_TCP), TCP_NOTSENT_LOWAT, Self.notSentBytesMax)
         try socket.bind(to: address)
         if Glibc.listen(socket.raw, backlog) != 0 {

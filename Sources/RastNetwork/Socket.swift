@@ -4,7 +4,7 @@ internal import Glibc
 
 extension Descriptor {
     func setOption(_ level: Int32, _ name: Int32, _ value: Int32) {
-        // Options affect only performance, so a failure can be ignored.
+        // A connection works without its options, so a failure can be ignored.
         var value = value
         _ = setsockopt(raw, level, name, &value, socklen_t(MemoryLayout<Int32>.size))
     }
@@ -37,6 +37,21 @@ extension Descriptor {
 
     /// Disables Nagle's algorithm, because messages are written completely at once.
     func setNoDelay() { setOption(Int32(IPPROTO_TCP), TCP_NODELAY, 1) }
+
+    /// Has the kernel probe the connection after 15 s of silence, and end it after 30 s. The probes also keep
+    /// firewalls from forgetting it.
+    func setKeepAlive() {
+        setOption(Int32(IPPROTO_TCP), TCP_KEEPIDLE, 15)
+        setOption(Int32(IPPROTO_TCP), TCP_KEEPINTVL, 5)
+        setOption(Int32(IPPROTO_TCP), TCP_KEEPCNT, 3)
+        setOption(SOL_SOCKET, SO_KEEPALIVE, 1)
+    }
+
+    /// Has the kernel end the connection if the other machine takes neither bytes nor probes for this long,
+    /// but at least for 30 s. Keepalive alone pauses while bytes are retransmitted, which lasts 15 minutes.
+    public func setUserTimeout(milliseconds: UInt64) {
+        setOption(Int32(IPPROTO_TCP), TCP_USER_TIMEOUT, Int32(clamping: max(milliseconds, 30_000)))
+    }
 
     /// The first unread byte, which stays unread; nil if none has arrived.
     ///
@@ -71,6 +86,7 @@ extension Descriptor {
     {
         let socket = try stream(for: address)
         socket.setNoDelay()
+        socket.setKeepAlive()
         if let source, source.hasSameFamily(as: address) { try socket.bind(to: source.with(port: 0)) }
         let result = address.withSockaddr { connect(socket.raw, $0, $1) }
         if result != 0 && errno != EINPROGRESS { throw SystemError("connect \(address)", code: errno) }

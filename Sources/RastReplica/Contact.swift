@@ -16,6 +16,7 @@ public struct Contact: Sendable {
     private(set) var isFirstRelease = false
     /// The last request of the peer that named this cluster, until the peer answers.
     private(set) var claim: NodeReport?
+    var incarnations = PeerIncarnations()
     /// The entry in `--peers`.
     private let named: String?
     private var record: MemberRecord?
@@ -99,7 +100,9 @@ public struct Contact: Sendable {
 
     mutating func forgetReport() { report = nil }
 
-    mutating func claimed(_ request: NodeReport) {
+    mutating func claimed(_ request: NodeReport, at now: Instant) {
+        incarnations.noteCall(request, at: now)
+        if incarnations.isCopy(request.incarnation) { return }
         if request.incarnation != claim?.incarnation { isClaimTried = false }
         claim = request
     }

@@ -11,7 +11,8 @@ public enum ClusterIdentity: Hashable, Sendable {
     /// These peers hold data of other clusters, and this node's cluster has no majority of the named nodes.
     /// At most one cluster can have one, so at most one accepts writes.
     case conflicting([NodeID])
-    /// This node is empty, the only voter, or without a leader, and it may belong to another cluster.
+    /// This node is empty, the only voter, or without a leader, and it may belong to another cluster. Or it
+    /// is a copy of a member.
     case claimed
 
     public var isInConflict: Bool { if case .conflicting = self { true } else { self == .claimed } }
@@ -38,6 +39,7 @@ struct NodeIdentity: Sendable {
     private(set) var state = ClusterIdentity.consistent
     /// It is forgotten when its calls end.
     var caller: OtherCluster?
+    var duplicates = DuplicateCheck()
     /// A node without other voters first listens for callers. It neither founds a cluster nor campaigns
     /// before this time.
     private(set) var listensUntil = Instant(nanoseconds: .max)
@@ -52,7 +54,7 @@ struct NodeIdentity: Sendable {
     private(set) var probesUntil = Instant(nanoseconds: .max)
 
     /// Members call each other every second.
-    private static let callerTimeout = Interval.milliseconds(3_000)
+    static let callerTimeout = Interval.milliseconds(3_000)
 
     mutating func start(at now: Instant, electionTimeout: Interval) {
         checkEnds = now + electionTimeout + electionTimeout
@@ -148,7 +150,7 @@ struct NodeIdentity: Sendable {
 
     /// The state that the evidence leads to.
     func verdict(on replica: Replica) -> ClusterIdentity {
-        if otherCluster(for: replica)?.isBlocking == true { return .claimed }
+        if replica.isCopy || otherCluster(for: replica)?.isBlocking == true { return .claimed }
         guard let mine = replica.bootstrap.cluster else { return .consistent }
         let (node, members) = (replica.settings.node, replica.raft.membership)
         if replica.predatesGrowth { return .checking(replica.contacts.all.map(\.id)) }
@@ -223,7 +225,8 @@ extension Replica {
         if mayYield, contacts.probes.contains(where: { $0.report == nil }) {
             start = identity.checkEnds ?? start
         }
-        if successorCluster != nil { start = Instant(nanoseconds: .max) }
+        if awaitsFormerAddress { start = max(start, identity.listensUntil) }
+        if isCopy || successorCluster != nil { start = Instant(nanoseconds: .max) }
         raft.campaignsFrom = isRunning && !predatesGrowth ? start : Instant(nanoseconds: .max)
     }
 }

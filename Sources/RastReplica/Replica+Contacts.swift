@@ -9,6 +9,8 @@ public struct ContactList: Sendable {
     /// Addresses whose node is not known: a caller from another cluster, and the URLs in `--join`. They are
     /// only asked for their cluster (rule 35).
     public internal(set) var probes: [Contact] = []
+    /// The address that the members have or had for this node, if that is not its own (rule 35).
+    var formerAddress: Contact?
     /// Rises when contacts or their URLs may have changed. The shell then updates its connections, before it
     /// carries out effects.
     public internal(set) var version: UInt64 = 0
@@ -21,7 +23,10 @@ public struct ContactList: Sendable {
     /// Unknown nodes become contacts only below this number.
     static let countMax = 2 * MemberRequest.membersMax
 
-    public subscript(id: NodeID) -> Contact? { (id.isProbe ? probes : all).first { $0.id == id } }
+    /// All contacts that need connections.
+    public var dialed: [Contact] { all + probes + [formerAddress].compactMap { $0 } }
+
+    public subscript(id: NodeID) -> Contact? { (id.isProbe ? dialed : all).first { $0.id == id } }
 
     func position(of id: NodeID) -> Int? { all.firstIndex { $0.id == id } }
 
@@ -39,6 +44,7 @@ extension NodeID {
     /// No node has such an id, so the probes use them.
     public var isProbe: Bool { self >= .caller }
     static let caller = NodeID(maxSafeInteger + 1)
+    package static let formerAddress = NodeID(2 * maxSafeInteger)
 }
 
 extension Replica {
@@ -88,6 +94,7 @@ extension Replica {
         }
         contacts.all = all
         contacts.probe(addressesToProbe, in: bootstrap.cluster)
+        updateFormerAddress()
         // A founder that starts late has lost no data, but is as new as any other joining node.
         let isNew = raft.log.lastIndex == .zero && !protection.report.options.contains(.tokensFile)
         protection.update(
@@ -121,6 +128,8 @@ extension Replica {
         updateContacts()
         updateIdentity()
         guard settings.newestFormat > .first else { return }
+        askFormerAddress()
+        if isCopy { return }
         var report = ownReport
         for at in contacts.all.indices { contacts.all[at].ask(report, at: now, &effects) }
         for at in contacts.probes.indices {
@@ -164,6 +173,7 @@ extension Replica {
             response.restoredLogEnd = raft.log.lastIndex
         }
         effects.append(.answer(exchange, response.encoded))
+        noteIfDuplicate(request)
 
         // The sender may have joined while this node was down.
         if isSameCluster, request.configuration > known.index, request.node != settings.node,
@@ -179,13 +189,14 @@ extension Replica {
         let contact = contacts.all[at]
         // A joining node has not stored the cluster's id yet, and the addresses that it got may be outdated.
         let cluster = bootstrap.cluster ?? contacts.reported?.cluster
-        if cluster != nil, request.cluster == cluster { contacts.all[at].claimed(request) }
+        if cluster != nil, request.cluster == cluster { contacts.all[at].claimed(request, at: now) }
         guard request.incarnation != contact.report?.incarnation else { return }
         contacts.all[at].nextAskAt = now
         if isSameCluster, request.incarnation != contact.claim?.incarnation { contacts.nextRoundAt = now }
     }
 
     mutating func receivedReport(_ report: NodeReport, from peer: NodeID) {
+        if peer == .formerAddress { return receivedReport(fromFormerAddress: report) }
         // During the first start, only the named nodes decide whether there is a cluster already.
         var knowsCluster = bootstrap.cluster != nil || bootstrap.hasLostData
         if let at = contacts.probes.firstIndex(where: { $0.id == peer }) {
@@ -211,6 +222,7 @@ extension Replica {
             else { return }
             let isNew = contacts.all[at].report != report
             contacts.all[at].answered(with: report)
+            contacts.all[at].incarnations.noteReport(report, at: now)
             guard isNew else { return }
             contacts.version += 1
         }
@@ -235,7 +247,7 @@ extension Replica {
 
 extension NodeReport {
     /// Whether the report is from a disk that was replaced. A later configuration may have admitted it.
-    fileprivate func isSuperseded(in raft: Raft) -> Bool {
+    func isSuperseded(in raft: Raft) -> Bool {
         cluster != nil && configuration <= raft.configuration(at: raft.commit).index
             && raft.membership.roster.supersedes(incarnation, of: node)
     }

@@ -7,6 +7,7 @@ extension Replica {
     /// Processes a peer's request on one of the `/raft/…` routes. Answered by `.answer` or `.refuse`, now or
     /// later.
     public mutating func receivedRequest(_ route: PeerRoute, body: Span<UInt8>, exchange: Exchange) {
+        if isCopy { return effects.append(.refuse(exchange, .notReady("this node is a copy of a member"))) }
         do throws(WireError) {
             if route == .hello { return try receivedHelloRequest(Hello(body), exchange) }
             if route == .announce { return try receivedAnnouncement(NodeReport(body), exchange) }
@@ -98,6 +99,7 @@ extension Replica {
             return .notReady("this node's --join names a restored cluster")
         }
         return envelope.misdirection(in: cluster, settings, raft.membership).map { .wrongCluster($0) }
+            ?? refusal(ofPossibleCopy: envelope)
     }
 
     /// Processes a peer's response with status 200 to a request of this incarnation.
@@ -118,7 +120,7 @@ extension Replica {
                 return report.cluster != nil && report.cluster == bootstrap.cluster
                     && report.node != settings.node
             }
-            guard isRunning, let cluster = bootstrap.cluster else { return true }
+            guard isRunning, !isCopy, let cluster = bootstrap.cluster else { return true }
             let envelope = try Envelope.answer(route, body)
             guard envelope.message.from == peer,
                 envelope.misdirection(in: cluster, settings, raft.membership) == nil
@@ -134,7 +136,10 @@ extension Replica {
                 return false
             }
             // An address that answers heartbeats or votes stays, even if an `announce` is lost.
-            if route != .append, let at = contacts.position(of: peer) { contacts.all[at].answered() }
+            if route != .append, let at = contacts.position(of: peer) {
+                contacts.all[at].answered()
+                contacts.all[at].incarnations.noteResponse(of: envelope.message.incarnation)
+            }
             if route == .append {
                 leading.appends.noteAcknowledgement(by: peer, hasReaders: !envelope.lacksReaders)
             }
@@ -168,7 +173,9 @@ extension Replica {
         switch channel {
         case .appends: if isRunning { step(.connectionLost(to: peer)) }
         case .snapshots: leading.snapshots.abandonChunk(to: peer, until: now + settings.heartbeat)
-        case .votes, .quick, .announcements: return
+        case .announcements:
+            if let at = contacts.position(of: peer) { contacts.all[at].incarnations.forgetAnswering() }
+        case .votes, .quick: return
         }
     }
 }

@@ -5,7 +5,9 @@ public import RastWire
 extension Replica {
     /// The texts are constant while a problem lasts, so that each is logged once.
     public var problems: [MemberWarning] {
-        [otherClusterProblem, admissionProblem, refusedNodeProblem, progressProblem].compactMap { $0 }
+        if let copyProblem { return [copyProblem] }
+        return [otherClusterProblem, admissionProblem, refusedNodeProblem, progressProblem].compactMap { $0 }
+            + duplicateProblems
     }
 
     /// The alarms of this node, or those that a peer has reported within the last second or so.
@@ -17,6 +19,30 @@ extension Replica {
         if raft.diskSpace != .plenty { alarms.insert(.diskFull) }
         if raft.votingStatus == .corrupted || stateIntegrity != .trusted { alarms.insert(.corrupted) }
         return alarms
+    }
+
+    private var copyProblem: MemberWarning? {
+        guard let url = identity.duplicates.originalURL else { return nil }
+        return MemberWarning(
+            "other_cluster", settings.node,
+            "The node at \(settings.urls.peer) runs on a copy of the data of node \(settings.node), which "
+                + "has answered at \(shellWord(url)). The copy serves nothing: stop it. "
+                + "For a second cluster, restore a backup. "
+                + "To move the member, stop it before you copy its data directory.")
+    }
+
+    private var duplicateProblems: [MemberWarning] {
+        func warning(_ node: NodeID, at url: String, _ otherURL: String?) -> MemberWarning? {
+            guard let otherURL else { return nil }
+            return MemberWarning(
+                "duplicate_node", node,
+                "Two processes run as node \(node): one at \(shellWord(url)), and another that advertises "
+                    + "\(shellWord(otherURL)). Stop the one with the copied data directory.")
+        }
+        let peers = contacts.all.map {
+            warning($0.id, at: $0.peerURL ?? "", $0.incarnations.copyURL(at: now))
+        }
+        return ([warning(settings.node, at: settings.urls.peer, duplicateURL)] + peers).compactMap { $0 }
     }
 
     private var otherClusterProblem: MemberWarning? {

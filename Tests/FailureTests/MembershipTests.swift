@@ -113,6 +113,24 @@ extension Failures {
             }
         }
 
+        @Test("a copy of a running member serves nothing, and both report it")
+        func copy() throws {
+            try withCluster(of: 4, isStarted: false) { cluster in
+                try startThree(cluster)
+                try #require(
+                    Clock.poll(seconds: 20) { cluster.get(3, "/kv/a?consistency=local")?.status == 200 })
+                cluster.kill([3])
+                try FileManager.default.copyItem(atPath: cluster[3].data, toPath: cluster[4].data)
+                try cluster.start(3, only: ["--id", "3", "--peers", peers(cluster)])
+                try cluster.ready([3])
+                try cluster.start(4, only: ["--id", "3"])
+                #expect(cluster.logs(4, "runs on a copy of the data of node 3", seconds: 20))
+                #expect(cluster.logs(3, "Two processes run as node 3", seconds: 20))
+                #expect(cluster.get(4, "/kv/a?consistency=local")?.status == 503)
+                try cluster.store(3, "b")
+            }
+        }
+
         @Test("a survivor becomes a new cluster, also after an interruption, and old members stay out")
         func recover() throws {
             try withCluster { cluster in

@@ -14,6 +14,9 @@ public struct Connection: ~Copyable {
 }
 
 extension Frontend {
+    /// The host ends a connection whose other machine acknowledges nothing for this long.
+    public var idleMilliseconds: UInt64 { calls.settings.idleTime.milliseconds }
+
     /// Makes a new connection for the frontend with the fewest; nil if there are too many.
     ///
     /// `caller` is nil on a node without security flags.

@@ -29,7 +29,7 @@ extension PeerExchanges {
             case .nothing: links[link].mayRead = false
             // `.full`: the response is larger than any valid one.
             case .full, .ended, .broken:
-                disconnect(link)
+                disconnect(broken: link)
                 return
             }
         }
@@ -56,6 +56,7 @@ extension PeerExchanges {
                 // The name may lead to the real member by now.
                 let isInDoubt = !isMember && now >= links[link].openedAt + Self.doubtTime
                 if isStranger || isInDoubt || !response.head.keepAlive { return false }
+                if isMember, links[link].purpose == .replica(.announcements) { renewSiblings(of: link) }
             } catch {
                 log(.warning, "node \(links[link].peer) sent a response that is not HTTP: \(error.message)")
                 return false

@@ -176,9 +176,7 @@ public struct PeerExchanges: ~Copyable {
     /// Another node has responded on this link. The peer's idle connections probably lead there too, and new
     /// ones look its name up again.
     mutating func disconnect(fromStrangerOn link: Int) {
-        let first = link - link % Self.linksPerPeer
-        for other in first..<first + Self.linksPerPeer
-        where other == link || links[other].isOpen && links[other].isIdle {
+        for other in siblings(of: link) where other == link || links[other].isOpen && links[other].isIdle {
             links[other].backOffLong()
             disconnect(other)
         }
@@ -267,7 +265,7 @@ public struct PeerExchanges: ~Copyable {
         for link in touched {
             links[link].isTouched = false
             guard links[link].isOpen else { continue }
-            if links[link].flush() == .broken { disconnect(link) } else { watchForSilence(link) }
+            if links[link].flush() == .broken { disconnect(broken: link) } else { watchForSilence(link) }
         }
         touched.removeAll(keepingCapacity: true)
     }
@@ -326,7 +324,7 @@ public struct PeerExchanges: ~Copyable {
             note(on: link) { $0.muteSince = since }
             events.append(.mute(link: link))
         }
-        disconnect(link)
+        disconnect(broken: link)
     }
 
     /// Disconnects from a leader whose oldest response is long overdue. Otherwise further requests would be
@@ -338,7 +336,7 @@ public struct PeerExchanges: ~Copyable {
     private mutating func disconnectIfSilent(_ link: Int) {
         guard links[link].isSilent(for: max(5_000_000_000, 2 * electionTimeout), at: now) else { return }
         log(.debug, "node \(links[link].peer) answers no forwarded requests: disconnecting")
-        disconnect(link)
+        discard(link)
     }
 
     mutating func log(_ severity: LogMessage.Severity, _ text: String) {

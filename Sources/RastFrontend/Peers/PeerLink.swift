@@ -74,6 +74,8 @@ struct PeerLink: ~Copyable {
     private var queued = 0
     /// Those of them that are known to have reached the peer's machine.
     private var delivered = 0
+    /// The acknowledged bytes when the peer stopped answering announcements; nil once it sends bytes here.
+    private var acknowledgedAtFailure: Int?
     private var responses = PeerResponseReader()
     /// Requests without a response, oldest first. The first `written` of them are in `outbound` or sent.
     private var flights: Deque<Flight> = []
@@ -245,13 +247,25 @@ struct PeerLink: ~Copyable {
     /// Makes the next back-off a long one: connections succeed, but to no purpose.
     mutating func backOffLong() { timing.backOff = Self.strangerBackOff }
 
+    mutating func endBackOff() {
+        guard case .disconnected = state else { return }
+        (state, timing.backOff) = (.disconnected(until: 0), Self.backOffMin)
+    }
+
+    mutating func suspect() { acknowledgedAtFailure = acknowledgedBytes }
+
+    /// Whether the peer's machine has neither sent nor acknowledged a byte since ``suspect()``.
+    var isStale: Bool { acknowledgedAtFailure.map { acknowledgedBytes <= $0 } ?? false }
+
+    private var acknowledgedBytes: Int { queued - outbound.count - (transport?.unacknowledgedBytes ?? 0) }
+
     /// The connection is lost, or could not be made. Returns whether requests were in flight or waiting.
     mutating func disconnect(at now: UInt64, jitter: UInt64, backOffMax: UInt64) -> Bool {
         let hadRequests = !flights.isEmpty
         transport = nil
         session = nil
         outbound = SendBuffer()
-        (queued, delivered) = (0, 0)
+        (queued, delivered, acknowledgedAtFailure) = (0, 0, nil)
         inbound = ReceiveBuffer()
         responses = PeerResponseReader()
         flights.removeAll()
@@ -272,9 +286,9 @@ struct PeerLink: ~Copyable {
     /// Notes whether the oldest request is still on its way, and has advanced since the last call. Later
     /// requests do not count, because the kernel of a hanging peer acknowledges them too.
     mutating func noteProgress(at now: UInt64) {
-        guard written > 0, let transport else { return }
+        guard written > 0 else { return }
         let (start, end) = (flights[0].start, written > 1 ? flights[1].start : queued)
-        let arrived = min(end, queued - outbound.count - transport.unacknowledgedBytes)
+        let arrived = min(end, acknowledgedBytes)
         guard arrived > max(start, delivered) else { return }
         if arrived < end || delivered > start { timing.progressAt = now }
         delivered = arrived
@@ -302,7 +316,7 @@ struct PeerLink: ~Copyable {
             inbound.reserve(min(max(2 * inbound.count, Self.responseBytesMax), bytesMax), pool: &pool)
             receipt = transport.receive(into: &inbound, pool: &pool)
         }
-        if case .received = receipt { timing.lastBytesAt = now }
+        if case .received = receipt { (timing.lastBytesAt, acknowledgedAtFailure) = (now, nil) }
         return receipt
     }
     private static let responseBytesMax = 64 << 10

@@ -37,6 +37,7 @@ extension Frontend {
     ) {
         source.acceptedAt = now
         guard let connection = admit(transport, transport.caller) else { return }
+        transport.socket.setUserTimeout(milliseconds: idleMilliseconds)
         let number = connection.frontend
         if number > 0 { return source.accepted[number - 1].append(Moved(connection)) }
         insert(connection, polledBy: poller, log)

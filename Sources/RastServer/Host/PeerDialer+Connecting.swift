@@ -44,7 +44,8 @@ extension PeerDialer {
         case .known: log.notice("the name \(name) of \(id.logName) is known again")
         case .unknown:
             let last = locations[place].addresses.first.map { " at its last address, \($0)" } ?? ""
-            log.warning("the name \(name) of \(id.logName) is not known; trying again\(last)")
+            log.log(
+                level: id.failureLevel, "the name \(name) of \(id.logName) is not known; trying again\(last)")
         }
         if addresses.isEmpty { locations[place].failed("the name \(name) is not known") }
         for link in links(at: place) { if case .resolving = dials[link].phase { dial(link, &exchanges) } }

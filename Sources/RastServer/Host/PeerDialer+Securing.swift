@@ -70,7 +70,8 @@ extension PeerDialer {
             }
             if let failure = result.failure {
                 if failure.isRejection {
-                    log.warning(
+                    log.log(
+                        level: member.id.failureLevel,
                         "no secure connection to \(member.id.logName) at \(member.peerURL): \(failure.reason)"
                     )
                 }

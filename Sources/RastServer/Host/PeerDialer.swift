@@ -101,7 +101,7 @@ struct PeerDialer: ~Copyable {
         for place in otherPlaces where contacts[members[place].id] == nil {
             assign(place, to: Self.vacant, at: members[place].peerURL, &exchanges)
         }
-        for contact in contacts.all + contacts.probes {
+        for contact in contacts.dialed {
             locate(contact, &exchanges)
             if let url = contact.clientURL { learnURL(of: contact.id, Array(url.utf8)) }
         }
@@ -120,7 +120,7 @@ struct PeerDialer: ~Copyable {
             let place = known ?? self.place(of: Self.vacant) ?? members.count
             assign(place, to: contact.id, at: url, &exchanges)
         } catch {
-            log.warning("\(contact.id.logName) is not contacted: \(error)")
+            log.log(level: contact.id.failureLevel, "\(contact.id.logName) is not contacted: \(error)")
         }
     }
 
@@ -143,4 +143,6 @@ struct PeerDialer: ~Copyable {
 
 extension NodeID {
     var logName: String { isProbe ? "a node" : "node \(self)" }
+    /// The former address of a node that has moved is expected to fail.
+    var failureLevel: Logger.Level { self == .formerAddress ? .debug : .warning }
 }

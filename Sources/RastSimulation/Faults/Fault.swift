@@ -70,6 +70,10 @@ public enum Fault: Int, CaseIterable, Hashable, Sendable {
     /// A new cluster replaces the old one, whose nodes may still run.
     case clusterRestored, clusterEmptied
     case machineMoved, memberRemoved
+    /// A machine loses power, or a firewall its state. No connection is closed.
+    case connectionsVanished
+    /// Copies of volumes start on further machines, while the members run.
+    case machinesCloned
     /// A node gets SIGTERM under load.
     case stoppedGracefully
     /// Not faults, but counted too, to show that runs contain them.

@@ -252,8 +252,7 @@ final class Machine {
     private func followContacts(of process: NodeProcess) {
         let contacts = process.replica.contacts
         contactsVersion = contacts.version
-        let wanted = (contacts.all + contacts.probes).compactMap { peer in peer.peerURL.map { (peer.id, $0) }
-        }
+        let wanted = contacts.dialed.compactMap { peer in peer.peerURL.map { (peer.id, $0) } }
         for (place, peer) in peers.enumerated() {
             guard let peer, !wanted.contains(where: { $0 == peer }) else { continue }
             peers[place] = nil

@@ -26,6 +26,8 @@ extension Operator {
         case .clusterEmptied: emptyAll(beginningWith: machine)
         case .machineMoved: move(machine)
         case .memberRemoved: remove(machine)
+        case .connectionsVanished: loseConnections(of: checker.leader ?? machine)
+        case .machinesCloned: cloneMachines(including: machine)
         case .stoppedGracefully: stopGracefully(machine)
         default: preconditionFailure("only mistakes are made")
         }

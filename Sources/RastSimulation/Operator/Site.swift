@@ -18,6 +18,8 @@ final class TCPConnection {
     fileprivate var reader = PipeReader()
     /// By sending end: whether bytes are in transit.
     fileprivate var isSending = [false, false]
+    /// It carries nothing any more, not even its end: a machine has vanished, or a firewall has forgotten it.
+    var isDead = false
 
     init(from dialer: Machine?, to acceptor: Machine) { (self.dialer, self.acceptor) = (dialer, acceptor) }
 
@@ -40,6 +42,10 @@ final class Site {
     var isolated: Machine? { didSet { changedAt = now } }
     /// When one of these two was last set.
     private(set) var changedAt: UInt64 = 0
+    /// Machines with copies of the members' volumes. No client knows them.
+    var clones: [Machine] = []
+    /// Whether a firewall separates the clones from the other machines.
+    var fencesClones = false
     /// Of each connection between machines.
     var bytesPerSecond = Site.fullBandwidth
     /// Of a million forwarded requests, a proxy answers this many with an error after it has passed them on.
@@ -78,7 +84,7 @@ final class Site {
             now = time
             event()
         }
-        for machine in machines { machine.kill() }
+        for machine in machines + clones { machine.kill() }
         queue = EventQueue()
     }
 
@@ -98,12 +104,16 @@ final class Site {
     // Network -----------------------------------------------------------------------------------------------
 
     func resolve(_ url: String) -> Machine? {
-        guard let number = machines.firstIndex(where: { $0.url == url }) else { return nil }
+        guard let number = machines.firstIndex(where: { $0.url == url }) else {
+            return clones.first { $0.url == url }
+        }
         return machines[(staleNames.isEmpty ? nil : staleNames[number]) ?? number]
     }
 
     func isCut(_ from: Machine?, _ to: Machine?) -> Bool {
-        from != nil && to != nil && (from === isolated) != (to === isolated)
+        guard let from, let to else { return false }
+        if fencesClones, clones.count(where: { $0 === from || $0 === to }) == 1 { return true }
+        return (from === isolated) != (to === isolated)
     }
 
     func dial(_ url: String, for attempt: LinkAttempt, from machine: Machine) {
@@ -204,6 +214,7 @@ final class Site {
     }
 
     private func deliver(_ count: Int, from end: Int, _ connection: TCPConnection) {
+        if connection.isDead { return }
         if isCut(connection.dialer, connection.acceptor) {
             return after(SimulatedNetwork.retransmissionTime) { [self] in
                 deliver(count, from: end, connection)

@@ -380,6 +380,16 @@ public enum Mutant: String, CaseIterable, Sendable {
     case forwardedCommitUnverified
     /// A peer that refuses connections still counts as reachable (rule 16).
     case endedPeerReachable
+    /// Idle connections to a peer stay when its announcements fail (rule 16).
+    case deadIdleLinkKept
+    /// A connection with an unanswered request stays when its vanished peer is back (rule 16).
+    case deadBusyLinkKept
+    /// A node at a new address goes on, although its identity answers at the former one (rule 35).
+    case copyTakenForMove
+    /// A member follows a leader whose id still answers from another process (rule 35).
+    case copiedLeaderFollowed
+    /// Members do not notice a second process that calls with a peer's id (rule 35).
+    case copyUnreported
     /// A leader stops without a transfer of leadership (rule 43).
     case stopKeepsLeadership
     /// A node that stops ends its watches while writes are in flight (rule 43).

@@ -1,0 +1,41 @@
+// Ends the connections and back-offs that would outlive a failure of a peer or of the network (rule 16).
+//
+// A machine that loses power closes no connection, and an idle link would notice that only by losing a
+// request. The link for announcements has a request every second, so it tests the path for all links.
+internal import RastIO
+internal import RastReplica
+
+extension PeerExchanges {
+    /// The connection has ended or was silent, though this node still needed it.
+    mutating func disconnect(broken link: Int) {
+        // Peers and proxies close idle connections. A back-off would fail the next client's request.
+        if links[link].purpose == .forwarding, links[link].isIdle { return discard(link) }
+        disconnect(link)
+        guard links[link].purpose == .replica(.announcements) else { return }
+        // The next process at the peer's address may be another one (rule 35).
+        reportLoss(link, at: now)
+        for other in siblings(of: link) where links[other].isOpen {
+            // A busy link may be the cause: a large request delays all others on a slow network.
+            if links[other].isIdle { discard(other) } else { links[other].suspect() }
+        }
+    }
+
+    /// The peer has answered an announcement, so its other links must work too.
+    mutating func renewSiblings(of link: Int) {
+        for other in siblings(of: link) where other != link {
+            if links[other].isStale { discard(other) } else { links[other].endBackOff() }
+        }
+    }
+
+    /// Ends a connection. The next request makes another one at once.
+    mutating func discard(_ link: Int) {
+        disconnect(link)
+        links[link].endBackOff()
+    }
+
+    /// All links of the same peer, including this one.
+    func siblings(of link: Int) -> Range<Int> {
+        let first = link - link % Self.linksPerPeer
+        return first..<first + Self.linksPerPeer
+    }
+}

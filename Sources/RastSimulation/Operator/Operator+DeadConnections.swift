@@ -1,0 +1,45 @@
+// Connections die without being closed, and must not fail requests after the repair (rule 16).
+internal import RaftCore
+internal import RastFrontend
+
+extension Operator {
+    /// The leader vanishes and returns, or a firewall forgets its connections. Later it leads again.
+    func loseConnections(of machine: Machine) {
+        let proxyErrors = exchange(&site.proxyErrors, with: 0)
+        var dead: [TCPConnection] = []
+        // Each follower gets a connection for forwarding, and some have a request on it when it dies.
+        for member in members { checker.increment(at: member) { _, _ in } }
+        wait(100...1_000)
+        then { [self] in
+            dead = machine.connections.filter { $0.dialer != nil }
+            for connection in dead { connection.isDead = true }
+            checker.increment(at: anyMember()) { _, _ in }
+            guard happens(700_000) else { return }
+            site.isolated = machine
+            machine.kill()
+            wait(0...4_000)
+            then { [site] in
+                site.isolated = nil
+                machine.start()
+            }
+        }
+        expect("all dead connections are given up", within: 4) { _ in
+            dead.allSatisfy { $0.ends[0].hasNodeEnded }
+        }
+        heal()
+        administer("POST /cluster/leader", body: #"{"id":\#(machine.id)}"#)
+        heal()
+        var answered = 0
+        then { [self] in
+            for member in members {
+                checker.increment(at: member) { [site] number, status in
+                    answered += 1
+                    if status == 200 || status == 201 { return }
+                    site.fail("repair: n\(member.number) answers w\(number) with \(status ?? 0)")
+                }
+            }
+        }
+        expect("each member has answered a write") { [self] _ in answered == members.count }
+        then { [site] in site.proxyErrors = proxyErrors }
+    }
+}

@@ -1,0 +1,72 @@
+// A failed announcement ends the other connections to that peer, unless they show that they work.
+import RaftCore
+import RastFrontend
+import RastReplica
+import RastService
+import RastSimulation
+import RastWire
+import Testing
+
+/// The exchanges of node 1 with node 2. Each new connection is a pipe.
+private final class PeerPipes {
+    private let node: LocalNode
+    private var exchanges = PeerExchanges(electionTimeout: .milliseconds(500), seed: 1)
+
+    typealias Link = (number: Int, pipe: MemoryPipe)
+
+    init() throws {
+        node = try LocalNode(of: 3)
+        exchanges.assign(0, to: NodeID(2), at: "two")
+    }
+
+    /// Sends a request, which must make a connection.
+    func connect(_ channel: PeerChannel, _ route: PeerRoute) throws -> Link {
+        exchanges.send(PeerRequest(to: NodeID(2), channel: channel, route: route, head: [0x20]))
+        var link: Link?
+        for case .connect(let attempt) in exchange(&exchanges.events, with: []) {
+            let pipe = MemoryPipe()
+            if exchanges.opened(attempt, pipe.transport, nil) { link = (attempt.link, pipe) }
+        }
+        exchanges.flush()
+        return try #require(link)
+    }
+
+    /// To an announcement, this is the response of 0.1.0.
+    func respond(on link: Link) {
+        link.pipe.unread += "HTTP/1.1 404 -\r\nRast-Node: 2\r\nContent-Length: 0\r\n\r\n".utf8
+        exchanges.take(link.pipe.event, of: link.number, for: &node.service)
+    }
+
+    func loseAnnouncement() throws {
+        let link = try connect(.announcements, .announce)
+        for _ in 1...15 {
+            exchanges.now += 100_000_000
+            exchanges.expireTimers(for: &node.service)
+        }
+        try #require(link.pipe.hasNodeEnded)
+    }
+}
+
+@Suite struct StaleLinkTests {
+    @Test("an idle connection ends with the failed announcement")
+    func idle() throws {
+        let peer = try PeerPipes()
+        let link = try peer.connect(.appends, .append)
+        peer.respond(on: link)
+        try #require(!link.pipe.hasNodeEnded)
+        try peer.loseAnnouncement()
+        #expect(link.pipe.hasNodeEnded)
+    }
+
+    @Test("a busy one is replaced when the peer is back, unless it has advanced", arguments: [true, false])
+    func busy(advances: Bool) throws {
+        let peer = try PeerPipes()
+        let link = try peer.connect(.appends, .append)
+        try peer.loseAnnouncement()
+        try #require(!link.pipe.hasNodeEnded)
+        if advances { link.pipe.written.removeFirst() }
+        peer.respond(on: try peer.connect(.announcements, .announce))
+        #expect(link.pipe.hasNodeEnded == !advances)
+        if !advances { _ = try peer.connect(.appends, .append) }
+    }
+}

@@ -88,12 +88,8 @@ extension FuzzTarget {
         guard let selector = bytes.first else { return }
         let body = Array(bytes.dropFirst())
         if selector & 1 == 1 {
-            guard let (line, start) = try? CommitLine.read(body.span) else { return }
+            let response = body
             var out: [UInt8] = []
-            line?.encode(into: &out)
-            try expect(out == Array(body[..<start]), "a commit index is decoded, and encoded differently")
-            let response = Array(body[start...])
-            out = []
             let status = ResponseWriter(CommonFields(node: 1), ResponseOptions()).append(
                 forwarded: response.span, to: &out)
             try expect(status != nil || out.isEmpty, "an invalid response is forwarded")
@@ -110,7 +106,8 @@ extension FuzzTarget {
         }
         var again: [UInt8] = []
         read.forwarding.encode(into: &again)
-        try expect(again == Array(body[..<read.request]), "decoded, and encoded differently")
+        let released = again.dropLast(2) + ",\"format\":5}\n".utf8
+        try expect([again[...], released].contains(body[..<read.request]), "encoded differently")
         try feedRequests(Array(body[read.request...]))
     }
 }

@@ -49,8 +49,6 @@ public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvert
     package static var folderVersions: Self { Self(5) }
     /// A leader that reads this format announces each commit at once, whichever format is active.
     package static var announcedCommits: Self { Self(5) }
-    /// The response to a forwarded request carries the leader's commit index.
-    package static var forwardedCommits: Self { Self(5) }
     /// An acknowledgement of entries tells whether the follower has watchers or local reads.
     package static var reportedReaders: Self { Self(5) }
     /// The newest format that this program reads and writes.

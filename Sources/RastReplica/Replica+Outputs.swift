@@ -18,13 +18,6 @@ extension Replica {
         carryOutOutputs()
     }
 
-    /// Commits as far as the leader's last response to a forwarded request allows (rule 32).
-    mutating func followForwardedCommit() {
-        guard let line = forwardedCommit, line.commit > raft.commit else { return }
-        raft.learnCommit(line.commit, in: line.term, into: &outputs)
-        carryOutOutputs()
-    }
-
     mutating func carryOutOutputs() {
         // Carrying out an output may append further ones, which are processed after it.
         guard !outputs.isEmpty, !isCarryingOut else { return }

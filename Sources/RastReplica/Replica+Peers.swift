@@ -70,13 +70,6 @@ extension Replica {
     /// Whether a client could notice that this node learns of a commit late.
     var hasReaders: Bool { progress.keepsEvents || now < readersStayUntil }
 
-    /// The response to a forwarded request has begun with this line. Responses come in the order of their
-    /// requests, so a later one may have an older line.
-    public mutating func receivedCommit(_ line: CommitLine) {
-        if let last = forwardedCommit, (line.term, line.commit) < (last.term, last.commit) { return }
-        forwardedCommit = line
-    }
-
     /// Whether this peer tells its followers of each commit at once, when it leads. Released versions do not.
     public func announcesCommits(_ peer: NodeID) -> Bool {
         contacts.position(of: peer).flatMap { contacts.all[$0].reads } ?? .first >= .announcedCommits

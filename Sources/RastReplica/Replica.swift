@@ -63,8 +63,6 @@ public struct Replica: Sendable {
     var lastLeader: NodeID?
     /// The last heartbeat and the last append of the current leader. Their connections show that it runs.
     public internal(set) var leaderExchanges: (heartbeat: Exchange?, append: Exchange?)
-    /// The highest one in the leader's responses. Its entries may arrive later, on another connection.
-    var forwardedCommit: CommitLine?
     /// Until this time, the last local read counts for ``hasReaders``.
     var readersStayUntil = Instant(nanoseconds: 0)
     var nextExpiry = Instant(nanoseconds: 0)
@@ -188,7 +186,6 @@ public struct Replica: Sendable {
     public mutating func iterationEnded() {
         let reads = waiting.openGroup.take()
         if isRunning {
-            followForwardedCommit()
             if let reads { step(raft.leadership != nil ? .read(reads) : .requestReadIndex(reads)) }
             proposePastLimitsIfDue()
             if !leading.memberChanges.isEmpty { continueMemberChanges() }

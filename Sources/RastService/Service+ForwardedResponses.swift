@@ -17,11 +17,7 @@ struct EarlyResponse {
 extension Service {
     /// The leader has answered `/raft/propose` with status 200. The bytes hold the client's response.
     public mutating func forwarded(_ bytes: ByteSlice, for ticket: SlotToken) {
-        let all = bytes.bytes
-        guard let (line, start) = try? CommitLine.read(all.span.extracting(bytes.range)),
-            let response = ForwardedResponse(ByteSlice(all, bytes.range.dropFirst(start)))
-        else { return notForwarded(ticket, wasSent: true) }
-        if let line { replica.receivedCommit(line) }
+        guard let response = ForwardedResponse(bytes) else { return notForwarded(ticket, wasSent: true) }
         // A node that still lacks a write that it has answered is behind, and must not slow its clients down.
         guard !hasApplied(response), replica.store.revision >= forwardedRevision,
             let leader = state.otherLeader, replica.announcesCommits(leader)

@@ -36,10 +36,9 @@ extension Service {
         // This node's watches may have ended, and would lack the write (rule 43).
         if replica.isClosing { return fail(ticket, .noLeader(.closing)) }
         guard let cluster = replica.cluster else { return notForwarded(ticket, wasSent: false) }
-        var header = ForwardingHeader(
+        let header = ForwardingHeader(
             cluster: cluster, from: node, incarnation: replica.raft.incarnation, to: leader,
             term: replica.raft.term)
-        header.wantsCommit = state.format >= .forwardedCommits
         if forwarding.header != header {
             forwarding = (header, [])
             header.encode(into: &forwarding.line)
@@ -72,11 +71,9 @@ extension Service {
                 refuse(exchange, refusal)
                 return
             }
-            replica.noteClient(on: forwarding.from, needsCommit: !forwarding.wantsCommit)
+            replica.noteClient(on: forwarding.from)
             let request = ByteSlice(bytes, body.range.lowerBound + start..<body.range.upperBound)
-            reply(
-                .forwardedRequest(request, number: exchange.number, wantsCommit: forwarding.wantsCommit),
-                to: exchange.connection)
+            reply(.forwardedRequest(request, number: exchange.number), to: exchange.connection)
         } catch {
             refuse(exchange, .malformed(error.description))
         }
@@ -116,18 +113,25 @@ extension Service {
 }
 
 extension Exchange {
-    /// A peer's request is known by the token of its connection and its number there: the slot has 24 bits,
-    /// the number 8, the generation 32.
-    init(_ connection: SlotToken, number: UInt8) {
+    /// A peer's request is known by the token of its connection and its number there. The slot has 24 bits,
+    /// and the number 16. That leaves the low 24 bits of the generation.
+    init(_ connection: SlotToken, number: UInt16) {
         self.init(
-            UInt64(connection.generation) << 32 | UInt64(number) << 24 | UInt64(connection.slot & 0xFF_FFFF))
+            UInt64(connection.generation) << 40 | UInt64(number) << 24 | UInt64(connection.slot & 0xFF_FFFF))
     }
 
     var connection: SlotToken {
-        SlotToken(slot: UInt32(rawValue & 0xFF_FFFF), generation: UInt32(rawValue >> 32))
+        SlotToken(slot: UInt32(rawValue & 0xFF_FFFF), generation: UInt32(rawValue >> 40))
     }
 
-    var number: UInt8 { UInt8(truncatingIfNeeded: rawValue >> 24) }
+    var number: UInt16 { UInt16(truncatingIfNeeded: rawValue >> 24) }
+}
+
+extension SlotToken {
+    /// Whether the ticket of a reply to a peer names this connection. It has only a part of the generation.
+    public func isSamePeerConnection(as ticket: SlotToken) -> Bool {
+        Exchange(self, number: 0) == Exchange(ticket, number: 0)
+    }
 }
 
 extension PeerRoute {

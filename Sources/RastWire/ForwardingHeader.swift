@@ -4,7 +4,7 @@ internal import RastJSON
 
 /// The first line of a `/raft/propose` body:
 /// ```
-/// {"cluster":"32 hex","from":2,"boot":5,"to":1,"term":7,"format":5}
+/// {"cluster":"32 hex","from":2,"boot":5,"to":1,"term":7}
 /// ```
 /// The client's HTTP request follows it. Every ``Envelope`` begins with the same members.
 public struct ForwardingHeader: Hashable, Sendable {
@@ -13,8 +13,6 @@ public struct ForwardingHeader: Hashable, Sendable {
     public let incarnation: Incarnation
     public let to: NodeID
     public let term: Term
-    /// Whether the response is to begin with a ``CommitLine``. The member `format` says so.
-    public var wantsCommit = false
 
     public init(cluster: ClusterID, from: NodeID, incarnation: Incarnation, to: NodeID, term: Term) {
         self.cluster = cluster
@@ -29,8 +27,9 @@ public struct ForwardingHeader: Hashable, Sendable {
         _ bytes: Span<UInt8>
     ) throws(WireError) -> (forwarding: ForwardingHeader, request: Int) {
         var reader = CanonicalReader(0..<bytes.count)
-        var forwarding = try ForwardingHeader(&reader, in: bytes)
-        forwarding.wantsCommit = reader.accept(",\"format\":5", in: bytes)
+        let forwarding = try ForwardingHeader(&reader, in: bytes)
+        // With this member, 0.4.0 asks for the commit index in the response. It also works without one.
+        _ = reader.accept(",\"format\":5", in: bytes)
         try reader.expect("}\n", in: bytes)
         return (forwarding, reader.position)
     }
@@ -50,7 +49,6 @@ public struct ForwardingHeader: Hashable, Sendable {
         out.append(",\"boot\":", incarnation.rawValue)
         out.append(",\"to\":", to.rawValue)
         out.append(",\"term\":", term.rawValue)
-        if wantsCommit { out.append(literal: ",\"format\":5") }
         out.append(literal: "}\n")
     }
 }

@@ -20,13 +20,13 @@ struct EarlyResponseTests {
     }
 
     /// Writes through the follower. The test plays the connection to the leader.
-    private func write(after line: String = "") throws -> LocalClient {
+    private func write() throws -> LocalClient {
         let (client, direct) = (LocalClient(follower), LocalClient(try #require(cluster.leader)))
         client.send("PUT /kv/a?redirect=no", "1")
         let ticket = try #require(follower.forwardedRequests.last).ticket
         direct.send("PUT /kv/a", "1")
         cluster.run(milliseconds: 10)
-        follower.service.forwarded(ByteSlice(Array(line.utf8) + direct.pipe.written), for: ticket)
+        follower.service.forwarded(ByteSlice(direct.pipe.written), for: ticket)
         follower.settle()
         return client
     }
@@ -39,12 +39,6 @@ struct EarlyResponseTests {
         cluster.run(milliseconds: 20)
         #expect(try client.response()?.status == 201)
         #expect(try client.ask("GET /kv/a?consistency=local").text == "1")
-    }
-
-    @Test("a malformed commit index before the response leaves the outcome of the write unknown")
-    func malformedCommit() throws {
-        let response = try #require(try write(after: "{\"term\":1,\"commit\":}\n").response())
-        #expect(response.text.contains("\"outcome\":\"unknown\""))
     }
 
     @Test("a follower that lags delays one response by a heartbeat, and later ones not at all")

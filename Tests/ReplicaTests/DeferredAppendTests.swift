@@ -248,36 +248,6 @@ import Testing
         #expect(try commits(member, to: 3) == (needsCommit ? [member.replica.raft.commit] : []))
     }
 
-    /// A follower with two entries of term 1, and a leader of term 2 that has confirmed only the first.
-    private func follower() -> Member {
-        var member = Member(2, of: [1, 2, 3])
-        member.request(
-            by: 1, term: 1, append(after: 0, of: 0, [(1, 2)]), lines: lines(from: 1, count: 2, term: 1))
-        member.request(by: 3, term: 2, append(after: 1, of: 1, []))
-        return member
-    }
-
-    @Test("the highest commit index in responses counts for confirmed entries, also for later ones")
-    func forwardedCommit() {
-        var member = follower()
-        for index: UInt64 in [2, 1] {
-            member.replica.receivedCommit(CommitLine(term: Term(2), commit: LogIndex(index)))
-        }
-        member.endIteration()
-        #expect(member.replica.applied == LogIndex(1))
-        member.request(
-            by: 3, term: 2, append(after: 1, of: 1, [(2, 2)]), lines: lines(from: 2, count: 2, term: 2))
-        #expect(member.replica.applied == LogIndex(2))
-    }
-
-    @Test("the commit index in a response of a later term is ignored")
-    func commitOfLaterTerm() {
-        var member = follower()
-        member.replica.receivedCommit(CommitLine(term: Term(3), commit: LogIndex(1)))
-        member.endIteration()
-        #expect(member.replica.applied == .zero)
-    }
-
     @Test("a silent peer of the quorum delays one commit, and then the other peer takes its place")
     func silent() throws {
         var member = leader(fastest: 2)

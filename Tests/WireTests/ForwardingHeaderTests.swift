@@ -25,23 +25,10 @@ import Testing
         #expect(found == forwarding && request == bytes.count)
     }
 
-    @Test("a header of format 5 asks for the commit index")
-    func wantsCommit() throws {
-        var (asking, bytes) = (forwarding, [UInt8]())
-        asking.wantsCommit = true
-        asking.encode(into: &bytes)
-        #expect(String(decoding: bytes, as: UTF8.self) == line.replacing("}", with: #","format":5}"#))
-        #expect(try read(bytes).forwarding == asking)
-    }
-
-    @Test("a response may begin with the commit index, but not with a part of it")
-    func commitLine() throws {
-        let (line, response) = (Array("{\"term\":7,\"commit\":12}\n".utf8), Array("HTTP/1.1 200 OK".utf8))
-        let found = try CommitLine.read((line + response).span)
-        #expect(found.line == CommitLine(term: Term(7), commit: LogIndex(12)))
-        #expect(found.response == line.count)
-        #expect(try CommitLine.read(response.span) == (nil, 0))
-        #expect(throws: WireError.self) { try CommitLine.read(Array(line.dropLast() + response).span) }
+    @Test("the member with which 0.4.0 asks for the commit index is accepted")
+    func releasedHeader() throws {
+        let bytes = Array(line.replacing("}", with: #","format":5}"#).utf8)
+        #expect(try read(bytes) == (forwarding, bytes.count))
     }
 
     @Test("a truncated header is refused, and a changed one never decodes to the original")

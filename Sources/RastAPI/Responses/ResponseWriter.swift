@@ -96,16 +96,14 @@ extension ResponseWriter {
         return status
     }
 
-    /// `200` to a peer's request. `body`, and the line before it, were encoded by Wire.
+    /// `200` to a peer's request. `body` was encoded by Wire.
     @discardableResult
     public func appendPeerResponse(
-        _ body: Span<UInt8>, after line: [UInt8] = [], contentType: StaticString = "application/json",
-        to out: inout [UInt8]
+        _ body: Span<UInt8>, contentType: StaticString = "application/json", to out: inout [UInt8]
     ) -> Int {
         let status = begin(200, "Cache-Control: no-store\r\nContent-Type: ", to: &out, after: contentType)
-        end(bodyBytes: line.count + body.count, to: &out)
+        end(bodyBytes: body.count, to: &out)
         if options.isHead { return status }
-        out.append(bytes: line.span)
         out.append(bytes: body)
         return status
     }

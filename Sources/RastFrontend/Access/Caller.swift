@@ -92,5 +92,5 @@ public protocol PeerProofs: AnyObject {
         responseWith status: Int, _ fields: Fields, in head: Span<UInt8>, body: ArraySlice<UInt8>
     ) -> Bool
     /// Adds the proof to the complete response to the request with this number.
-    func sign(response: inout [UInt8], status: Int, to number: UInt8)
+    func sign(response: inout [UInt8], status: Int, to number: UInt16)
 }

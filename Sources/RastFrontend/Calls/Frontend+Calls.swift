@@ -66,15 +66,14 @@ extension Frontend {
     }
 
     private mutating func deliver(_ reply: ServiceReply) {
-        let id = reply.ticket
         // The client may have left meanwhile.
-        guard calls.isOpen(id) else { return }
+        guard let id = calls.isOpen(reply.ticket) ? reply.ticket : peerConnection(of: reply) else { return }
         switch reply.result {
         case .peerResponse(let body, let number):
             respond(to: PeerRequestID(call: id, number: number), body, contentType: "application/json")
         case .peerRefusal(let refusal, let number): refuse(PeerRequestID(call: id, number: number), refusal)
-        case .forwardedRequest(let request, let number, let wantsCommit):
-            execute(request, for: PeerRequestID(call: id, number: number, wantsCommit: wantsCommit))
+        case .forwardedRequest(let request, let number):
+            execute(request, for: PeerRequestID(call: id, number: number))
         case .leaderResponse(let response):
             if calls.forwarder.leaderResponded(response, id, &calls) { deliver(toAPI: reply.result, id) }
         case .notForwarded(let wasSent, let noLeader):
@@ -90,6 +89,13 @@ extension Frontend {
             answered.append(id)
         } else if calls[id].phase.isPolling {
             connections[token].releaseInput(&calls)
+        }
+    }
+
+    private func peerConnection(of reply: ServiceReply) -> CallID? {
+        switch reply.result {
+        case .peerResponse, .peerRefusal, .forwardedRequest: peerConnection(reply.ticket)
+        default: nil
         }
     }
 

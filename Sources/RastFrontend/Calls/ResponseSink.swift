@@ -95,7 +95,7 @@ struct ResponseSink: ~Copyable {
     }
 
     /// Takes the response to a peer's request. Returns false if there is no such request.
-    mutating func answerPeer(_ number: UInt8, _ response: consuming [UInt8]) -> Bool {
+    mutating func answerPeer(_ number: UInt16, _ response: consuming [UInt8]) -> Bool {
         peerRequests.answer(number, response, to: &buffer)
     }
 

@@ -44,7 +44,7 @@ extension Frontend {
         }
         markAsPeer(id, token)
         let certificate = caller?.session == nil ? caller?.peerCertificate?.certificate : nil
-        let number = calls[id].sink.peerRequests.add()
+        let number = calls[id].sink.peerRequests.add(bytes: body.count)
         calls[id].phase.submit()
         submitting.append(id)
         let operation = ServiceOperation.peer(call, body: body, number: number, certificate)
@@ -58,6 +58,14 @@ extension Frontend {
         if identity.isOnMainThread { newPeers.append(token) }
     }
 
+    /// The open connection of a peer with this ticket, of which the service keeps only a part.
+    func peerConnection(_ ticket: SlotToken) -> CallID? {
+        let slot = Int(ticket.slot)
+        guard slot < calls.calls.limit, calls.calls.isTaken(slot) else { return nil }
+        let id = calls.calls.token(at: slot)
+        return id.isSamePeerConnection(as: ticket) && calls.isOpen(id) ? id : nil
+    }
+
     // Responses -------------------------------------------------------------------------------------------
 
     /// Answers a peer's request with `200`.
@@ -65,13 +73,8 @@ extension Frontend {
         var response: [UInt8] = []
         // With space for a proof, so that a large body is not copied once more.
         response.reserveCapacity(320 + body.count)
-        calls.scratch.removeAll(keepingCapacity: true)
-        if request.wantsCommit {
-            CommitLine(term: Term(calls.service.term), commit: calls.service.commit).encode(
-                into: &calls.scratch)
-        }
         ResponseWriter(calls.responses.commonFields, ResponseOptions()).appendPeerResponse(
-            body.span, after: calls.scratch, contentType: contentType, to: &response)
+            body.span, contentType: contentType, to: &response)
         complete(request, status: 200, response)
     }
 
@@ -84,10 +87,11 @@ extension Frontend {
     private mutating func complete(_ request: PeerRequestID, status: Int, _ response: consuming [UInt8]) {
         let id = request.call
         guard calls.isOpen(id), let token = calls[id].connection else { return }
-        let (wasFull, count) = (calls[id].sink.peerRequests.isFull, response.count)
+        let (wasFull, held) = (calls[id].sink.peerRequests.isFull, calls[id].sink.peerRequests.bytesHeld)
+        let isLarge = response.count > BufferPool.bufferBytes
         calls[id].caller?.session?.sign(response: &response, status: status, to: request.number)
         guard calls[id].sink.answerPeer(request.number, response) else { return }
-        if count > BufferPool.bufferBytes { calls.updateMemory(id) }
+        if isLarge || calls[id].sink.peerRequests.bytesHeld != held { calls.updateMemory(id) }
         calls.flushLater(id)
         if calls[id].sink.peerRequests.isEmpty {
             if connections[token].hasEnded { calls[id].sink.closesWhenSent = true }
@@ -130,9 +134,7 @@ extension Frontend {
             guard let origin = calls[id].origin else { continue }
             let response = calls[id].sink.buffer.bytes
             calls.close(id)
-            respond(
-                to: origin, response,
-                contentType: origin.wantsCommit ? "application/x-ndjson" : "application/http")
+            respond(to: origin, response, contentType: "application/http")
         }
         calls.schedule.forwardedResponses.removeAll(keepingCapacity: true)
     }

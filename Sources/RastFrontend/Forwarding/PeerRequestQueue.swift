@@ -5,51 +5,59 @@ internal import RastIO
 /// A request of a peer: the call of its connection, and its number there.
 struct PeerRequestID {
     let call: CallID
-    let number: UInt8
-    /// Whether its response begins with the commit index (rule 32).
-    var wantsCommit = false
+    let number: UInt16
 }
 
 /// The requests of one peer's connection that are under way.
 struct PeerRequestQueue {
-    /// The numbers of all requests under way differ from each other, and from that of the next one.
-    static let countMax = Int(UInt8.max)
-    /// Complete responses; nil where one is still to come.
-    private var responses: Deque<[UInt8]?> = []
-    private var first: UInt8 = 0
-    /// The memory of large responses that wait for earlier ones.
-    private(set) var bytesHeld = 0
+    /// The most requests of one connection. With round trips of 40 ms, that allows 100,000 a second.
+    static let countMax = 4_096
+    /// Beyond this many requests, a further one is only read while all have less than ``requestBytesMax``.
+    private static let largeCountMax = 255
+    private static let requestBytesMax = 8 << 20
 
-    var isEmpty: Bool { responses.isEmpty }
-    var isFull: Bool { responses.count >= Self.countMax }
+    /// A response is nil while it is still to come.
+    private var requests: Deque<(bytes: Int, response: [UInt8]?)> = []
+    private var first: UInt16 = 0
+    private var requestBytes = 0
+    private var responseBytes = 0
+
+    var isEmpty: Bool { requests.isEmpty }
+    var isFull: Bool {
+        requests.count >= (requestBytes < Self.requestBytesMax ? Self.countMax : Self.largeCountMax)
+    }
+    /// The memory of the responses that wait for earlier ones.
+    var bytesHeld: Int { BufferPool.excess(responseBytes) }
 
     /// Whether all earlier requests are answered.
-    func isFirst(_ number: UInt8) -> Bool { number == first }
+    func isFirst(_ number: UInt16) -> Bool { number == first }
 
     /// Whether no later request waits for this one.
-    func isLast(_ number: UInt8) -> Bool { Int(number &- first) == responses.count - 1 }
+    func isLast(_ number: UInt16) -> Bool { Int(number &- first) == requests.count - 1 }
 
-    /// Adds a request, and returns its number.
-    mutating func add() -> UInt8 {
-        responses.append(nil)
-        return first &+ UInt8(truncatingIfNeeded: responses.count - 1)
+    /// Adds a request of this size, and returns its number.
+    mutating func add(bytes: Int) -> UInt16 {
+        requests.append((bytes, nil))
+        requestBytes += bytes
+        return first &+ UInt16(truncatingIfNeeded: requests.count - 1)
     }
 
     /// Takes a complete response, and appends to `out` those that have no unanswered request before them.
     /// Returns false if there is no such request.
-    mutating func answer(_ number: UInt8, _ response: consuming [UInt8], to out: inout SendBuffer) -> Bool {
+    mutating func answer(_ number: UInt16, _ response: consuming [UInt8], to out: inout SendBuffer) -> Bool {
         let index = Int(number &- first)
-        guard index < responses.count, responses[index] == nil else { return false }
-        if response.count > BufferPool.bufferBytes { bytesHeld += response.count }
-        responses[index] = response
-        while let next = responses.first, let response = next {
+        guard index < requests.count, requests[index].response == nil else { return false }
+        responseBytes += response.count
+        requests[index].response = response
+        while let next = requests.first, let response = next.response {
             if response.count > BufferPool.bufferBytes {
-                bytesHeld -= response.count
                 out.append(response, 0..<response.count)
             } else {
                 out.bytes.append(contentsOf: response)
             }
-            responses.removeFirst()
+            requestBytes -= next.bytes
+            responseBytes -= response.count
+            requests.removeFirst()
             first &+= 1
         }
         return true

@@ -50,8 +50,8 @@ extension PeerExchanges {
 
 extension Frontend {
     /// Whether further requests can come. A connection that its peer has ended stays until all are answered.
-    fileprivate func mayReceive(on id: CallID) -> Bool {
-        guard calls.isOpen(id), let token = calls[id].connection else { return false }
+    fileprivate func mayReceive(on ticket: SlotToken) -> Bool {
+        guard let id = peerConnection(ticket), let token = calls[id].connection else { return false }
         return !connections[token].hasEnded
     }
 }

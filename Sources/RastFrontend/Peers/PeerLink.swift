@@ -109,7 +109,7 @@ struct PeerLink: ~Copyable {
     /// lost, and clients get an error.
     private static let unsentBytesMax = 8 << 20
     /// Each client has a request of its own, while one of the replica serves many.
-    private var flightsMax: Int { purpose == .forwarding ? 4_096 : 256 }
+    private var flightsMax: Int { purpose == .forwarding ? PeerRequestQueue.countMax : 256 }
     /// Requests are written until this many bytes are ready to be sent together.
     private static let togetherBytesMax = 64 << 10
 

@@ -109,12 +109,12 @@ package final class PeerSession: PeerProofs, @unchecked Sendable {
 
     /// Adds the proof to a complete response. Responses are made in any order, so `number` names the request:
     /// the low bits of its place on the connection.
-    package func sign(response: inout [UInt8], status: Int, to number: UInt8) {
+    package func sign(response: inout [UInt8], status: Int, to number: UInt16) {
         guard let end = response.indices.first(where: { response[$0...].starts(with: "\r\n\r\n".utf8) })
         else {
             return
         }
-        let age = UInt8(truncatingIfNeeded: requestCount) &- number
+        let age = UInt16(truncatingIfNeeded: requestCount) &- number
         let proof = proof(
             .response(status: status), number: requestCount &- UInt64(age),
             [response[(end + 4)...]])

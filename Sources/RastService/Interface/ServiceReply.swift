@@ -70,10 +70,10 @@ public enum ServiceResult: Sendable {
     indirect case notForwarded(wasSent: Bool, NoLeader)
 
     /// The response to a peer's request, the given one on its connection.
-    case peerResponse([UInt8], number: UInt8)
-    indirect case peerRefusal(Refusal, number: UInt8)
+    case peerResponse([UInt8], number: UInt16)
+    indirect case peerRefusal(Refusal, number: UInt16)
     /// A peer has forwarded this request of its client, as HTTP: it is to be executed as one of this node's.
-    case forwardedRequest(ByteSlice, number: UInt8, wantsCommit: Bool)
+    case forwardedRequest(ByteSlice, number: UInt16)
 
     /// From these sizes on, another thread writes the response, and so the result is pinned.
     public static let largeBytes = 64 << 10

@@ -65,7 +65,7 @@ public enum ServiceOperation: Sendable {
 
     /// A request of a peer, the given one on its connection; answered by `.peerResponse`, `.peerRefusal` or
     /// `.forwardedRequest`, now or later. The certificate is given if it is the sender's only proof.
-    case peer(PeerCall, body: ByteSlice, number: UInt8, (any VerifiedCertificate)?)
+    case peer(PeerCall, body: ByteSlice, number: UInt16, (any VerifiedCertificate)?)
 }
 
 /// A rare write.

@@ -18,7 +18,7 @@ struct SimulatedLink {
 /// A peer's request that has arrived on a connection.
 struct PeerRequestNumber: Hashable {
     let connection: SlotToken
-    let number: UInt8
+    let number: UInt16
 }
 
 extension SimulatedNetwork {

@@ -230,13 +230,6 @@ final class Machine {
             else { continue }
             site.fail("promptness: n\(number) acknowledges revision \(revision), and lacks it")
         }
-        // Each response says how far the entries are committed.
-        guard process.service.state.format >= .forwardedCommits, !process.service.hasWaitingRequests,
-            !process.service.hasAppliedOwnWrites, !process.replica.hasUnappliedEntries,
-            let leader = site.machines.compactMap(\.process).first(where: \.leads),
-            process.replica.raft.log.lastIndex >= leader.replica.raft.commit
-        else { return }
-        site.fail("promptness: n\(number) has a forwarded write and its response, and waits for the commit")
     }
 
     private func tick(at moment: UInt64) {

@@ -374,9 +374,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     case sleepsThroughBatch
     /// A follower answers a forwarded write before it has applied it (rule 32).
     case respondsBeforeApplying
-    /// A follower ignores the commit index in the response to a forwarded request (rule 32).
-    case forwardedCommitIgnored
-    /// A follower takes that index for entries that no append of this term has verified (rule 16).
+    /// A follower takes a commit index for entries that no append of this term has verified (rule 16).
     case forwardedCommitUnverified
     /// A peer that refuses connections still counts as reachable (rule 16).
     case endedPeerReachable

@@ -2392,6 +2392,7 @@ components:
         replaces: { type: integer, format: int64, description: The member that is removed when this one becomes a voter. }
         started: { type: boolean, description: '`false` if the member was added and has never answered.' }
         format: { type: integer, format: int64, description: The newest format that the member reads. }
+        leaderPriority: { type: integer, minimum: 0, description: 'The member''s `--leader-priority`, if it is known and not 1.' }
     Members:
       type: object
       required: [members]

@@ -42,7 +42,7 @@ struct LocalTestCluster {
     }
 
     /// Has the leader send each entry and each commit index at once, as in a quiet cluster (rule 32).
-    func addReaders() { for member in members { member.service.replica.noteLocalRead(namesRevision: true) } }
+    func addReaders() { for member in members { member.service.replica.noteLocalRead() } }
 
     /// Advances the time until a leader has begun its term.
     mutating func elect() throws {

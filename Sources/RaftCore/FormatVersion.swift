@@ -51,6 +51,10 @@ public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvert
     package static var announcedCommits: Self { Self(5) }
     /// An acknowledgement of entries tells whether the follower has watchers or local reads.
     package static var reportedReaders: Self { Self(5) }
+    /// A node's report has its priority as leader, and its limit for the store.
+    package static var leaderPriorities: Self { Self(6) }
+    /// A node that reads this format takes several chunks at a time, whichever format is active.
+    package static var pipelinedChunks: Self { Self(6) }
     /// The newest format that this program reads and writes.
     @inlinable public static var newest: Self { Self(6) }
 }

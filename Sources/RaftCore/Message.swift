@@ -53,8 +53,8 @@ public struct Message: Hashable, Sendable {
         /// The receiver's log does not have the entry `after`. `hint` is the last entry at which the logs may
         /// match.
         case rejected(after: LogIndex, hint: EntryID)
-        /// A heartbeat, which is a read round too (thesis §6.4). `commit` is at most the index that this peer
-        /// has acknowledged.
+        /// A heartbeat, which is a read round too (thesis §6.4). `commit` counts only as far as the
+        /// receiver's log is known to match.
         case heartbeat(commit: LogIndex, round: UInt64)
         /// The response to a heartbeat. `isFull`: the receiver's disk has no space for new proposals.
         case heard(round: UInt64, isFull: Bool = false)

@@ -48,6 +48,9 @@ public struct PeerProgress: Hashable, Sendable {
     /// Whether the peer's disk is full, as last reported in this term.
     public internal(set) var isFull: Bool?
     var catchUp: CatchUpRound
+    /// The time until entries are acknowledged, and until a round of heartbeats is answered.
+    var appendDelay = DelayMeter()
+    var roundTrip = DelayMeter()
     /// This incarnation was readmitted after a loss of data. Everything that earlier ones said is void.
     var isReadmitted = false
     /// The peer's disk went back in time, so its incarnations no longer increase. The leader accepts another

@@ -60,7 +60,7 @@ extension Raft {
         }
         let through = append.after.index + append.count
         verified = max(verified, through)
-        advanceCommit(to: min(append.commit, verified), into: &out)
+        followCommit(append.commit, into: &out)
         if votingStatus == .corrupted, append.recoveryIncarnation == incarnation {
             recoveryIndex = append.recoveryIndex
         }
@@ -154,13 +154,6 @@ extension Raft {
         answer(.rejected(after: after.index, hint: hint), to: message, exchange, into: &out)
     }
 
-    /// Whether this node follows a leader that needs no sync of it to commit, or to send further appends.
-    /// A transfer of leadership to this node does wait for that sync.
-    package var mayDelaySync: Bool {
-        leadership == nil && leader != nil && commit == log.lastIndex
-            && 2 * acknowledgements.count <= settings.appendsInFlightMax
-    }
-
     /// Responds to the appends whose entries are now durable, in the order in which they arrived.
     mutating func answerDurable(into out: inout [RaftOutput]) {
         // These entries may restore the vote of a node that lost its data. It persists its restored voting
@@ -192,7 +185,7 @@ extension Raft {
     ) {
         if joinTerm(of: message, leader: message.from, into: &out), leadership == nil {
             noteContact(leader: message.from, into: &out)
-            advanceCommit(to: min(commit, verified), into: &out)
+            followCommit(commit, into: &out)
         }
         // A node that lost its data may have voted for another leader. Until it is readmitted, its responses
         // must not confirm this one.

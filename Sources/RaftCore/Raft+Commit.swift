@@ -10,14 +10,9 @@ extension Raft {
         answerDurable(into: &out)
     }
 
-    /// Whether this node leads, and the end of its write would neither commit an entry nor begin a batch.
-    package var waitsForPeers: Bool {
-        leadership != nil && submitted == log.lastIndex && quorumIndex(ownDisk: submitted) <= commit
-    }
-
     /// The highest index that is durable on a majority. This node counts by its own disk, and peers by their
     /// acknowledgements.
-    private func quorumIndex(ownDisk durable: LogIndex) -> LogIndex {
+    private func quorumIndex() -> LogIndex {
         guard let peers = leadership?.peers else { return .zero }
         func match(_ voter: NodeID) -> LogIndex {
             if voter == id { return durable }
@@ -30,7 +25,7 @@ extension Raft {
     /// An entry of an earlier term is never committed by counting replicas, only by a later entry (§5.4.2).
     mutating func maybeCommit(into out: inout [RaftOutput]) {
         guard let leadership else { return }
-        let index = quorumIndex(ownDisk: durable)
+        let index = quorumIndex()
         guard index >= leadership.firstIndex else { return }
         advanceCommit(to: index, into: &out)
     }
@@ -48,7 +43,7 @@ extension Raft {
         maybeRecover(into: &out)
     }
 
-    /// Sends a heartbeat to each chosen peer that holds committed entries, and was not told so yet.
+    /// Sends a heartbeat to each chosen peer that was sent committed entries, and was not told so yet.
     ///
     /// Without this call, a follower learns of a commit with the next append or regular heartbeat. Call it
     /// after ``RaftInput/iterationEnded``, whose appends may carry the commit index already.
@@ -56,17 +51,18 @@ extension Raft {
         to isChosen: (NodeID) -> Bool = { _ in true }, into out: inout [RaftOutput]
     ) {
         for at in 0..<(leadership?.peers.count ?? 0) {
-            guard let peer = leadership?.peers[at], peer.announcedCommit < min(commit, peer.match),
+            guard let peer = leadership?.peers[at], peer.announcedCommit < min(commit, peer.next.previous),
                 isChosen(peer.id)
             else { continue }
             sendHeartbeat(at, into: &out)
         }
     }
 
-    /// A node in this term has reported its commit index. It counts as far as the log is known to match.
-    package mutating func learnCommit(_ index: LogIndex, in term: Term, into out: inout [RaftOutput]) {
-        guard term == self.term, leadership == nil else { return }
-        advanceCommit(to: min(index, verified), into: &out)
+    /// This term's leader has reported its commit index. It counts as far as the log is known to match, and
+    /// need not be durable here (thesis §10.2.1).
+    mutating func followCommit(_ index: LogIndex, into out: inout [RaftOutput]) {
+        leaderCommit = max(leaderCommit, index)
+        advanceCommit(to: min(leaderCommit, verified), into: &out)
     }
 
     /// Periodic work of a leader: heartbeats, check-quorum (thesis §6.2), unanswered appends, transfers that
@@ -89,12 +85,17 @@ extension Raft {
             }
         }
         tickMembership(into: &out)
-        if leadership.lacksDiskSpace { tickDiskSpace(into: &out) }
-        abandonUnanswered()
+        if leadership.lacksDiskSpace {
+            updateDiskSpace()
+            if diskSpace != .plenty { _ = handOverIfDue(into: &out) }
+        }
+        retryUnanswered(into: &out)
         if now >= leadership.nextHeartbeat { startRound(into: &out) }
     }
 
-    private mutating func abandonUnanswered() {
+    /// A peer that answers heartbeats may only wait for its disk. It gets an empty append, and rejects that
+    /// if entries were lost.
+    private mutating func retryUnanswered(into out: inout [RaftOutput]) {
         guard let leadership else { return }
         for at in leadership.peers.indices {
             let peer = leadership.peers[at]
@@ -103,7 +104,15 @@ extension Raft {
             let isUnanswered =
                 peer.appendsInFlight > 0 || peer.state == .pipeline && peer.match.next < peer.next
             guard isUnanswered, now - peer.inFlightSince > settings.electionTimeout else { continue }
-            abandonAppends(to: peer.id)
+            guard peer.state == .pipeline, isHeard(peer.id), let term = log.term(at: peer.next.previous)
+            else {
+                abandonAppends(to: peer.id)
+                continue
+            }
+            let last = EntryID(term: term, index: peer.next.previous)
+            sendAppend(at, after: last, through: last.index, into: &out)
+            self.leadership?.peers[at].appendsInFlight = max(1, peer.appendsInFlight)
+            self.leadership?.peers[at].inFlightSince = now
         }
     }
 }

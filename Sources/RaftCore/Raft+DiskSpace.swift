@@ -1,4 +1,4 @@
-// Full disks (rule 13): a full member refuses entries and reports it, and a full leader transfers leadership.
+// Full disks (rule 13): a full member refuses entries, and reports it to its leader.
 
 /// The free disk space of a member.
 ///
@@ -46,20 +46,6 @@ extension Raft {
         return leadership.peers[at].isFull
     }
 
-    /// A full leader transfers leadership to a voter that is not full. It does so only if a majority has disk
-    /// space, because writes would fail otherwise.
-    mutating func tickDiskSpace(into out: inout [RaftOutput]) {
-        updateDiskSpace()
-        guard diskSpace != .plenty, let leadership, leadership.transfer == nil,
-            now >= leadership.nextTransferAt,
-            commit >= leadership.firstIndex,
-            membership.isQuorum(where: { $0 != id && isDiskFull(of: $0) != true }),
-            let target = successor(where: { $0.isFull == false })
-        else { return }
-        self.leadership?.nextTransferAt = now + settings.transferRetryTime
-        beginTransfer(to: target, into: &out)
-    }
-
     /// The peer's disk is full. The leader retries at the heartbeat interval with an empty append. Entries
     /// that the peer holds still count.
     mutating func receiveFull(_ message: Message, _ last: EntryID, into out: inout [RaftOutput]) {
@@ -85,7 +71,7 @@ extension Raft {
         _ append: Message.Append, _ message: Message, _ exchange: Exchange, into out: inout [RaftOutput]
     ) {
         verified = max(verified, log.agreement(after: append.after.index, with: append.runs))
-        advanceCommit(to: min(append.commit, verified), into: &out)
+        followCommit(append.commit, into: &out)
         if votingStatus == .corrupted, append.recoveryIncarnation == incarnation {
             recoveryIndex = append.recoveryIndex
         }

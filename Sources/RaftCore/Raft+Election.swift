@@ -8,6 +8,9 @@ struct Election: Hashable, Sendable {
     var granted: [NodeID]
     /// Set in a pre-vote that follows the end of the leader, and not a timeout.
     var succession: Succession?
+    /// In a pre-vote after an election without a result: the votes of that election. A slow disk may still
+    /// complete them.
+    var earlierVotes: [NodeID]?
 }
 
 extension Raft {
@@ -18,11 +21,12 @@ extension Raft {
         electionDeadline = now + Interval(nanoseconds: drawn)
     }
 
-    /// The time of the next campaign, unless a leader is heard before; nil for a leader.
+    /// The time of the next campaign, unless a leader is heard before. Nil for a leader, and while the
+    /// term or the vote waits for the disk.
     ///
     /// A tick is due at this time. A later tick may be caused by a rival's pre-vote, and then both campaign.
     package var campaignDeadline: Instant? {
-        leadership == nil ? max(electionDeadline, campaignsFrom) : nil
+        leadership == nil && isHardStateDurable ? max(electionDeadline, campaignsFrom) : nil
     }
 
     var mayCampaign: Bool {
@@ -43,8 +47,6 @@ extension Raft {
     /// The election timeout has passed without a leader.
     mutating func campaign(into out: inout [RaftOutput]) {
         drawElectionDeadline()
-        // The candidate's vote for itself is not durable yet, so it has not sent any request.
-        if let election, !election.isPreVote, durableHardStateCount < hardState.count { return }
         startPreVote(nil, into: &out)
     }
 
@@ -55,7 +57,9 @@ extension Raft {
         }
         failReads(into: &out)
         leader = nil
-        election = Election(isPreVote: true, isTransfer: false, granted: [id], succession: succession)
+        election = Election(
+            isPreVote: true, isTransfer: false, granted: [id], succession: succession,
+            earlierVotes: role == .candidate ? election?.granted : election?.earlierVotes)
         announce(into: &out)
         for peer in voters where peer != id { requestPreVote(from: peer, into: &out) }
         maybeWin(into: &out)
@@ -94,6 +98,13 @@ extension Raft {
     mutating func receivePreVote(
         _ message: Message, _ last: EntryID, _ exchange: Exchange, into out: inout [RaftOutput]
     ) {
+        guard isHardStateDurable else {
+            // An election waits for this disk, and another one would have to wait again.
+            let refusal = Message(
+                from: id, to: message.from, incarnation: incarnation, term: durableTerm,
+                body: .preVoted(granted: false))
+            return out.append(.answer(exchange, refusal))
+        }
         if message.term > term { compete(with: message.from, last, into: &out) }
         let grants =
             votingStatus == .healthy && !isSticky && message.term > term && last >= log.last
@@ -147,8 +158,12 @@ extension Raft {
     }
 
     mutating func receiveVoted(_ message: Message, _ granted: Bool, into out: inout [RaftOutput]) {
-        guard joinTerm(of: message, into: &out), granted, election?.isPreVote == false else { return }
-        count(message.from, into: &out)
+        guard joinTerm(of: message, into: &out), granted else { return }
+        if role == .candidate { return count(message.from, into: &out) }
+        guard var votes = election?.earlierVotes, !votes.contains(message.from) else { return }
+        votes.append(message.from)
+        election?.earlierVotes = votes
+        if membership.isQuorum(where: votes.contains) { becomeLeader(into: &out) }
     }
 
     private mutating func count(_ voter: NodeID, into out: inout [RaftOutput]) {
@@ -159,8 +174,8 @@ extension Raft {
 
     /// A majority has granted its votes. This node's own vote counts only when it is durable.
     mutating func maybeWin(into out: inout [RaftOutput]) {
-        guard let election, durableHardStateCount == hardState.count,
-            membership.isQuorum(where: election.granted.contains), !awaitsRivals
+        guard let election, isHardStateDurable, membership.isQuorum(where: election.granted.contains),
+            !awaitsRivals
         else { return }
         if election.isPreVote {
             startElection(isTransfer: false, into: &out)

@@ -22,15 +22,15 @@ struct ReadRounds: Sendable {
     /// The last round that was sent, and the last one that a quorum has answered.
     var sent: UInt64 = 0
     var confirmed: UInt64 = 0
+    var sentAt = Instant(nanoseconds: 0)
     /// The time at which the round in progress goes to the peers that it has left out.
     var deadline: Instant?
 }
 
 /// The facts that decide whether a round for reads includes a peer.
 struct PeerHeartbeats: Hashable, Sendable {
-    /// The round and the commit index of the last heartbeat to the peer; nil if the index must be sent again.
+    /// The round of the last heartbeat to the peer.
     var round: UInt64 = 0
-    var commit: LogIndex?
     /// The peer's answer was among those that confirmed the last round.
     var isInQuorum = false
 }
@@ -64,10 +64,13 @@ extension Raft {
     }
 
     /// Starts a round for the reads that arrived since the last one. Reads gather while a round is in
-    /// progress.
+    /// progress, unless that is slow.
     mutating func maybeStartRound(into out: inout [RaftOutput]) {
+        if let nextReadRoundDeadline, now >= nextReadRoundDeadline, !isRoundConfirmed {
+            return startRound(into: &out)
+        }
         if let readRoundDeadline, now >= readRoundDeadline { sendRound(toAll: true, into: &out) }
-        guard isReadRoundDue else { return }
+        guard needsReadRound, isRoundConfirmed else { return }
         guard let timeout = settings.readRoundTimeout, isLastQuorumValid else {
             return startRound(into: &out)
         }
@@ -78,10 +81,17 @@ extension Raft {
         maybeFinishRound(into: &out)
     }
 
-    private var isReadRoundDue: Bool {
+    private var needsReadRound: Bool {
         guard let leadership else { return false }
-        return leadership.rounds.inRound < leadership.rounds.waiting.count
-            && leadership.rounds.sent == leadership.rounds.confirmed && commit >= leadership.firstIndex
+        return leadership.rounds.inRound < leadership.rounds.waiting.count && commit >= leadership.firstIndex
+    }
+
+    private var isRoundConfirmed: Bool { leadership?.rounds.sent == leadership?.rounds.confirmed }
+
+    /// The time at which waiting reads get a round beside the one in progress.
+    var nextReadRoundDeadline: Instant? {
+        guard let overlap = settings.overlapTime, needsReadRound else { return nil }
+        return leadership.map { $0.rounds.sentAt + overlap }
     }
 
     /// Whether the members that confirmed the last round are a quorum of the present configuration.
@@ -117,7 +127,7 @@ extension Raft {
     private mutating func openRound() {
         guard var rounds = leadership?.rounds, let firstIndex = leadership?.firstIndex else { return }
         leadership?.rounds.waiting = []
-        rounds.sent += 1
+        (rounds.sent, rounds.sentAt) = (rounds.sent + 1, now)
         if commit >= firstIndex {
             for at in rounds.inRound..<rounds.waiting.count {
                 rounds.waiting[at].index = commit
@@ -134,18 +144,15 @@ extension Raft {
         if toAll { leadership?.rounds.deadline = nil }
         for at in (leadership?.peers ?? []).indices {
             guard let peer = leadership?.peers[at], peer.heartbeats.round < round else { continue }
-            // A new commit index is always sent: the peer's own reads and watches may wait for it.
-            let isNew = peer.heartbeats.commit != min(commit, peer.match)
-            if toAll || peer.heartbeats.isInQuorum || isNew { sendHeartbeat(at, into: &out) }
+            if toAll || peer.heartbeats.isInQuorum { sendHeartbeat(at, into: &out) }
         }
     }
 
-    /// Sends the current round to one peer, with the commit index as far as that peer holds the log.
+    /// Sends the current round to one peer, with the commit index as far as that peer was sent the log.
     mutating func sendHeartbeat(_ at: Int, into out: inout [RaftOutput]) {
         guard let round = leadership?.rounds.sent, let peer = leadership?.peers[at] else { return }
-        let known = min(commit, peer.match)
+        let known = min(commit, peer.next.previous)
         leadership?.peers[at].heartbeats.round = round
-        leadership?.peers[at].heartbeats.commit = known
         leadership?.peers[at].announcedCommit = max(peer.announcedCommit, known)
         send(.heartbeat(commit: known, round: round), to: peer.id, into: &out)
     }
@@ -226,7 +233,10 @@ extension Raft {
     // A follower's read -------------------------------------------------------------------------------------
 
     mutating func requestReadIndex(_ read: ReadID, into out: inout [RaftOutput]) {
-        guard let leader, leader != id, readIndexRequests.count < settings.readsMax else {
+        // The request confirms the leader, as the response to a heartbeat does.
+        guard let leader, leader != id, votingStatus != .lostData(until: nil),
+            readIndexRequests.count < settings.readsMax
+        else {
             out.append(.unreadable(read))
             return
         }
@@ -257,13 +267,24 @@ extension Raft {
             answer(.readIndexed(requestID: requestID, index: .zero), to: message, exchange, into: &out)
             return
         }
-        // The read needs the commit index, and the last heartbeat with it may be lost.
-        if let at = leadership.position(of: message.from) {
-            self.leadership?.peers[at].heartbeats.commit = nil
+        if commit >= leadership.firstIndex, confirmsLeader(message) {
+            return answer(
+                .readIndexed(requestID: requestID, index: commit), to: message, exchange, into: &out)
         }
         self.leadership?.rounds.waiting.append(
             ReadRounds.PendingRead(
                 requester: .peer(exchange, message, requestID: requestID), index: .zero, round: 0))
+    }
+
+    /// Whether a follower's request replaces the round for its own reads (rule 15).
+    ///
+    /// The follower was in this term after they had arrived, and so is this leader. If the two are a quorum,
+    /// no later leader was elected before then.
+    private func confirmsLeader(_ request: Message) -> Bool {
+        guard let peer = leadership?.peers.first(where: { $0.id == request.from }),
+            peer.incarnation == request.incarnation, peer.match >= peer.recoveryIndex, !peer.isRolledBack
+        else { return false }
+        return membership.isQuorum { $0 == id || $0 == request.from }
     }
 
     /// A response counts only if its id belongs to a pending request, and its term is this node's.
@@ -274,6 +295,7 @@ extension Raft {
             let at = readIndexRequests.firstIndex(where: { $0.number == requestID })
         else { return }
         let read = readIndexRequests.remove(at: at).id
+        followCommit(index, into: &out)
         out.append(index > .zero ? .readable(read, index) : .unreadable(read))
     }
 }

@@ -20,7 +20,7 @@ public struct LeaderState: Sendable {
     var rounds = ReadRounds()
     /// The disk of this leader, or those of too many members, have no space for new proposals.
     var lacksDiskSpace = false
-    var nextTransferAt = Instant(nanoseconds: 0)
+    var choice = LeaderChoice()
 
     struct Transfer: Hashable, Sendable {
         let to: NodeID
@@ -59,7 +59,7 @@ extension Raft {
         tickLeader(into: &out)
     }
 
-    private mutating func append(_ count: UInt64, into out: inout [RaftOutput]) {
+    mutating func append(_ count: UInt64, into out: inout [RaftOutput]) {
         let first = log.lastIndex.next
         log.append(count, of: term)
         out.append(.appended(first: first, count: count, term: term))
@@ -79,15 +79,22 @@ extension Raft {
 
     /// Submits new entries to the disk. From then on they may be sent to peers.
     ///
-    /// A leader has one write in progress at a time. Entries that arrive meanwhile form the next batch, so
-    /// batches grow with the load.
+    /// A leader's entries gather until its last batch is durable or committed, so batches grow with the load.
     mutating func submitToDisk(into out: inout [RaftOutput]) {
         guard submitted < log.lastIndex else { return }
         // During a leadership transfer the leader does not wait, because its stalled disk may be the reason.
-        guard leadership == nil || leadership?.transfer != nil || writes.isEmpty else { return }
-        submitted = log.lastIndex
+        if leadership != nil, leadership?.transfer == nil, !writes.isEmpty {
+            guard let batchDeadline, commit >= submitted || now >= batchDeadline else { return }
+        }
+        (submitted, submittedAt) = (log.lastIndex, now)
         let write = writes.add(through: submitted, in: term)
         out.append(.persist(write, through: log.last))
+    }
+
+    /// The time at which a leader's next batch begins beside the last one; nil if it waits for the disk.
+    var batchDeadline: Instant? {
+        guard submitted < log.lastIndex, leadership != nil, !isDiskBehind else { return nil }
+        return settings.overlapTime.map { submittedAt + $0 }
     }
 
     /// Offers each peer the entries that it was not sent yet.
@@ -137,7 +144,7 @@ extension Raft {
         offer(at, into: &out)
     }
 
-    private mutating func sendAppend(
+    mutating func sendAppend(
         _ at: Int, after: EntryID, through: LogIndex, into out: inout [RaftOutput]
     ) {
         guard let peer = leadership?.peers[at] else { return }
@@ -225,6 +232,8 @@ extension Raft {
         progress.matchRejections = 0
         progress.match = max(progress.match, match)
         progress.next = max(progress.next, progress.match.next)
+        // Responses to earlier appends may be lost.
+        if progress.next == match.next { progress.appendsInFlight = 0 }
         if progress.match >= progress.catchUp.goal {
             let isShort = now - progress.catchUp.since <= settings.electionTimeout
             progress.catchUp = PeerProgress.CatchUpRound(

@@ -17,6 +17,7 @@ extension Raft {
         }
         election = nil
         self.leader = leader
+        if let leader { handovers.noteLeader(leader, at: now) }
         announce(into: &out)
     }
 
@@ -31,31 +32,37 @@ extension Raft {
     mutating func enter(_ term: Term, voteFor vote: NodeID?, into out: inout [RaftOutput]) {
         changeHardState(term: term, vote: vote, into: &out)
         verified = .zero
+        leaderCommit = .zero
         recoveryIndex = .zero
         leaderContradictions = LeaderContradictions()
         rejectAcknowledgements(after: .zero, into: &out)
     }
 
+    var isHardStateDurable: Bool { durableHardStateCount == hardState.count }
+
     mutating func changeHardState(term: Term, vote: NodeID?, into out: inout [RaftOutput]) {
+        if isHardStateDurable { hardStateChangedAt = now }
         hardState = HardState(term: term, vote: vote, count: hardState.count + 1)
         out.append(.persistVote(hardState))
     }
 
     mutating func persistedVote(_ state: HardState, into out: inout [RaftOutput]) {
+        if isHardStateDurable { return }
         durableHardStateCount = max(durableHardStateCount, min(state.count, hardState.count))
-        guard durableHardStateCount == hardState.count else { return }
+        durableTerm = max(durableTerm, min(state.term, term))
+        guard isHardStateDurable else { return }
         out.append(contentsOf: heldMessages)
         heldMessages.removeAll(keepingCapacity: true)
-        guard let election else { return }
-        // The candidate's requests are sent only now. So the time for their responses starts here, not when
-        // the vote was submitted to the disk.
-        if !election.isPreVote { drawElectionDeadline() }
+        // The time of the disk is no part of the election timeout (rule 17). A candidate's requests leave
+        // only now, and its voters' disks probably take as long as its own.
+        if role == .candidate { drawElectionDeadline() }
+        electionDeadline = electionDeadline + (now - hardStateChangedAt)
         maybeWin(into: &out)
     }
 
     /// Sends a message now, or when this node's term and vote are durable.
     mutating func emit(_ output: RaftOutput, into out: inout [RaftOutput]) {
-        if durableHardStateCount == hardState.count {
+        if isHardStateDurable {
             out.append(output)
         } else if heldMessages.count < settings.heldMessagesMax {
             heldMessages.append(output)

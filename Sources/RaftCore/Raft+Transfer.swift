@@ -22,17 +22,24 @@ extension Raft {
         beginTransfer(to: target, into: &out)
     }
 
-    /// The most up-to-date voter among the active peers.
-    func successor(where isGood: (PeerProgress) -> Bool = { _ in true }) -> NodeID? {
-        var best: PeerProgress?
-        for peer in leadership?.peers ?? [] where membership.voters.contains(peer.id) && isHeard(peer.id) {
-            if isGood(peer), peer.match >= best?.match ?? .zero { best = peer }
+    /// The best leader among the active voters, and among equals the most up-to-date one.
+    func successor() -> NodeID? { successors.max { $0.rank < $1.rank }?.id }
+
+    /// The active voters, the one with the highest id first.
+    package var successors: [(id: NodeID, rank: (LeaderFitness, LogIndex, Instant))] {
+        let limit = slowDiskTime
+        return (leadership?.peers ?? []).reversed().compactMap { peer in
+            guard membership.voters.contains(peer.id), isHeard(peer.id) else { return nil }
+            return (peer.id, (fitness(of: peer, slowFrom: limit), peer.match, peer.lastHeard))
         }
-        return best?.id
     }
 
     mutating func beginTransfer(to target: NodeID, into out: inout [RaftOutput]) {
-        leadership?.transfer = LeaderState.Transfer(to: target, deadline: now + settings.electionTimeout)
+        // The target syncs the last entries, and then its vote.
+        let diskTime = leadership?.peers.first { $0.id == target && isHeard(target) }?.appendDelay.last
+        let patience = 4 * min(diskTime?.nanoseconds ?? 0, 2 * settings.electionTimeout.nanoseconds)
+        leadership?.transfer = LeaderState.Transfer(
+            to: target, deadline: now + settings.electionTimeout + Interval(nanoseconds: patience))
         maybeSendTimeoutNow(into: &out)
     }
 

@@ -35,7 +35,7 @@ public struct Raft: Sendable {
     /// settings.electionTimeout = .milliseconds(4 * Raft.Settings.defaultElectionTimeout.milliseconds)
     /// settings.appendsInFlightMax = 4 * Raft.Settings.defaultAppendsInFlightMax
     /// settings.transferRetryTime = .milliseconds(8_000)
-    /// settings.readRoundTimeout = .milliseconds(100)
+    /// (settings.readRoundTimeout, settings.overlapTime) = (.milliseconds(100), .milliseconds(5))
     /// (settings.readsMax, settings.heldMessagesMax) = (1_000, 256)
     /// ```
     public struct Settings: Sendable {
@@ -57,13 +57,16 @@ public struct Raft: Sendable {
         public var appendsInFlightMax = defaultAppendsInFlightMax
         /// The maximum number of messages that wait for a durable term or vote.
         public var heldMessagesMax = 1024
-        /// The time between a full leader's attempts to transfer leadership.
+        /// The least time between a leader's own attempts to transfer leadership.
         public var transferRetryTime: Interval = .milliseconds(2_000)
         /// The maximum number of pending reads.
         public var readsMax = 100_000
         /// If set, a round for reads goes only to the quorum that answered the last round first, and after
         /// this time to the other peers. The caller must then end an iteration at ``Raft/readRoundDeadline``.
         public var readRoundTimeout: Interval?
+        /// If set, new entries and reads wait at most this long for the batch or the round before them. The
+        /// caller must then end an iteration at ``Raft/nextDeadline``, and accept several writes at a time.
+        public var overlapTime: Interval?
         /// The defaults, which suit a local network.
         public init(id: NodeID) { self.id = id }
     }
@@ -117,6 +120,9 @@ public struct Raft: Sendable {
     public internal(set) var hardState: HardState
     /// The number of its changes that are durable.
     var durableHardStateCount: UInt64
+    var durableTerm: Term
+    /// When the oldest change was made that is not durable yet.
+    var hardStateChangedAt = Instant(nanoseconds: 0)
     /// The terms of all entries, durable or not.
     public internal(set) var log: LogShape
     /// Every entry that is now in the log up to here is durable. Invariant: durable ≤ submitted ≤ last.
@@ -124,12 +130,18 @@ public struct Raft: Sendable {
     /// All entries up to here were submitted to the disk, and may be sent to peers.
     var submitted: LogIndex
     var writes = WriteQueue()
+    /// When entries were last submitted.
+    var submittedAt = Instant(nanoseconds: 0)
+    /// Backpressure: the caller holds so many unsynced bytes that a leader's next batch waits for its disk.
+    package var isDiskBehind = false
 
     // Volatile state.
     /// The highest entry known to be committed. Invariant: commit ≤ last.
     public internal(set) var commit: LogIndex
     /// The last entry verified by an append of this term. Heartbeats commit at most up to here (rule 16).
     var verified: LogIndex = .zero
+    /// The highest commit index in a message of this term's leader. It may overtake its entries.
+    var leaderCommit: LogIndex = .zero
     /// Appends of this term's leader that contradicted committed entries, since it last sent a new entry.
     var leaderContradictions = LeaderContradictions()
     /// A corrupted node is healthy again when it holds this term's log up to here. Zero if unknown.
@@ -148,6 +160,7 @@ public struct Raft: Sendable {
     var election: Election?
     /// Set while this member leads.
     public internal(set) var leadership: LeaderState?
+    var handovers = HandoverHistory()
     /// Messages that wait for a durable term or vote.
     var heldMessages: [RaftOutput] = []
     /// Accepted appends whose entries are not durable yet.
@@ -196,7 +209,7 @@ public struct Raft: Sendable {
         self.hardState =
             log.lastTerm > hardState.term
             ? HardState(term: log.lastTerm, vote: nil, count: hardState.count + 1) : hardState
-        durableHardStateCount = hardState.count
+        (durableHardStateCount, durableTerm) = (hardState.count, hardState.term)
         self.log = log
         durable = log.lastIndex
         submitted = log.lastIndex
@@ -215,6 +228,22 @@ public struct Raft: Sendable {
         if leadership != nil { return .leader }
         guard let election else { return .follower }
         return election.isPreVote ? .preCandidate : .candidate
+    }
+
+    /// The time at which the next iteration is due, unless an event comes earlier.
+    ///
+    /// ```swift
+    /// let sleepTime = raft.nextDeadline - raft.now
+    /// ```
+    public var nextDeadline: Instant {
+        var deadline = leadership?.nextHeartbeat ?? now + settings.heartbeat
+        func include(_ moment: Instant?) { deadline = min(deadline, moment ?? deadline) }
+        include(campaignDeadline)
+        include(successionDeadline)
+        include(batchDeadline)
+        include(readRoundDeadline)
+        include(nextReadRoundDeadline)
+        return deadline
     }
 
     /// Processes one input, and appends the resulting outputs.
@@ -254,7 +283,10 @@ public struct Raft: Sendable {
         let isFirst = self.now.nanoseconds == 0
         self.now = max(now, self.now)
         if isFirst { drawElectionDeadline() }
-        if isFirst, durableHardStateCount < hardState.count { out.append(.persistVote(hardState)) }
+        if isFirst, !isHardStateDurable {
+            hardStateChangedAt = self.now
+            out.append(.persistVote(hardState))
+        }
         expireReadIndexRequests(into: &out)
         if leadership != nil {
             tickLeader(into: &out)
@@ -296,5 +328,6 @@ public struct Raft: Sendable {
         replicate(into: &out)
         maybeSendTimeoutNow(into: &out)
         maybeStartRound(into: &out)
+        measureDelays()
     }
 }

@@ -20,6 +20,7 @@ public struct NodeStatus: Sendable {
         public let lag: UInt64?
         /// Milliseconds, as the JSON number is written.
         public let roundTrip: String?
+        public let leaderPriority: UInt64
 
         public init?(_ member: JSONValue) {
             guard let id = member["id"]?.number else { return nil }
@@ -36,6 +37,7 @@ public struct NodeStatus: Sendable {
             let isUnknown = isHealthy == false && member["matchIndex"]?.number == 0
             lag = isUnknown ? nil : member["lag"]?.number
             roundTrip = member["rttMs"]?.digits
+            leaderPriority = member["leaderPriority"]?.number ?? 1
         }
 
         /// The members in a response of `/status` or `/cluster/members`.

@@ -76,6 +76,7 @@ public struct Shutdown {
         requestedAt = now
         switch stage {
         case .running:
+            service.beginLeaving()
             // A transfer that a client has requested has its time first.
             nextTransferAt = service.isTransferring ? now + electionTimeout : now
             let asked = "asked to stop (signal \(signal))"

@@ -27,13 +27,11 @@ extension Journal {
     /// - Parameters:
     ///   - now: the current time.
     ///   - commit: the highest index known to be committed. `append` has received all entries up to it.
-    ///   - spacing: a small batch waits until this time has passed since the last one with entries began.
     ///   - operations: receives the disk operations.
     public mutating func iterationEnded(
-        now: Instant, commit: LogIndex, spacing: Interval? = nil, into operations: inout [DiskOperation]
+        now: Instant, commit: LogIndex, into operations: inout [DiskOperation]
     ) {
         batches.commit = max(batches.commit, commit)
-        batches.nextAt = nil
         guard isStarted, failure == nil else { return }
         replaceKeptLog(into: &operations)
         guard files.active != nil else {
@@ -41,14 +39,7 @@ extension Journal {
             return
         }
         if !pendingWrites.isEmpty {
-            if let spacing, let last = batches.lastAt, now < last + spacing,
-                pendingWrites.reduce(0, { $0 + $1.bytes }) < settings.largeBatchBytes
-            {
-                batches.nextAt = last + spacing
-            } else if batches.inFlight < settings.batchesInFlightMax {
-                batches.lastAt = now
-                writePending(into: &operations)
-            }
+            if batches.inFlight < settings.batchesInFlightMax { writePending(into: &operations) }
         } else if batches.inFlight == 0, isEmptyBatchDue {
             let since = batches.idleSince ?? now
             batches.idleSince = since
@@ -61,19 +52,10 @@ extension Journal {
     /// The latest time for the next call of `iterationEnded`.
     public var wakeAt: Instant? {
         guard isStarted, failure == nil, shutdown == .none else { return nil }
-        if let time = batches.nextAt { return time }
         if let idleSince = batches.idleSince { return idleSince + settings.idleBeforeEmptyBatch }
         if case .at(let time) = space.preparation { return time }
         if case .until(let time) = files.pool.demand, !files.pool.spares.isEmpty { return time }
         return nil
-    }
-
-    /// Whether the disk writes a batch, and nothing else waits for the disk.
-    public var writesOneBatch: Bool {
-        guard pendingWrites.isEmpty, shutdown == .none, queue.operations.count == 1,
-            case .batch = queue.operations[0].milestone
-        else { return false }
-        return true
     }
 
     /// Whether a batch with entries is not yet recorded as durable.

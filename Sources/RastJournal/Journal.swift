@@ -109,10 +109,6 @@ public struct Journal: Sendable {
         var inFlight = 0
         /// The time since which no batch has been in flight; nil if an empty batch is not due.
         var idleSince: Instant?
-        /// When the last batch with entries began.
-        var lastAt: Instant?
-        /// When the next one begins; nil unless entries wait for that time.
-        var nextAt: Instant?
     }
 
     /// One call of `append` that waits for its batch.

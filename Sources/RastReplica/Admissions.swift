@@ -35,7 +35,7 @@ struct Admissions: Sendable {
 
     mutating func refuse(_ hello: Hello, at now: Instant) {
         // One node is reported at a time.
-        if let refused, now - refused.until <= .milliseconds(2_000) {
+        if let refused, now - refused.until <= ReplicaTimes.refusedAdmission {
             if refused.hello.incarnation == hello.incarnation { self.refused?.until = now }
         } else {
             refused = (hello, now, now)

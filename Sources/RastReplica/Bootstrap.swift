@@ -120,7 +120,7 @@ struct Bootstrap: Sendable {
 extension Replica {
     /// Sends a `Hello` every 250 ms to each peer whose state is not known yet.
     mutating func sendHellos() {
-        bootstrap.nextHelloAt = now + .milliseconds(250)
+        bootstrap.nextHelloAt = now + ReplicaTimes.greeting
         if isFounding, now < identity.listensUntil {
             bootstrap.nextHelloAt = min(bootstrap.nextHelloAt, identity.listensUntil)
         }

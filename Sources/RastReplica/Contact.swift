@@ -62,7 +62,7 @@ public struct Contact: Sendable {
     mutating func ask(_ own: NodeReport, at now: Instant, _ out: inout [Effect]) {
         guard nextAskAt <= now else { return }
         let isKnown = unansweredSince == nil && (isFirstRelease || report?.cluster != nil)
-        nextAskAt = now + .milliseconds(isKnown ? 1_000 : 250)
+        nextAskAt = now + (isKnown ? ReplicaTimes.announcement : ReplicaTimes.greeting)
         unansweredSince = unansweredSince ?? now
         out.append(.send(PeerRequest(to: id, channel: .announcements, route: .announce, head: own.encoded)))
     }

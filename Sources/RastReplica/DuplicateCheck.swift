@@ -13,9 +13,6 @@ struct DuplicateCheck: Sendable {
     /// The address of the member that this node is a copy of. It stays when that member stops: a copy lacks
     /// its later votes and entries.
     fileprivate(set) var originalURL: String?
-
-    /// How long the former address is asked after a move. Machines may be stopped while they are cloned.
-    fileprivate static let probeTime = Interval.milliseconds(600_000)
 }
 
 extension Replica {
@@ -38,7 +35,7 @@ extension Replica {
 
     mutating func updateFormerAddress() {
         if let url = identity.duplicates.originalURL ?? formerURL, url != identity.duplicates.clearedURL {
-            identity.duplicates.probeEnds = now + DuplicateCheck.probeTime
+            identity.duplicates.probeEnds = now + ReplicaTimes.formerAddress
             if contacts.formerAddress?.peerURL != url {
                 contacts.formerAddress = Contact(.formerAddress, named: url)
             }
@@ -58,7 +55,7 @@ extension Replica {
         guard let url = contacts.formerAddress?.peerURL else { return }
         if noteIfDuplicate(report) {
             contacts.formerAddress?.answered(with: report)
-            identity.duplicates.probeEnds = now + DuplicateCheck.probeTime
+            identity.duplicates.probeEnds = now + ReplicaTimes.formerAddress
             // The other node may know of a move that this log still lacks. Then that node stops.
             let hasMoved = report.members?.roster[settings.node]?.urls.peer == settings.urls.peer
             let hasPeers = latestMembership.all.count > 1
@@ -86,7 +83,7 @@ extension Replica {
 
     /// The URL that another running process with this node's identity advertises.
     var duplicateURL: String? {
-        identity.duplicates.other.flatMap { now - $0.heardAt <= NodeIdentity.callerTimeout ? $0.url : nil }
+        identity.duplicates.other.flatMap { now - $0.heardAt <= ReplicaTimes.callerTimeout ? $0.url : nil }
     }
 
     /// The reason why a request of consensus is refused, if its sender or this node may be a copy.

@@ -179,8 +179,8 @@ public enum OperatorEvent: Hashable, Sendable {
     case setsDataAside(leader: NodeID, commit: LogIndex)
     /// This node has no data while a peer has a history, or it lost its term and vote.
     case lostData
-    /// On the leader: the disk has completed no write for a while, so leadership is transferred.
-    case diskStalls
+    /// On the leader: another voter should lead (rule 45).
+    case handsOver(Handover)
     /// On the leader: whether the disks of a majority are full, while this node's is not.
     case majorityDiskFull(Bool)
     /// The store has reached the next warning level of its memory limit.

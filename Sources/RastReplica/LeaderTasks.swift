@@ -5,7 +5,9 @@ internal import RastWire
 
 /// The work of a leader besides consensus.
 struct LeaderTasks: Sendable {
-    var appends = DeferredAppends()
+    var replication = ReplicationPolicy()
+    /// When the leader next checks whether another voter should lead.
+    var nextReview = Instant(nanoseconds: 0)
     /// Blocks that were read from disk for a peer, until they are sent.
     var loadedBlocks: [(peer: NodeID, block: EntryBlock)] = []
     var snapshots = OutgoingSnapshots()

@@ -19,9 +19,6 @@ struct LeaseDeadlines: Sendable {
         }
     }
 
-    /// The time after which a lease that cannot expire yet is checked again.
-    private static let retryTime: Interval = .milliseconds(10)
-
     private var leaseTimes: [UInt64: LeaseTime] = [:]
     /// Leases by the time of their next check. A keepalive does not move the queue entry; the lease is queued
     /// again at that time.
@@ -84,7 +81,7 @@ struct LeaseDeadlines: Sendable {
     }
 
     /// Moves expired leases to `due`, the earliest first. Leases in `waiting` stay, and are checked again
-    /// after `retryTime`. Each queue entry takes one of `checks`.
+    /// after a moment. Each queue entry takes one of `checks`.
     mutating func takeDue(
         _ now: Instant, except waiting: Set<UInt64>, checks: inout Int, into due: inout [UInt64]
     ) {
@@ -100,7 +97,7 @@ struct LeaseDeadlines: Sendable {
                 due.append(first.lease)
                 continue
             }
-            let next = known.deadline > now ? known.deadline : now + Self.retryTime
+            let next = known.deadline > now ? known.deadline : now + ReplicaTimes.leaseRetry
             leaseTimes[first.lease]?.queued = next
             queue.insert(QueueEntry(at: next, lease: first.lease))
         }

@@ -38,9 +38,6 @@ extension Replica {
 }
 
 extension MemberSurvey {
-    /// A learner is behind if it has not reached an earlier end of the leader's log for this long.
-    private static let catchUpTimeMax = Interval.milliseconds(10_000)
-
     fileprivate func warnings(about members: Membership) -> [MemberWarning] {
         var warnings = members.all.compactMap { warning(about: $0, in: members) }
         let count = members.voters.count
@@ -92,7 +89,7 @@ extension MemberSurvey {
                 command: "rast members \(action) \(id)" + (members.isVoter(id) ? " --url URL" : ""))
         }
         guard !members.isVoter(id), raft.leadership != nil,
-            let since = contacts[id]?.lag?.since, now - since > Self.catchUpTimeMax
+            let since = contacts[id]?.lag?.since, now - since > ReplicaTimes.catchUpWarning
         else { return nil }
         return MemberWarning(
             "learner_behind", id,

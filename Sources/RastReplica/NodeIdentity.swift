@@ -53,12 +53,9 @@ struct NodeIdentity: Sendable {
     /// Until then, a node asks the URLs of `--join` even if it has a leader.
     private(set) var probesUntil = Instant(nanoseconds: .max)
 
-    /// Members call each other every second.
-    static let callerTimeout = Interval.milliseconds(3_000)
-
     mutating func start(at now: Instant, electionTimeout: Interval) {
         checkEnds = now + electionTimeout + electionTimeout
-        probesUntil = now + .milliseconds(10_000)
+        probesUntil = now + ReplicaTimes.joinProbes
         // Members call again within their longest back-off and a heartbeat. A first election takes as long.
         let backOff = Replica.Options.backOffMax(electionTimeout: electionTimeout)
         listensUntil = now + Interval(nanoseconds: backOff.nanoseconds / 5 * 9)
@@ -79,8 +76,8 @@ struct NodeIdentity: Sendable {
 
     mutating func forgetCaller(at now: Instant, in own: ClusterID?) {
         guard let calledAt = caller?.calledAt else { return }
-        if now - calledAt > Self.callerTimeout || caller?.id == own { caller = nil }
-        if now - (caller?.leaderCalledAt ?? now) > Self.callerTimeout { caller?.leaderCalledAt = nil }
+        if now - calledAt > ReplicaTimes.callerTimeout || caller?.id == own { caller = nil }
+        if now - (caller?.leaderCalledAt ?? now) > ReplicaTimes.callerTimeout { caller?.leaderCalledAt = nil }
     }
 
     /// The cluster that contradicts this node's disk, and whether it keeps this node from serving.

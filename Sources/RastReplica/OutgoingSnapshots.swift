@@ -9,8 +9,14 @@ struct OutgoingSnapshots: Sendable {
         let snapshot: StoredSnapshot
         /// The number of bytes that the peer has reported to hold.
         var offset: UInt64 = 0
-        /// When the chunk was requested that is being read or sent. Only one is in progress at a time.
-        var chunkRequestedAt: Instant?
+        /// The end of the chunks that were requested. Those after `offset` are in flight.
+        var requested: UInt64 = 0
+        /// When the last chunk was requested, or the peer last advanced.
+        var activeAt: Instant
+        /// The offset of the chunk that is being read. One at a time keeps them in order.
+        var loading: UInt64?
+        /// The peer has taken the last chunk that it answered. Until then, only one is in flight.
+        var isAdvancing = false
         /// Whether the peer was sent the whole file once.
         var wasFullySent = false
         /// Whether the peer's last response asked for the first chunk, for example because its disk is full.
@@ -21,10 +27,16 @@ struct OutgoingSnapshots: Sendable {
         var lastAnswer: Instant
 
         /// For a peer that is silent for longer, the snapshot's file need not be kept.
-        func isResponsive(at now: Instant) -> Bool { now - lastAnswer <= .milliseconds(10_000) }
+        func isResponsive(at now: Instant) -> Bool { now - lastAnswer <= ReplicaTimes.snapshotReceiver }
+
+        /// Gives the chunks in flight up. The next one asks for the peer's position.
+        mutating func rewind() { (requested, loading, isAdvancing) = (offset, nil, false) }
     }
 
     private var transfers: [OutgoingTransfer] = []
+
+    /// With chunks of 1 MiB, a link of 40 ms carries the maximum rate.
+    static let chunksInFlightMax = 4
 
     var isEmpty: Bool { transfers.isEmpty }
 
@@ -39,7 +51,8 @@ struct OutgoingSnapshots: Sendable {
         // After a lost connection, the transfer continues, unless the snapshot is outdated.
         transfers.removeAll { $0.peer == peer && $0.snapshot != snapshot && !$0.isResponsive(at: now) }
         if sends(to: peer) { return }
-        transfers.append(OutgoingTransfer(peer: peer, snapshot: snapshot, resumeAt: now, lastAnswer: now))
+        transfers.append(
+            OutgoingTransfer(peer: peer, snapshot: snapshot, activeAt: now, resumeAt: now, lastAnswer: now))
         out.append(.report(.sendsSnapshot(snapshot.id, to: peer)))
     }
 
@@ -47,27 +60,39 @@ struct OutgoingSnapshots: Sendable {
     mutating func keep(where isNeeded: (NodeID) -> Bool) { transfers.removeAll { !isNeeded($0.peer) } }
 
     /// Requests the next chunk for each peer whose time has come.
-    mutating func requestChunks(at now: Instant, _ settings: Replica.Options, _ out: inout [Effect]) {
-        // A response may be lost without notice. After this time the chunk is sent again, and the peer
-        // reports its position.
+    mutating func requestChunks(
+        at now: Instant, _ contacts: ContactList, _ settings: Replica.Options, _ out: inout [Effect]
+    ) {
+        // A response may be lost without notice. After this time a chunk is sent again, and the peer reports
+        // its position.
         let timeout = Interval(nanoseconds: 4 * settings.electionTimeout.nanoseconds)
-        for (at, one) in transfers.enumerated() where one.resumeAt <= now {
-            if let requestedAt = one.chunkRequestedAt, now - requestedAt <= timeout { continue }
-            let (chunkBytes, bytes) = (UInt64(settings.chunkBytes), one.snapshot.bytes)
+        let chunkBytes = UInt64(settings.chunkBytes)
+        for at in transfers.indices where transfers[at].resumeAt <= now {
+            if now - transfers[at].activeAt > timeout { transfers[at].rewind() }
+            var one = transfers[at]
+            let isPipelined = one.isAdvancing && contacts[one.peer]?.reads ?? .first >= .pipelinedChunks
+            let (bytes, window) = (one.snapshot.bytes, UInt64(Self.chunksInFlightMax) * chunkBytes)
+            let fits = isPipelined && one.requested < bytes && one.requested - one.offset < window
+            guard one.loading == nil, one.requested == one.offset || fits else { continue }
             // A peer that has the whole file, but has not reported the installation, gets the last chunk
             // again. It may have received chunks of another size from an earlier leader.
-            let offset = one.offset < bytes ? one.offset : bytes - min(chunkBytes, bytes)
-            transfers[at].chunkRequestedAt = now
-            let count = Int(min(chunkBytes, bytes - offset))
-            out.append(.loadChunk(one.snapshot.id, offset: offset, count: count, for: one.peer))
+            let offset = one.requested < bytes ? one.requested : bytes - min(chunkBytes, bytes)
+            let count = min(chunkBytes, bytes - offset)
+            (one.requested, one.loading, one.activeAt) = (one.requested + count, offset, now)
+            // The pause counts from the chunk's scheduled time, because loop iterations may be far apart. At
+            // most one heartbeat interval is made up for.
+            let earliest = now.nanoseconds - min(now.nanoseconds, settings.heartbeat.nanoseconds)
+            let pause = chunkBytes * 1_000_000_000 / settings.snapshotBytesPerSecond
+            one.resumeAt = Instant(nanoseconds: max(one.resumeAt.nanoseconds, earliest) + pause)
+            transfers[at] = one
+            out.append(.loadChunk(one.snapshot.id, offset: offset, count: Int(count), for: one.peer))
         }
     }
 
     /// The snapshot of a chunk that was read. Nil if it is late, perhaps of a longer one of the same entry.
     mutating func loaded(_ id: EntryID, offset: UInt64, count: UInt64, for peer: NodeID) -> StoredSnapshot? {
-        guard let at = position(of: id, to: peer), transfers[at].chunkRequestedAt != nil,
-            offset < transfers[at].snapshot.bytes
-        else { return nil }
+        guard let at = position(of: id, to: peer), transfers[at].loading == offset else { return nil }
+        transfers[at].loading = nil
         if offset + count == transfers[at].snapshot.bytes { transfers[at].wasFullySent = true }
         return transfers[at].snapshot
     }
@@ -83,20 +108,15 @@ struct OutgoingSnapshots: Sendable {
             transfers.remove(at: at)
             return isInstalled
         }
-        if next == one.snapshot.bytes {
-            // The peer verifies the file before it installs it.
-            one.resumeAt = now + settings.electionTimeout
-        } else if next > one.offset {
-            // The pause counts from the chunk's scheduled time, not from its response, because loop
-            // iterations may be far apart. At most one heartbeat interval is made up for.
-            let earliest = now.nanoseconds - min(now.nanoseconds, settings.heartbeat.nanoseconds)
-            let pause = UInt64(settings.chunkBytes) * 1_000_000_000 / settings.snapshotBytesPerSecond
-            one.resumeAt = Instant(nanoseconds: max(one.resumeAt.nanoseconds, earliest) + pause)
+        let hasAdvanced = next > one.offset && next < one.snapshot.bytes
+        (one.offset, one.lastAnswer, one.hasStartedOver) = (min(next, one.snapshot.bytes), now, next == 0)
+        if hasAdvanced {
+            (one.requested, one.activeAt, one.isAdvancing) = (max(one.requested, next), now, true)
         } else {
-            one.resumeAt = now + settings.heartbeat
+            one.rewind()
+            // The peer verifies the whole file before it installs it.
+            one.resumeAt = now + (next == one.snapshot.bytes ? settings.electionTimeout : settings.heartbeat)
         }
-        (one.chunkRequestedAt, one.lastAnswer, one.hasStartedOver) = (nil, now, next == 0)
-        one.offset = min(next, one.snapshot.bytes)
         transfers[at] = one
         return true
     }
@@ -104,7 +124,8 @@ struct OutgoingSnapshots: Sendable {
     /// The connection to that peer broke. The next chunk asks for the peer's position.
     mutating func abandonChunk(to peer: NodeID, until moment: Instant) {
         guard let at = transfers.firstIndex(where: { $0.peer == peer }) else { return }
-        (transfers[at].chunkRequestedAt, transfers[at].resumeAt) = (nil, moment)
+        transfers[at].rewind()
+        transfers[at].resumeAt = moment
     }
 
     private func position(of id: EntryID, to peer: NodeID) -> Int? {
@@ -144,6 +165,6 @@ extension Replica {
         }
         if leading.snapshots.isEmpty { return }
         leading.snapshots.keep { [raft] in raft.needsSnapshot($0) || diverged.contains($0) }
-        leading.snapshots.requestChunks(at: now, settings, &effects)
+        leading.snapshots.requestChunks(at: now, contacts, settings, &effects)
     }
 }

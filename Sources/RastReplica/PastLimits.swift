@@ -45,11 +45,6 @@ public struct PastLimits: Sendable {
 }
 
 extension Replica {
-    /// The time for which `/status` warns of displaced versions.
-    private static let displacedWarningTime = Interval.milliseconds(600_000)
-    /// A voter that is silent for longer is not restarting, so writes need the disks of the others.
-    private static let absenceTime = Interval.milliseconds(30_000)
-
     /// Reports the space that this node's files may take: their present size, and the free space beyond
     /// `--disk-reserve`.
     public mutating func diskCapacity(_ bytes: UInt64) {
@@ -83,7 +78,8 @@ extension Replica {
     private var majorityDiskBytes: Int {
         let voters = raft.membership.voters
         let present = voters.filter { id in
-            id == settings.node || raft.progress(of: id).map { now - $0.lastHeard < Self.absenceTime } ?? true
+            id == settings.node
+                || raft.progress(of: id).map { now - $0.lastHeard < ReplicaTimes.absence } ?? true
         }
         let sizes = (present.count > voters.count / 2 ? present : voters)
             .map { pastReport(of: $0)?.diskBytes ?? PastLimits.unlimited }.sorted(by: >)
@@ -92,7 +88,7 @@ extension Replica {
 
     /// Called once a second, after a measurement of the disk, and when this node becomes the leader.
     mutating func reviewPastLimits() {
-        past.nextReview = now + .milliseconds(1_000)
+        past.nextReview = now + ReplicaTimes.pastReview
         let versions = logFormat >= .folderVersions ? majorityVersionBytes : settings.versionBytesMax
         let space = majorityDiskBytes
         past.fit(versions, settings.store, into: space)
@@ -178,7 +174,7 @@ extension Replica {
     }
 
     private func displacedWarning(isLimitedByDisks: Bool) -> MemberWarning? {
-        guard let at = past.displaced.at, now - at < Self.displacedWarningTime,
+        guard let at = past.displaced.at, now - at < ReplicaTimes.droppedVersionsWarning,
             let bytesMax = store.versions.summary?.bytesMax, bytesMax > 0 || settings.versionBytesMax > 0
         else { return nil }
         let remedy = isLimitedByDisks ? "free some disk space" : "raise --versions-bytes"

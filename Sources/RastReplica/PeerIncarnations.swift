@@ -24,7 +24,6 @@ struct PeerIncarnations: Sendable {
 
     /// Late messages of an ended process cause fewer overlaps, in less time.
     private static let overlapsMin = 3
-    private static let overlapTimeMin = Interval.milliseconds(1_500)
     private static let rivalsMax = 4
 
     func isCopy(_ incarnation: Incarnation) -> Bool {
@@ -33,7 +32,7 @@ struct PeerIncarnations: Sendable {
 
     /// The URL that a copy advertises, while it keeps calling.
     func copyURL(at now: Instant) -> String? {
-        rivals.first { $0.isCopy && now - $0.lastCallAt <= NodeIdentity.callerTimeout }?.url
+        rivals.first { $0.isCopy && now - $0.lastCallAt <= ReplicaTimes.callerTimeout }?.url
     }
 
     mutating func noteCall(_ request: NodeReport, at now: Instant) {
@@ -43,7 +42,7 @@ struct PeerIncarnations: Sendable {
             return
         }
         if rivals.count == Self.rivalsMax {
-            rivals.removeAll { now - $0.lastCallAt > NodeIdentity.callerTimeout }
+            rivals.removeAll { now - $0.lastCallAt > ReplicaTimes.callerTimeout }
         }
         guard rivals.count < Self.rivalsMax else { return }
         rivals.append(
@@ -64,7 +63,8 @@ struct PeerIncarnations: Sendable {
             rivals[at].hasNewCall = false
             rivals[at].overlaps += 1
             rivals[at].isCopy =
-                rivals[at].overlaps >= Self.overlapsMin && now - rivals[at].firstCallAt >= Self.overlapTimeMin
+                rivals[at].overlaps >= Self.overlapsMin
+                && now - rivals[at].firstCallAt >= ReplicaTimes.copyOverlap
         }
     }
 

@@ -124,7 +124,7 @@ extension Replica {
 
     /// Sends `announce` to each contact once a second, and more often while it is unknown, silent or empty.
     mutating func announce() {
-        contacts.nextRoundAt = now + .milliseconds(250)
+        contacts.nextRoundAt = now + ReplicaTimes.greeting
         updateContacts()
         updateIdentity()
         guard settings.newestFormat > .first else { return }
@@ -168,6 +168,9 @@ extension Replica {
         if isSameCluster, min(format, request.reads) >= .folderVersions { response.past = ownPastReport }
         if isSameCluster, min(format, request.reads) >= .alarmReports {
             response.alarms = alarms(of: settings.node)
+        }
+        if isSameCluster, min(format, request.reads) >= .leaderPriorities {
+            response.leadership = ownLeadershipReport
         }
         if !isSameCluster, request.cluster != nil, request.reads >= .alarmReports, isRestored {
             response.restoredLogEnd = raft.log.lastIndex

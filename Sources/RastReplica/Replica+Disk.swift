@@ -20,8 +20,6 @@ public struct DiskCondition: Sendable {
     /// The revision before which this leader has dropped the history for space, until the host has logged it.
     public var droppedHistory: Revision?
     var hasFailed = false
-    /// The time since which the disk has pending writes and has completed none.
-    var busySince: Instant?
 
     /// The maximum size of a batch without its entries: its header and padding.
     static let headBytes: UInt64 = 8 << 10
@@ -41,7 +39,6 @@ extension Replica {
     }
 
     public mutating func persisted(_ write: WriteID) {
-        disk.busySince = nil
         step(.persisted(write))
         if incomingSnapshot != nil { finishInstalling(write) }
     }

@@ -98,7 +98,7 @@ extension Replica {
             (disk.storeBytesWhenFull, disk.deleted) = (bytes, (store.revision, now))
             return
         }
-        guard now - deleted.at >= Self.historyGraceTime, nextSnapshot.inProgress == nil else { return }
+        guard now - deleted.at >= ReplicaTimes.historyGrace, nextSnapshot.inProgress == nil else { return }
         let hasVersions = store.versions.bytes >= Self.snapshotWorthBytes
         guard hasVersions || store.history.memoryBytes >= Self.snapshotWorthBytes,
             usableFormat >= .pastRevisions
@@ -113,9 +113,6 @@ extension Replica {
         }
         (disk.deleted, disk.droppedHistory) = (nil, deleted.through)
     }
-
-    /// The time in which watchers receive the deletes, and snapshots may free enough space.
-    private static let historyGraceTime = Interval.milliseconds(3_000)
 
     /// Whether this node may propose a small entry that no client has requested.
     var mayProposeUpkeep: Bool {

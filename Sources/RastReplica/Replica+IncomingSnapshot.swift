@@ -26,8 +26,8 @@ struct IncomingSnapshotTransfer: Sendable {
     /// The bytes that are on disk, and the bytes that were submitted to it.
     var next: UInt64 = 0
     var submitted: UInt64 = 0
-    /// The request of the last chunk, until it is answered.
-    var pendingAnswer: (exchange: Exchange, message: Message)?
+    /// The requests of the chunks that are not answered yet, each with the end of its bytes.
+    var pendingAnswers: [(exchange: Exchange, message: Message, end: UInt64)] = []
     var phase = TransferPhase.receiving
 
     enum TransferPhase: Sendable {
@@ -67,15 +67,16 @@ extension Replica {
             effects.append(.report(.receivesSnapshot(chunk.snapshot, from: message.from, bytes: chunk.bytes)))
         }
         guard let one = incomingSnapshot else { return }
-        guard case .receiving = one.phase, chunk.offset == one.submitted, one.pendingAnswer == nil else {
+        guard case .receiving = one.phase, chunk.offset == one.submitted,
+            one.pendingAnswers.count < OutgoingSnapshots.chunksInFlightMax
+        else {
             step(.answerChunk(exchange, message, next: one.next, isInstalled: false))
             return
         }
-        incomingSnapshot?.submitted += UInt64(bytes.count)
-        incomingSnapshot?.pendingAnswer = (exchange, message)
-        effects.append(
-            .receiveChunk(
-                bytes, offset: chunk.offset, isLast: chunk.offset + UInt64(bytes.count) == chunk.bytes))
+        let end = chunk.offset + UInt64(bytes.count)
+        incomingSnapshot?.submitted = end
+        incomingSnapshot?.pendingAnswers.append((exchange, message, end))
+        effects.append(.receiveChunk(bytes, offset: chunk.offset, isLast: end == chunk.bytes))
     }
 
     /// Ends a transfer whose entries this node has got in another way. Returns whether the file of the
@@ -98,7 +99,8 @@ extension Replica {
     /// The disk has written everything up to `next`. The last chunk counts only when the whole file is
     /// synced.
     public mutating func received(upTo next: UInt64) {
-        guard let one = incomingSnapshot, case .receiving = one.phase, next == one.submitted else { return }
+        guard let one = incomingSnapshot, case .receiving = one.phase, next == one.pendingAnswers.first?.end
+        else { return }
         incomingSnapshot?.next = next
         if next < one.bytes {
             answerChunk(next: next, isInstalled: false)
@@ -113,11 +115,10 @@ extension Replica {
         if case .receiving = incomingSnapshot?.phase { endTransfer(isInstalled: false) }
     }
 
+    /// Answers the oldest pending chunk.
     private mutating func answerChunk(next: UInt64, isInstalled: Bool) {
-        guard let pendingAnswer = incomingSnapshot?.pendingAnswer else { return }
-        incomingSnapshot?.pendingAnswer = nil
-        step(
-            .answerChunk(pendingAnswer.exchange, pendingAnswer.message, next: next, isInstalled: isInstalled))
+        guard let (exchange, message, _) = incomingSnapshot?.pendingAnswers.removeFirst() else { return }
+        step(.answerChunk(exchange, message, next: next, isInstalled: isInstalled))
     }
 
     /// The result of `.openSnapshot`, or nil if the file differs from the announced snapshot.
@@ -148,9 +149,11 @@ extension Replica {
         self.opened = nil
     }
 
-    /// Answers the last chunk. Without `isInstalled`, the leader starts again if need be.
+    /// Answers the pending chunks. Without `isInstalled`, the leader starts again if need be.
     mutating func endTransfer(isInstalled: Bool) {
-        answerChunk(next: isInstalled ? incomingSnapshot?.bytes ?? 0 : 0, isInstalled: isInstalled)
+        while incomingSnapshot?.pendingAnswers.isEmpty == false {
+            answerChunk(next: isInstalled ? incomingSnapshot?.bytes ?? 0 : 0, isInstalled: isInstalled)
+        }
         incomingSnapshot = nil
     }
 

@@ -6,6 +6,7 @@ public import RastWire
 extension Replica {
     public struct Options: Sendable {
         public static let defaultCacheBytesMax = 64 << 20
+        public static let defaultUnsyncedBytesMax = 8 << 20
         public static let defaultReplyBytes = 16 << 20
         public static let defaultSnapshotBytes = 256 << 20
         public static let defaultSnapshotEntries = 1_000_000
@@ -32,13 +33,16 @@ extension Replica {
         public var heartbeat = Raft.Settings.defaultHeartbeat
         /// The minimum election timeout. The actual one is random, up to twice as long.
         public var electionTimeout = Raft.Settings.defaultElectionTimeout
-        /// See `Raft.Settings.readRoundTimeout`.
-        public var readRoundTimeout: Interval?
-        /// If set, a busy leader sends peers outside the quorum of the last commit one append in this time.
-        /// A follower syncs committed entries once in this time (rule 32).
-        public var appendDelay: Interval?
+        /// A leader hands over to a healthy voter with a higher one (rule 45).
+        public var leaderPriority = LeadershipReport.defaultPriority
+        /// See `Raft.Settings.overlapTime` and `readRoundTimeout`.
+        public var overlapTime: Interval? = ReplicaTimes.overlap
+        public var appendDelay = ReplicaTimes.appendDelay
         public var appendBytesMax = 1 << 20
-        public var appendsInFlightMax = Raft.Settings.defaultAppendsInFlightMax
+        /// The window of each disk: beyond it, entries wait for a sync (rule 32). It fills a link of 40 ms.
+        public var unsyncedBytesMax = defaultUnsyncedBytesMax
+        /// A slow disk leaves an append of each of the leader's batches unanswered.
+        public var appendsInFlightMax = 2_048
         public var cacheBytesMax = defaultCacheBytesMax
         public var proposalsMax = 10_000
         public var proposalBytesMax = defaultCacheBytesMax
@@ -51,27 +55,23 @@ extension Replica {
         /// The number of leases of earlier leaders whose deadlines a new leader sets in one iteration.
         public var leasesPerIteration = 4_000
         public var readsMax = 20_000
-        /// The time without a completed write after which a leader transfers leadership (rule 13).
-        public var stallTime: Interval = .milliseconds(2_000)
         /// A snapshot is taken when the log has grown by this many bytes or entries since the last one.
         public var snapshotBytes = defaultSnapshotBytes
         public var snapshotEntries = UInt64(defaultSnapshotEntries)
         /// Whether that limit is only a minimum, and grows with the snapshot.
         public var growsSnapshotBytes = false
         public var growsSnapshotEntries = false
-        /// The time after which a failed snapshot is tried again.
-        public var snapshotRetryTime: Interval = .milliseconds(30_000)
-        /// The same for a snapshot that repairs the state or a file.
-        public var repairRetryTime: Interval = .milliseconds(5_000)
+        public var snapshotRetryTime = ReplicaTimes.snapshotRetry
+        public var repairRetryTime = ReplicaTimes.repairRetry
         /// The number of entries between state-hash checks. A power of two, equal on all members.
         public var checkpointInterval: UInt64 = Replay.checkpointInterval
         /// The limits that this node proposes for the store as leader.
         public var store = Store.HistoryLimits.standard
         /// The size of a snapshot chunk.
         public var chunkBytes = 1 << 20
-        /// The maximum rate of a snapshot transfer to one peer. It leaves a disk of 125 MB/s enough bandwidth
-        /// for the syncs of the log.
-        public var snapshotBytesPerSecond: UInt64 = 32 << 20
+        /// The maximum rate of a snapshot transfer to one peer. It leaves half of a disk of 125 MB/s to the
+        /// syncs of the log.
+        public var snapshotBytesPerSecond: UInt64 = 64 << 20
         public init(node: NodeID, peers: [NodeID], url: [UInt8] = []) {
             self.node = node
             self.peers = peers.sorted()

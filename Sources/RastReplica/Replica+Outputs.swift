@@ -13,8 +13,10 @@ extension Replica {
     /// Tells peers of a commit that no append of this iteration has carried (rule 32).
     mutating func announceCommit() {
         guard raft.leadership != nil else { return }
-        raft.announceCommit(
-            to: { [appends = leading.appends, now] in appends.needsCommit($0, at: now) }, into: &outputs)
+        var policy = exchange(&leading.replication, with: ReplicationPolicy())
+        let (now, delay) = (now, settings.appendDelay)
+        raft.announceCommit(to: { policy.sendsCommit(to: $0, at: now, orAfter: delay) }, into: &outputs)
+        leading.replication = policy
         carryOutOutputs()
     }
 
@@ -43,7 +45,7 @@ extension Replica {
         case .send(let message): send(message)
         case .answer(let exchange, let message): answer(exchange, message)
         case .commit(let index):
-            leading.appends.noteCommit(index, in: raft)
+            leading.replication.noteCommit(index, in: raft)
             progress.committed = max(progress.committed, index)
             // New entries go to the disk first. The next iteration applies these while it syncs.
             let isLong = index > applied + ApplyProgress.promptEntriesMax
@@ -117,7 +119,7 @@ extension Replica {
         updateContacts()
         formats.report(active: activeFormat, &effects)
         updateIdentity()
-        leading.appends.keep(configuration.membership)
+        leading.replication.keep(configuration.membership)
         leading.hashCheck.restart()
         effects.append(.report(.membership(configuration.membership, isCommitted: isCommitted)))
     }
@@ -146,20 +148,20 @@ extension Replica {
         }
         effects.append(.persist(write, lines.slices, first: submitted.next, last: through))
         submitted = through.index
-        for slice in lines.slices { leading.appends.submittedBytes += slice.count }
+        guard raft.leadership != nil else { return }
+        leading.replication.noteSubmitted(bytes: lines.slices.byteCount, through: submitted)
     }
 
     private mutating func replicate(to peer: NodeID, after: EntryID, through: LogIndex) {
-        let isDeferred =
-            settings.appendDelay.map { leading.appends.defers(appendTo: peer, by: $0, in: raft) } ?? false
-        if isDeferred, !leading.appends.awaitsCommittedEntries(peer, after: after.index, in: raft) { return }
+        guard leading.replication.sendsEntries(to: peer, after: after.index, in: raft, settings) else {
+            return
+        }
         // An append may describe at most `runsMax` terms. This many entries can never have more.
-        let through = min(isDeferred ? raft.commit : through, after.index + UInt64(Envelope.runsMax))
+        let through = min(through, after.index + UInt64(Envelope.runsMax))
         if let lines = lines(for: peer, after: after.index, through: through) {
-            // Committed entries do not restart the delay, so the peer keeps its chance to join the quorum.
-            if !isDeferred {
-                leading.appends.noteAppend(to: peer, isComplete: lines.through >= submitted, at: now)
-            }
+            leading.replication.noteSent(
+                bytes: lines.slices.byteCount, through: lines.through, to: peer,
+                isComplete: lines.through >= submitted, at: now)
             raft.step(.sent(to: peer, through: lines.through), into: &outputs)
         } else {
             effects.append(.load(after: after.index, through: through, for: peer))
@@ -244,6 +246,10 @@ extension Replica {
         }
         effects.append(.report(.became(role, term, leader: leader)))
     }
+}
+
+extension [ByteSlice] {
+    fileprivate var byteCount: Int { reduce(0) { $0 + $1.count } }
 }
 
 extension PeerChannel {

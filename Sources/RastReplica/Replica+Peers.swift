@@ -55,17 +55,13 @@ extension Replica {
         }
     }
 
-    /// A client of this peer waits until the peer has applied the next commits (rule 32). `needsCommit`: no
-    /// response will tell the peer of them.
-    public mutating func noteClient(on peer: NodeID, needsCommit: Bool = true) {
-        leading.appends.noteClient(on: peer, until: now + settings.heartbeat, needsCommit: needsCommit)
+    /// A client of this peer waits until the peer has applied the next commits (rule 32).
+    public mutating func noteClient(on peer: NodeID) {
+        leading.replication.noteRequest(of: peer, until: now + settings.heartbeat)
     }
 
-    /// A client reads this node's state without asking the leader, and is likely to do so again (rule 32).
-    /// A read that names a revision counts for longer, because it would wait for deferred entries.
-    public mutating func noteLocalRead(namesRevision: Bool) {
-        readersStayUntil = max(readersStayUntil, now + .milliseconds(namesRevision ? 60_000 : 1_000))
-    }
+    /// A client reads this node's state without asking the leader (rule 32).
+    public mutating func noteLocalRead() { readersStayUntil = now + ReplicaTimes.localReader }
 
     /// Whether a client could notice that this node learns of a commit late.
     var hasReaders: Bool { progress.keepsEvents || now < readersStayUntil }
@@ -134,7 +130,7 @@ extension Replica {
                 contacts.all[at].incarnations.noteResponse(of: envelope.message.incarnation)
             }
             if route == .append {
-                leading.appends.noteAcknowledgement(by: peer, hasReaders: !envelope.lacksReaders)
+                leading.replication.noteAcknowledgement(by: peer, hasReaders: !envelope.lacksReaders)
             }
             step(.received(envelope.message, exchange: Exchange(0)))
             if case .heard = envelope.message.body, raft.role == .leader, envelope.message.term == raft.term,

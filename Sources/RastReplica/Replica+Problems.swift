@@ -83,8 +83,8 @@ extension Replica {
 
     /// On the leader: a node without data keeps asking in vain.
     private var refusedNodeProblem: MemberWarning? {
-        guard let (hello, since, until) = leading.admissions.refused, until - since >= .milliseconds(2_000),
-            now - until <= .milliseconds(2_000)
+        guard let (hello, since, until) = leading.admissions.refused,
+            until - since >= ReplicaTimes.refusedAdmission, now - until <= ReplicaTimes.refusedAdmission
         else { return nil }
         let known =
             raft.membership.contains(hello.node) ? contacts[hello.node]?.peerURL ?? settings.urls.peer : nil

@@ -78,7 +78,7 @@ public struct SnapshotSchedule: Sendable {
         guard let taken = inProgress, taken.id == id else { return nil }
         inProgress = nil
         // Snapshots take at most half of the time of a node with a full disk.
-        pausedUntil = now + (now - taken.began) + .milliseconds(100)
+        pausedUntil = now + (now - taken.began) + ReplicaTimes.fullDiskSnapshotPause
         return taken
     }
 

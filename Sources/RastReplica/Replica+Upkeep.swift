@@ -13,8 +13,6 @@ struct StoreUpkeep: Sendable {
     fileprivate var relocation: Relocation?
     fileprivate(set) var isRelocating = false
 
-    /// So indexing takes about a hundredth of the time while entries are applied.
-    private static let indexingPause: Interval = .milliseconds(100)
     /// These move about 2,000 records.
     private static let relocationSteps = 8
 
@@ -23,7 +21,7 @@ struct StoreUpkeep: Sendable {
         guard now >= nextIndexing || isIndexing && applied == index else { return }
         // Several steps in a row follow only on a pause without entries.
         isIndexing = store.indexHistory() && applied == index
-        (applied, nextIndexing) = (index, now + Self.indexingPause)
+        (applied, nextIndexing) = (index, now + ReplicaTimes.indexingPause)
     }
 
     mutating func relocate(_ store: inout Store, hasSecondStore: Bool) {

@@ -51,6 +51,8 @@ public struct Replica: Sendable {
     public internal(set) var stateIntegrity = StateIntegrity.trusted
     var bootstrap: Bootstrap
     var isStarted = false
+    /// The node has been asked to stop, so it is no candidate for leadership.
+    public var isLeaving = false
     public private(set) var isClosing = false
     public var disk = DiskCondition()
     var storeLimit: StoreLimit
@@ -95,7 +97,9 @@ public struct Replica: Sendable {
         raftSettings.electionTimeout = settings.electionTimeout
         raftSettings.appendsInFlightMax = settings.appendsInFlightMax
         raftSettings.readsMax = settings.readsMax
-        raftSettings.readRoundTimeout = settings.readRoundTimeout
+        (raftSettings.readRoundTimeout, raftSettings.overlapTime) = (
+            settings.overlapTime, settings.overlapTime
+        )
         // A node that has joined holds the entry that admitted it. Without one, it would be its only voter.
         let hasLostData =
             recovered.hasLostData || settings.isJoining && log.last == .zero && !recovered.isCorrupted
@@ -151,7 +155,7 @@ public struct Replica: Sendable {
             {
                 step(.changeMembership(change))
             }
-            transferIfDiskStalls()
+            if raft.leadership != nil, self.now >= leading.nextReview { reviewLeadership() }
             proposeExpiry()
             reviewDiskSpace()
             if self.now >= past.nextReview { reviewPastLimits() }
@@ -161,25 +165,10 @@ public struct Replica: Sendable {
             step(.tick(now: self.now))
         }
         guard isCheckDue else { return }
-        nextExpiry = self.now + .milliseconds(10)
+        nextExpiry = self.now + ReplicaTimes.expiryCheck
         waiting.expire(
             self.now, write: { effects.append(.failed($0, .timedOut(.unknown))) },
             read: { effects.append(.failed($0, .timedOut(.notApplied))) })
-    }
-
-    /// A leader with a stalled disk sends pending entries to its peers, and transfers leadership to one that
-    /// has all of them. If there is none, it stays, and tries again after the same time.
-    private mutating func transferIfDiskStalls() {
-        guard raft.role == .leader, raft.isWriting else {
-            disk.busySince = nil
-            return
-        }
-        let since = disk.busySince ?? now
-        disk.busySince = since
-        guard now - since >= settings.stallTime else { return }
-        disk.busySince = now
-        effects.append(.report(.diskStalls))
-        step(.transfer(to: nil))
     }
 
     /// All events of this iteration are processed. Sends and writes what they produced.
@@ -189,7 +178,8 @@ public struct Replica: Sendable {
             if let reads { step(raft.leadership != nil ? .read(reads) : .requestReadIndex(reads)) }
             proposePastLimitsIfDue()
             if !leading.memberChanges.isEmpty { continueMemberChanges() }
-            if raft.leadership != nil { leading.appends.review(raft) }
+            raft.isDiskBehind =
+                leading.replication.beginSending(durable: raft.durable) >= settings.unsyncedBytesMax
             step(.iterationEnded)
             announceCommit()
             sendSnapshots()
@@ -203,11 +193,12 @@ public struct Replica: Sendable {
         progress.effortLeft = ApplyProgress.effortMax
     }
 
-    /// The time by which an iteration must end, so that peers get deferred appends and commits.
-    public var appendDeadline: Instant? { leading.appends.deadline }
-
-    /// The time by which an iteration must begin, so that a follower campaigns before its rivals (rule 17).
-    public var campaignDeadline: Instant? { isRunning ? raft.campaignDeadline : nil }
+    /// The time at which consensus or replication needs the next iteration.
+    public var nextDeadline: Instant? {
+        guard isRunning else { return nil }
+        let deadline = raft.nextDeadline
+        return min(deadline, leading.replication.deadline ?? deadline)
+    }
 
     /// Moves the effects into `taken`, which must be empty. Its capacity is reused for later effects.
     public mutating func takeEffects(into taken: inout [Effect]) {
@@ -220,14 +211,6 @@ public struct Replica: Sendable {
 
     // Shutdown ----------------------------------------------------------------------------------------------
 
-    /// Transfers leadership to `peer`, or to the most up-to-date voter. Has no effect if this node does not
-    /// lead.
-    public mutating func transferLeadership(to peer: NodeID?) {
-        guard isRunning, raft.role == .leader else { return }
-        recordClusterTime()
-        step(.transfer(to: peer))
-    }
-
     /// Refuses all client requests from now on.
     public mutating func close() {
         recordClusterTime()
@@ -239,7 +222,7 @@ public struct Replica: Sendable {
 
     /// Writes the cluster time to the log while keys can expire. The next leader continues from there
     /// (rule 21).
-    private mutating func recordClusterTime() {
+    mutating func recordClusterTime() {
         guard store.nextExpiry != nil, !hasOpenProposals, mayProposeUpkeep, let place = proposeEntry() else {
             return
         }

@@ -13,7 +13,7 @@ struct ReplyShares: Sendable {
         let owner: UInt64
         let bytes: Int
     }
-    /// The replies that were stored within `periodTime`.
+    /// The replies that were stored within a moment.
     private struct Period: Sendable {
         let end: Instant
         var bytesByOwner: [UInt64: Int] = [:]
@@ -24,7 +24,6 @@ struct ReplyShares: Sendable {
     /// For proposed entries, in the order of their proposals.
     private var reservations: Deque<Reservation> = []
     private var periods: Deque<Period> = []
-    private static let periodTime: Interval = .milliseconds(5_000)
 
     func bytes(of owner: UInt64) -> Int { bytesByOwner[owner] ?? 0 }
 
@@ -46,7 +45,9 @@ struct ReplyShares: Sendable {
         while let first = reservations.first, first.index <= index {
             add(-reservations.removeFirst().bytes, to: first.owner)
             guard first.index == index else { continue }
-            if periods.last?.end ?? now <= now { periods.append(Period(end: now + Self.periodTime)) }
+            if periods.last?.end ?? now <= now {
+                periods.append(Period(end: now + ReplicaTimes.replySharePeriod))
+            }
             let before = periods[periods.count - 1].bytesByOwner[first.owner] ?? 0
             periods[periods.count - 1].bytesByOwner[first.owner] = before + bytes
             add(bytes, to: first.owner)

@@ -17,9 +17,6 @@ extension Service {
         completions.removeAll(keepingCapacity: true)
     }
 
-    /// Whether the end of an operation must begin an iteration. If not, it can wait for the next (rule 32).
-    public var awaitsDisk: Bool { !journal.writesOneBatch || !replica.raft.waitsForPeers }
-
     /// The disk repeats an operation that has failed for lack of space; nil: it does not.
     public mutating func diskWaits(after refusal: DiskFailure?) {
         journal.isWaitingForSpace = refusal != nil

@@ -48,8 +48,7 @@ extension Service {
         }
         meters.noteApplied(&replica.progress.nanoseconds)
         meters.noteCommitted(through: replica.raft.commit, at: now)
-        let spacing = replica.raft.mayDelaySync ? replica.settings.appendDelay : nil
-        journal.iterationEnded(now: now, commit: replica.raft.commit, spacing: spacing, into: &operations)
+        journal.iterationEnded(now: now, commit: replica.raft.commit, into: &operations)
         publish()
     }
 

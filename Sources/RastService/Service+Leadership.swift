@@ -69,6 +69,9 @@ extension Service {
 
     // Before a shutdown -----------------------------------------------------------------------------------
 
+    /// From now on, no leader hands over to this node by itself.
+    public mutating func beginLeaving() { replica.isLeaving = true }
+
     /// Takes no further request of a client.
     public mutating func close() { replica.close() }
 
@@ -90,17 +93,12 @@ extension Service {
         return successor
     }
 
-    /// Among the voters that were heard within an election timeout: the one that was asked least often, then
-    /// the one with the longest log, then the one that was heard last, since a process that hangs was not.
+    /// The fittest of the active voters that were asked least often.
     private func successor(after asked: [NodeID]) -> NodeID? {
-        guard let leadership = replica.raft.leadership else { return nil }
-        let voters = replica.raft.membership.voters
-        let (present, timeout) = (replica.raft.now, replica.settings.electionTimeout)
-        func rank(_ peer: PeerProgress) -> (Int, LogIndex, Instant) {
-            (-asked.count { $0 == peer.id }, peer.match, peer.lastHeard)
-        }
-        let heard = leadership.peers.filter { voters.contains($0.id) && present - $0.lastHeard <= timeout }
-        return heard.max { rank($0) < rank($1) }?.id
+        func attempts(_ id: NodeID) -> Int { asked.count { $0 == id } }
+        let successors = replica.raft.successors
+        let least = successors.map { attempts($0.id) }.min()
+        return successors.filter { attempts($0.id) == least }.max { $0.rank < $1.rank }?.id
     }
 
     /// Writes the journal's last batch. ``end`` is set when it is durable.

@@ -41,7 +41,7 @@ extension Service {
             replica.read(
                 for: Ticket(waitingRead: waitingReads.insert(read)), until: deadline, onFollower: true)
         case .local(let revision), .bounded(let revision, _):
-            replica.noteLocalRead(namesRevision: revision.rawValue > 0)
+            replica.noteLocalRead()
             // A backup lets the operator compare the clusters.
             if let obstacle = replica.localReadObstacle, !query.isBackup {
                 return fail(ticket, .noLeader(obstacle))

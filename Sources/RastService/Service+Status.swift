@@ -84,6 +84,8 @@ extension Service {
         row.replaces = record?.replaces?.rawValue
         row.hasStarted = record?.hasStarted ?? true
         row.format = (row.isSelf ? FormatVersion.newest : replica.contacts[member.id]?.reads)?.rawValue
+        let priority = replica.leaderPriority(of: member.id)
+        row.leaderPriority = priority == LeadershipReport.defaultPriority ? nil : priority.map(UInt64.init)
         row.isHealthy = member.isHealthy
         row.isFull = member.isFull
         let alarms = replica.alarms(of: member.id)

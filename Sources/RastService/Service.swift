@@ -85,10 +85,7 @@ public struct Service: ~Copyable {
     public var wakeAt: Instant {
         let idle = min(50_000_000, replica.settings.heartbeat.nanoseconds / 2)
         var moment = now + Interval(nanoseconds: replica.hasWaiting ? 10_000_000 : idle)
-        if let next = replica.raft.readRoundDeadline { moment = min(moment, next) }
-        if let next = replica.raft.successionDeadline { moment = min(moment, next) }
-        if let next = replica.campaignDeadline { moment = min(moment, next) }
-        if let next = replica.appendDeadline { moment = min(moment, next) }
+        if let next = replica.nextDeadline { moment = min(moment, next) }
         if let early = earlyResponses.first { moment = min(moment, early.deadline) }
         if let next = journal.wakeAt { moment = min(moment, next) }
         if let transfer { moment = min(moment, transfer.deadline) }

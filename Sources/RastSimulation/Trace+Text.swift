@@ -182,7 +182,7 @@ extension OperatorEvent {
         case .transferred(let isDone): isDone ? "transferred leadership" : "keeps leadership"
         case .recovered: "has repaired its log"
         case .refusedPeer(let peer, let why): "refused \(peer.map { "\($0)" } ?? "a peer"): \(why)"
-        case .diskStalls: "waits for its disk"
+        case .handsOver(let handover): "hands over to \(handover.successor): \(handover.reason)"
         case .majorityDiskFull(let lack): "has \(lack ? "" : "no ")followers with full disks"
         case .storeNearsLimit(let bytes, _): "has a store of \(bytes)"
         case .storeFull: "has a full store"

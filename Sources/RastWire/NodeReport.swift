@@ -16,6 +16,21 @@ public struct PastReport: Hashable, Sendable {
     }
 }
 
+/// A member's facts for the choice of the leader (rule 45).
+public struct LeadershipReport: Hashable, Sendable {
+    public static let priorities = 0...100
+    public static let defaultPriority = 1
+
+    public var priority: Int
+    public var storeBytesMax: Int
+    /// It is healthy and current, is not stopping, and has not given leadership up recently.
+    public var isReady: Bool
+
+    public init(priority: Int, storeBytesMax: Int, isReady: Bool) {
+        (self.priority, self.storeBytesMax, self.isReady) = (priority, storeBytesMax, isReady)
+    }
+}
+
 /// The problems of a member that all others list.
 public struct MemberAlarms: OptionSet, Hashable, Sendable {
     public let rawValue: UInt64
@@ -50,6 +65,8 @@ public struct NodeReport: Hashable, Sendable {
     public var past: PastReport?
     /// In a response, once format 5 is active.
     public var alarms: MemberAlarms = []
+    /// In a response, once format 6 is active.
+    public var leadership: LeadershipReport?
     /// The end of a restored cluster's log, in a response to a node of another cluster that reads format 5.
     public var restoredLogEnd: LogIndex?
 
@@ -94,6 +111,12 @@ public struct NodeReport: Hashable, Sendable {
         if reader.accept(",\"alarms\":", in: bytes) {
             alarms = MemberAlarms(rawValue: try reader.number(from: 1, in: bytes))
         }
+        if reader.accept(",\"priority\":", in: bytes) {
+            leadership = LeadershipReport(
+                priority: Int(try reader.number(from: 0, in: bytes)),
+                storeBytesMax: Int(try reader.number(",\"storeMax\":", in: bytes)),
+                isReady: try reader.boolean(",\"ready\":", in: bytes))
+        }
         if reader.accept(",\"restored\":", in: bytes) {
             restoredLogEnd = LogIndex(try reader.number(from: 1, in: bytes))
         }
@@ -121,6 +144,11 @@ public struct NodeReport: Hashable, Sendable {
             out += "\(past.diskBytes)]".utf8
         }
         if !alarms.isEmpty { out.append(",\"alarms\":", alarms.rawValue) }
+        if let leadership {
+            out.append(",\"priority\":", UInt64(leadership.priority))
+            out.append(",\"storeMax\":", UInt64(leadership.storeBytesMax))
+            out.append(",\"ready\":", leadership.isReady)
+        }
         if let restoredLogEnd { out.append(",\"restored\":", restoredLogEnd.rawValue) }
         if let members {
             out.append(literal: ",\"members\":")

@@ -27,10 +27,30 @@ extension CLI {
         }
 
         @Test(
+            "the node with the highest --leader-priority leads, and transfer-leader says that it will again")
+        func leaderPriority() throws {
+            try withCluster(isStarted: false) { cluster in
+                try cluster.start(3, ["--leader-priority", "7"])
+                try cluster.start()
+                func isLedByPreferred() -> Bool { (try? cluster.newLeader()) == 3 }
+                try #require(Clock.poll(seconds: 30, until: isLedByPreferred))
+                let run = try ProgramRun(
+                    TestCluster.program, ["transfer-leader", "1", "--endpoints", cluster[3].url])
+                #expect(run.end == 0 && run.output.contains("will not last: node 3 has a higher"), "\(run)")
+                #expect(
+                    Clock.poll(seconds: 30) {
+                        cluster.logs(1, "to node 3: it has a higher --leader-priority")
+                    })
+                #expect(Clock.poll(seconds: 30, until: isLedByPreferred))
+            }
+        }
+
+        @Test(
             "flags that cannot work together are refused",
             arguments: [
                 ("--role learner", "needs --join"), ("--role boss", "learner or voter"),
                 ("--hold-format 0", "from 1 on"), ("--join nowhere", "expects a URL"),
+                ("--leader-priority 101", "from 0 to 100"),
                 ("--join http://127.0.0.1:1 --peers 1=http://127.0.0.1:2", "leave out --peers"),
             ])
         func usage(flags: String, message: String) throws {

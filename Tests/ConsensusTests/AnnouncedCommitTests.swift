@@ -4,18 +4,15 @@ import Testing
 
 @Suite("Announced commits")
 struct AnnouncedCommitTests {
-    @Test("Each follower is told once, as soon as it holds the entry")
+    @Test("Each follower is told once, whether or not it has synced the entry")
     func once() throws {
         var cluster = try ScenarioCluster("nodes 3", "leader 1", "propose 1 \"x\"", "persisted 1")
         #expect(try cluster("announce 1") == [], "nothing is committed")
         try cluster("deliver 1→2", "persisted 2", "deliver 2→1", "announce 1")
-        #expect(cluster.count("heartbeat") == 1)
+        #expect(cluster.count("heartbeat") == 2)
+        try cluster("deliver")
+        #expect([cluster[2].commit, cluster[3].commit] == [LogIndex(2), LogIndex(2)])
         try cluster("settle")
-        #expect([cluster[2].commit, cluster[3].commit] == [LogIndex(2), LogIndex(1)])
-        try cluster("announce 1")
-        #expect(cluster.network.map(\.to) == [NodeID(3)])
-        try cluster("settle")
-        #expect(cluster[3].commit == LogIndex(2))
         #expect(try cluster("announce 1") == [])
     }
 

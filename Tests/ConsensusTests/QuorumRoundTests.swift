@@ -58,11 +58,8 @@ struct QuorumRoundTests {
     func commitIndex() throws {
         var cluster = try cluster(of: 3, fastest: 2)
         try cluster("propose 1 \"x\"", "settle")
-        try cluster("read 1")
-        #expect(receivers(cluster) == [2, 3], "the commit index is new")
-        try cluster("deliver 1→2", "deliver 2→1", "drop")
         #expect(cluster[3].commit == LogIndex(1))
-        #expect(try cluster("ask 3", "settle").mentions("3  readable r2 at 2"))
+        #expect(try cluster("ask 3", "settle").mentions("3  readable r1 at 2"))
         #expect(cluster[3].commit == LogIndex(2))
     }
 

@@ -18,60 +18,6 @@ struct DiskOperationTests {
         }
     }
 
-    @Test("spaced batches wait for their time, or until they are urgent", arguments: [false, true])
-    func spacing(becomesUrgent: Bool) throws {
-        var member = try Member.started()
-        let spacing = Interval.milliseconds(10)
-        member.append(1)
-        member.endIteration(spacing: spacing)
-        member.drain()
-        #expect(member.persisted == 1, "the first one after a pause does not wait")
-        let due = member.now + spacing
-        for _ in 0..<3 {
-            member.append(1)
-            member.endIteration(after: 3, spacing: spacing)
-            member.drain()
-        }
-        #expect(member.persisted == 1)
-        #expect(member.journal.wakeAt == due)
-        member.endIteration(after: becomesUrgent ? 0 : 1, spacing: becomesUrgent ? nil : spacing)
-        member.drain()
-        #expect(member.persisted == 4)
-    }
-
-    @Test("a large batch is not spaced")
-    func largeSpacedBatch() throws {
-        var settings = smallSettings()
-        settings.largeBatchBytes = 1_000
-        var member = try Member.started(settings: settings)
-        for bytes in [40, 1_000] {
-            member.append(1, commandBytes: bytes)
-            member.endIteration(spacing: .milliseconds(10))
-            member.drain()
-        }
-        #expect(member.persisted == 2)
-    }
-
-    @Test("the journal knows whether anything waits behind its batch")
-    func oneBatch() throws {
-        var member = try Member.started()
-        member.append(1)
-        member.endIteration()
-        while !member.queue.isEmpty {
-            member.drain()
-            member.endIteration()
-        }
-        #expect(!member.journal.writesOneBatch)
-        member.append(1)
-        member.endIteration()
-        #expect(member.journal.writesOneBatch)
-        var (appended, voted) = (member, member)
-        appended.append(1)
-        #expect(!appended.journal.writesOneBatch)
-        voted.store(term: member.term + 1, vote: nil)
-        #expect(!voted.journal.writesOneBatch)
-    }
-
     @Test("writes that come while a batch is in flight share the next batch")
     func gathering() throws {
         var member = try Member.started()

@@ -221,10 +221,10 @@ struct Member {
         enqueue(operations)
     }
 
-    mutating func endIteration(after milliseconds: UInt64 = 1, spacing: Interval? = nil) {
+    mutating func endIteration(after milliseconds: UInt64 = 1) {
         now = now + .milliseconds(milliseconds)
         var operations: [DiskOperation] = []
-        journal.iterationEnded(now: now, commit: LogIndex(commit), spacing: spacing, into: &operations)
+        journal.iterationEnded(now: now, commit: LogIndex(commit), into: &operations)
         enqueue(operations)
     }
 

@@ -121,7 +121,7 @@ struct FullStoreTests {
             case 0: member.send([delete("\(key)")])
             case 1...3: member.send([delete("\((key + 1 + draw(15)) % 16)"), put("\(key)", bytes: bytes)])
             case 4...6: member.put("\(key)", String(repeating: "x", count: bytes), ticket: 1)
-            default: if !writes.isEmpty { member.replica.persisted(writes.removeFirst()) }
+            default: if let write = exchange(&writes, with: []).last { member.replica.persisted(write) }
             }
             member.advance(10)
             for case .persist(let write, _, _, _) in member.takeEffects() { writes.append(write) }

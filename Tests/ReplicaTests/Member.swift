@@ -29,6 +29,8 @@ struct Member {
         self.id = NodeID(id)
         self.peers = peers.map { NodeID($0) }
         var settings = Replica.Options(node: NodeID(id), peers: self.peers, url: Array("http://\(id)".utf8))
+        // Tests of other rules expect each message at once.
+        settings.appendDelay = .milliseconds(0)
         change(&settings)
         let recovered = Replica.RecoveredState(
             incarnation: Incarnation(incarnation), cluster: known ? other ?? cluster : nil,

@@ -45,8 +45,7 @@ struct ReadGroupTests {
         member.response(by: 2, term: 3, .readIndexed(requestID: first[0], index: LogIndex(1)))
         #expect(readable(&member) == Array(1...1_000))
         member.response(by: 2, term: 3, .readIndexed(requestID: second[0], index: LogIndex(2)))
-        #expect(readable(&member) == [])
-        member.request(by: 2, term: 3, .heartbeat(commit: LogIndex(2), round: 1))
+        #expect(member.replica.applied == LogIndex(2), "the read index is a commit index")
         #expect(readable(&member) == [1_001])
     }
 

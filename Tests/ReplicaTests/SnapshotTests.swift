@@ -155,7 +155,7 @@ struct SnapshotTests {
         member.advance(40)
         answer(&member, 1_000)
         #expect(wanted(&member))
-        // At most the chunks of one heartbeat interval are made up for: 100 ms, five chunks.
+        // At most the chunks of one heartbeat interval are made up for: five, and the one that is due.
         member.advance(400)
         var burst = 0
         for number in 2..<20 {
@@ -163,7 +163,7 @@ struct SnapshotTests {
             if !wanted(&member) { break }
             burst += 1
         }
-        #expect(burst == 5)
+        #expect(burst == 6)
     }
 
     @Test("§7 a peer that needs removed entries gets the snapshot in chunks, and then the later entries")

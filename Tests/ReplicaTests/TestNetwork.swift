@@ -14,6 +14,8 @@ struct TestNetwork {
     var memberResults: [Result<MemberOutcome, MemberRefusal>] = []
     /// Members whose disks have no space for a snapshot.
     var isFull: Set<Int> = []
+    /// Members whose disks hang, and the last write that each was given since.
+    private(set) var hangingWrites: [Int: WriteID?] = [:]
     /// Members whose disks do not return entries, and the requested entries.
     var isUnreadable: Set<Int> = []
     private(set) var unread: [(at: Int, after: LogIndex)] = []
@@ -113,7 +115,8 @@ struct TestNetwork {
         case .openSnapshot(let id):
             let sum = leader.map { UInt32($0) }
             members[at].replica.opened(snapshots.last { $0.head.last == id && $0.sum == sum })
-        case .persist(_, let slices, let first, _):
+        case .persist(let write, let slices, let first, _):
+            if hangingWrites[at] != nil { hangingWrites[at] = write }
             let bytes = slices.flatMap { $0.bytes[$0.range] }
             for (place, line) in bytes.split(separator: 10).enumerated() {
                 lines[first.rawValue + UInt64(place)] = line + [10]
@@ -184,6 +187,20 @@ struct TestNetwork {
             members[at].id.rawValue, of: members[at].peers.map(\.rawValue), in: old.view.cluster,
             term: old.raft.term, runs: [Message.Run(term: old.raft.term, count: old.applied.rawValue)],
             store: replay.store, replay: replay, incarnation: 50, change: change)
+    }
+
+    mutating func hangDisk(of at: Int) {
+        members[at].hasQuickDisk = false
+        hangingWrites[at] = .some(nil)
+    }
+
+    /// The disk completes its writes, and the last vote.
+    mutating func resumeDisk(of at: Int) {
+        members[at].hasQuickDisk = true
+        if case let write?? = hangingWrites.removeValue(forKey: at) { members[at].replica.persisted(write) }
+        members[at].replica.stored(members[at].replica.raft.hardState)
+        members[at].endIteration()
+        deliverAnswers(of: at)
     }
 
     var leader: Int? {

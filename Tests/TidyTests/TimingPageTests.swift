@@ -4,7 +4,12 @@ import Testing
 
 @Suite("The page on timing")
 struct TimingPageTests {
-    @Test("lists each time constant with its value", arguments: ["Sources/RastFrontend/FrontendTimes.swift"])
+    @Test(
+        "lists each time constant with its value",
+        arguments: [
+            "Sources/RaftCore/RaftTimes.swift", "Sources/RastReplica/ReplicaTimes.swift",
+            "Sources/RastFrontend/FrontendTimes.swift",
+        ])
     func constants(path: String) throws {
         let page = try #require(try Checkout.pages().first { $0.path == "docs/internals/timing.md" })
         let source = try String(contentsOf: Checkout.root.appending(path: path), encoding: .utf8)

@@ -48,6 +48,10 @@ struct SecondFormatTests {
         try check(#"{"node":1,"boot":3,\#(Self.cluster),"reads":9,"allows":2,\#(Self.urls),\#(known)}"#) {
             try NodeReport($0.span).encoded
         }
+        let offer = #""configuration":17,"priority":0,"storeMax":1024,"ready":true"#
+        try check(#"{"node":1,"boot":3,\#(Self.cluster),"reads":6,"allows":6,\#(Self.urls),\#(offer)}"#) {
+            try NodeReport($0.span).encoded
+        }
         try check(#"{"node":null,"reads":2,\#(Self.urls),"voter":true}"#) { try JoinRequest($0.span).encoded }
         try check(#"{"node":4,\#(Self.cluster),\#(known)}"#) { try JoinResponse($0.span).encoded }
         try check(#"{"leader":"http://a:1"}"#) { try JoinResponse($0.span).encoded }

@@ -56,6 +56,8 @@ public struct Status: Sendable, Equatable {
         public var isRising = false
         public var replaces: UInt64?
         public var hasStarted = true
+        /// Nil if it is the default, or not known.
+        public var leaderPriority: UInt64?
         /// The newest format that it reads.
         public var format: UInt64?
         /// Only etcd's API shows them.

@@ -117,5 +117,6 @@ extension Status.Member {
         json.field("replaces", replaces)
         if !hasStarted { json.field("started", false) }
         json.field("format", format)
+        json.field("leaderPriority", leaderPriority)
     }
 }

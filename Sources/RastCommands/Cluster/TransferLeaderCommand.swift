@@ -11,7 +11,8 @@ struct TransferLeaderCommand: ParsableCommand {
         abstract: "Transfer leadership to another member.",
         discussion: """
             Without ID, any voter that has caught up becomes the leader. "Outcome unknown" (exit status 3) \
-            means that no response arrived: see `rast status`.
+            means that no response arrived: see `rast status`. A voter with a higher --leader-priority takes \
+            leadership back within seconds.
 
             EXAMPLES:
               rast transfer-leader
@@ -33,13 +34,22 @@ struct TransferLeaderCommand: ParsableCommand {
         request.attach(json: JSONWriter.object { $0.field("id", leader) })
         var client = try options.client()
         let response = try client.expectSuccess(request)
+        let successor = Self.leader(seenBy: response.endpoint) ?? leader
         if output == .json {
             try writeOutput(response.body)
-        } else if let leader = Self.leader(seenBy: response.endpoint) ?? leader {
-            try writeLine("Node \(leader) leads.")
+        } else if let successor {
+            try writeLine("Node \(successor) leads.")
         } else {
             try writeLine("Leadership was transferred; `rast status` shows the new leader.")
         }
+        let members = JSONValue(response.body).map { NodeStatus.MemberReport.all(in: $0) } ?? []
+        guard let own = members.first(where: { $0.id == successor }),
+            let best = members.filter(\.isVoter).max(by: { $0.leaderPriority < $1.leaderPriority }),
+            best.leaderPriority > own.leaderPriority
+        else { return }
+        printError(
+            "this will not last: node \(best.id) has a higher --leader-priority, and leads when it is healthy"
+        )
     }
 
     /// The new leader, as the former one reports it. It knows within a moment.

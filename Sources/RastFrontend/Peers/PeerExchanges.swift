@@ -197,9 +197,10 @@ public struct PeerExchanges: ~Copyable {
         guard let link = link(to: request.to, .replica(request.channel)) else { return }
         connectIfDue(link)
         // The replica repeats requests that take long. On a slow network, the copies would crowd them out.
-        let age = links[link].busySince.map { now - min(now, $0) }
-        if request.channel == .snapshots, age != nil { return }
-        guard links[link].hasCapacity, request.channel != .appends || age ?? 0 <= electionTimeout else {
+        let isBulk = request.channel == .appends || request.channel == .snapshots
+        let isCongested = isBulk && links[link].isInTransit(forAtLeast: electionTimeout, at: now)
+        if isCongested, request.channel == .snapshots { return }
+        guard links[link].hasCapacity, !isCongested else {
             return reportLoss(link, at: retryAt(link))
         }
         links[link].enqueue(request, at: now)
@@ -297,6 +298,9 @@ public struct PeerExchanges: ~Copyable {
         switch links[link].purpose {
         // A peer that needs longer to install a snapshot gets the last chunk again, and reports its progress.
         case .replica(.appends), .replica(.snapshots): max(5_000_000_000, 2 * electionTimeout)
+        // A vote that has arrived waits for a batch, and then for two syncs.
+        case .replica(.votes) where !links[link].isInTransit(forAtLeast: 0, at: now):
+            3 * max(5_000_000_000, 2 * electionTimeout)
         case .replica(.votes), .replica(.quick), .replica(.announcements): 2 * electionTimeout
         // Requests with a waiting client are checked when its time is over (`disconnectIfSilent`). This limit
         // is for a connection without waiting clients: the longest timeout of a client and 10 s.

@@ -107,9 +107,11 @@ struct PeerLink: ~Copyable {
     private static let strangerBackOff: UInt64 = 1_000_000_000
     /// The most bytes that may wait for a connection or a slow peer. Beyond it the replica's requests are
     /// lost, and clients get an error.
-    private static let unsentBytesMax = 8 << 20
-    /// Each client has a request of its own, while one of the replica serves many.
-    private var flightsMax: Int { purpose == .forwarding ? PeerRequestQueue.countMax : 256 }
+    private var unsentBytesMax: Int {
+        // The replica's own window must fill first.
+        purpose == .replica(.appends) ? 2 * Replica.Options.defaultUnsyncedBytesMax : 8 << 20
+    }
+    private static let flightsMax = PeerRequestQueue.countMax
     /// Requests are written until this many bytes are ready to be sent together.
     private static let togetherBytesMax = 64 << 10
 
@@ -127,14 +129,12 @@ struct PeerLink: ~Copyable {
         case .disconnected:
             (purpose == .replica(.votes) || purpose == .replica(.announcements)) && flights.count < 4
         case .connecting, .open:
-            outbound.count + unwrittenBytes < Self.unsentBytesMax && flights.count < flightsMax
+            outbound.count + unwrittenBytes < unsentBytesMax && flights.count < Self.flightsMax
         }
     }
 
     var isOpen: Bool { if case .open = state { true } else { false } }
     var isIdle: Bool { flights.isEmpty }
-    /// When the oldest request without a response was queued.
-    var busySince: UInt64? { flights.first?.sentAt }
     /// The latest round trip in nanoseconds.
     var roundTrip: UInt64? { timing.roundTrip }
     var lastResponseAt: UInt64? { timing.lastResponseAt }
@@ -292,6 +292,12 @@ struct PeerLink: ~Copyable {
         guard arrived > max(start, delivered) else { return }
         if arrived < end || delivered > start { timing.progressAt = now }
         delivered = arrived
+    }
+
+    /// Whether the oldest request without a response is this old, and has not reached the peer's machine.
+    func isInTransit(forAtLeast time: UInt64, at now: UInt64) -> Bool {
+        guard let oldest = flights.first, oldest.sentAt + time <= now else { return false }
+        return written == 0 || acknowledgedBytes < (written > 1 ? flights[1].start : queued)
     }
 
     /// Whether nothing has come for this long, though the oldest response was due.

@@ -20,8 +20,7 @@ extension NodeConfiguration {
         settings.heldFormat = heldFormat
         settings.heartbeat = heartbeat
         settings.electionTimeout = electionTimeout
-        settings.readRoundTimeout = .milliseconds(2)
-        settings.appendDelay = .milliseconds(10)
+        settings.leaderPriority = leaderPriority ?? settings.leaderPriority
         settings.snapshotBytes = snapshotBytes ?? settings.snapshotBytes
         settings.snapshotEntries = snapshotEntries.map(UInt64.init) ?? settings.snapshotEntries
         settings.growsSnapshotBytes = snapshotBytes == nil

@@ -79,6 +79,7 @@ extension NodeConfiguration {
         Flag("--advertise-peer", \.advertisePeer),
         Flag("--join", \.join),
         Flag("--hold-format", \.heldFormat),
+        Flag("--leader-priority", \.leaderPriority),
         Flag("--data", \.data),
         Flag("--cluster-name", \.clusterName),
         Flag("--heartbeat", \.heartbeat),

@@ -16,7 +16,8 @@ extension OperatorEvent {
             .storeBelowLimit,
             .lostData:
             .notice
-        case .refusedPeer, .diskStalls, .members(.removed), .divergedPeer,
+        case .handsOver(let handover): handover.reason == .priority ? .notice : .warning
+        case .refusedPeer, .members(.removed), .divergedPeer,
             .readmitsRolledBack,
             .storeNearsLimit:
             .warning
@@ -46,8 +47,8 @@ extension OperatorEvent {
             mismatchMessage
         case .lostData:
             "this node is new or has lost its data: it asks the leader to admit it"
-        case .diskStalls:
-            "the disk has completed nothing for two seconds: leadership is transferred if possible"
+        case .handsOver(let handover):
+            "transferring leadership to node \(handover.successor): \(handover.reason.explanation)"
         case .majorityDiskFull(let lack): Self.message(othersLackSpace: lack)
         case .storeNearsLimit, .storeFull, .storeBelowLimit: storeMessage
         case .transferred(true): "leadership is transferred"
@@ -183,5 +184,16 @@ extension Membership {
         if !outgoing.isEmpty { text += ", together with the previous voters, \(list(outgoing))" }
         if !learners.isEmpty { text += "; learners \(list(learners))" }
         return text
+    }
+}
+
+extension Handover.Reason {
+    fileprivate var explanation: String {
+        switch self {
+        case .fullDisk: "this node's disk is full"
+        case .capacity: "the store nears this node's --max-store-bytes, and that node allows more"
+        case .slowDisk: "this node's disk is slow, and syncs much later than that node's"
+        case .priority: "it has a higher --leader-priority"
+        }
     }
 }

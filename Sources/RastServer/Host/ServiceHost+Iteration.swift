@@ -38,8 +38,8 @@ extension ServiceHost {
     /// Smaller differences come from reading two clocks.
     private static let suspensionMin: UInt64 = 10_000_000
 
-    /// Returns whether the loop may sleep. If so, the disk thread wakes it for an outcome that is awaited.
-    func beginSleep() -> Bool { !service.awaitsDisk || disk.bell.beginSleep() }
+    /// Returns whether the loop may sleep. If so, the disk thread wakes it for its next outcome.
+    func beginSleep() -> Bool { disk.bell.beginSleep() }
 
     /// Passes on the outcomes of the disk thread.
     mutating func takeOutcomes() {

@@ -21,6 +21,7 @@ extension SimulatedCluster {
             world.counts.count(.syncSlow)
             time = node.random.draw(20 * millisecond...1_500 * millisecond)
         }
+        if let slow = node.slowDisk, world.now < slow.until { time += slow.time }
         if node.diskStalledUntil > world.now { time += node.diskStalledUntil - world.now }
         schedule(.disk, on: node, after: time)
         if node.crashesInOperation {
@@ -48,23 +49,11 @@ extension SimulatedCluster {
         world.trace.end()
         updateClock(of: node)
         guard let process = node.process else { return }
-        let (isAwaited, commit) = (process.service.awaitsDisk, process.replica.raft.commit)
         process.service.completed(operation.id, failure: failure)
         for completion in process.service.completions { try observe(completion, node) }
         process.service.takeCompletions()
         startDisk(node)
-        if isAwaited { return try endIterationSoon(node) }
-        // The server's loop sleeps on (rule 32).
-        if failure == nil { try checkNothingWaits(on: node, commit: commit) }
-        tickLater(node)
-    }
-
-    /// A sync that wakes nobody must commit nothing, and no entry may wait for it.
-    private func checkNothingWaits(on node: SimulatedNode, commit: LogIndex) throws(Violation) {
-        guard let raft = node.process?.replica.raft else { return }
-        if raft.commit > commit || raft.durable < raft.log.lastIndex {
-            throw Violation("promptness: node \(node.id) sleeps after a sync that entries wait for")
-        }
+        try endIterationSoon(node)
     }
 
     private static func failure(_ reason: DiskFailure.Reason) -> DiskFailure {

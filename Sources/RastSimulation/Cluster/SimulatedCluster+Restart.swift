@@ -23,6 +23,9 @@ extension SimulatedCluster {
         guard node.isUp else { return }
         world.line(node, isPower ? "loses power" : "is killed")
         world.counts.count(isPower ? .powerLost : .processKilled)
+        if isPower, let process = node.process, process.replica.applied > process.replica.raft.durable {
+            world.counts.count(.appliedEntriesLost)
+        }
         if node.isDiskBusy, let operation = node.operations.first, !node.hasDiskFailed {
             world.counts.count(.crashedInOperation)
             interrupt(operation.action, node, isPower: isPower)
@@ -180,7 +183,8 @@ extension SimulatedCluster {
         settings.newestFormat = faults.startingFormat(of: node)
         settings.cacheBytesMax = 1 << Int(node.random.draw(10...17))
         settings.appendBytesMax = 1 << Int(node.random.draw(9...16))
-        settings.appendsInFlightMax = 1 + node.random.index(8)
+        if node.random.happens(500_000) { settings.appendsInFlightMax = 1 + node.random.index(8) }
+        settings.unsyncedBytesMax = 1 << Int(node.random.draw(10...23))
         settings.proposalsMax = node.random.happens(100_000) ? 4 : 10_000
         // Only one start in eight takes frequent snapshots: they make a run slower.
         let isOften = node.random.happens(125_000)
@@ -191,8 +195,6 @@ extension SimulatedCluster {
         if !isGrown { settings.snapshotEntries = node.random.draw(2...30) }
         settings.chunkBytes = 1 << Int(node.random.draw(11...15))
         if plan.seed >> 8 & 1 == 0 { settings.leasesPerIteration = 1 }
-        settings.readRoundTimeout = .milliseconds(2)
-        settings.appendDelay = .milliseconds(10)
         settings.snapshotBytesPerSecond = 8 << 20
         settings.checkpointInterval = Self.checkpointInterval
         if world.hasFaults, let storeBytesMax = checkers.storeBytesMax {

@@ -46,6 +46,8 @@ final class SimulatedNode {
     var verifiedDraft: (sum: UInt32, bytes: UInt64)?
     /// The disk does nothing before this time.
     var diskStalledUntil: UInt64 = 0
+    /// Until that moment, each operation takes this much longer.
+    var slowDisk: (time: UInt64, until: UInt64)?
     var hasDiskFailed = false
     /// The process ends during the next disk operation.
     var crashesInOperation = false

@@ -19,6 +19,12 @@ public enum Fault: Int, CaseIterable, Hashable, Sendable {
     case readFailed
     /// The disk stalls.
     case diskStalled
+    /// All syncs of one disk, or of several, are slow for seconds.
+    case diskSlowed
+    /// Round trips between the machines take 40 ms or more.
+    case distanceGrown
+    /// The members have different priorities as leader, and different limits for the store.
+    case prioritiesDiffer
     /// A bit of durable data changes while the node is down.
     case bitRotted
     /// A bit changes while the node runs, and the node reads it for a peer.
@@ -78,6 +84,8 @@ public enum Fault: Int, CaseIterable, Hashable, Sendable {
     case stoppedGracefully
     /// Not faults, but counted too, to show that runs contain them.
     case snapshotTaken, snapshotInstalled
+    /// A node lost power after it had applied more entries than it had synced.
+    case appliedEntriesLost
     /// A client received the stored reply of its idempotency key.
     case writeReplayed
     /// A log segment began in the file of an earlier one.

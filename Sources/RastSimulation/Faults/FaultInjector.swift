@@ -62,6 +62,7 @@ final class FaultInjector {
             // paused, and must not confirm a read that begins after it continues.
             if world.random.happens(500_000) { node.pausesInRound = true } else { pause(node) }
         case .diskStalled: stall(node)
+        case .diskSlowed: slowDown(node)
         case .partitioned: partition()
         case .partitionedOneWay: partitionOneWay()
         case .clockChanged:
@@ -107,6 +108,7 @@ final class FaultInjector {
             node.crashesInOperation = false
             node.pausesInRound = false
             node.diskStalledUntil = 0
+            node.slowDisk = nil
             node.setClock(rate: 1_000, at: world.now)
             if node.isPaused { world.queue.add(.wake(node.index), at: world.after(millisecond)) }
         }
@@ -139,6 +141,16 @@ final class FaultInjector {
         let pair = [leader.index, node.index]
         cutLinks { pair.contains($0) != pair.contains($1) }
         healLater(after: 800 * millisecond...stall)
+    }
+
+    /// The node applies entries long before it syncs them, also beside snapshots and changes of members.
+    private func slowDown(_ node: SimulatedNode) {
+        world.counts.count(.diskSlowed)
+        let end = min(world.after(world.random.draw(1_000...8_000) * millisecond), world.faultsEnd)
+        node.slowDisk = (world.random.draw(10...600) * millisecond, until: end)
+        world.line(node, "has a slow disk")
+        guard plan.faults.contains(.powerLost), world.random.happens(500_000) else { return }
+        world.queue.add(.crash(node.index, generation: node.generation, isPower: true), at: end)
     }
 
     /// Pauses the process.

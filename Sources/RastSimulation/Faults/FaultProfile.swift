@@ -30,6 +30,7 @@ internal import RaftCore
 ///
 /// - A node is down for 10 ms to 2 s, paused for 20 ms to 3 s, and cut off for 50 ms to 4 s. Its disk stalls
 ///   for 50 ms to 3 s. Four stalls in ten also cut off the node and the leader, and last up to 5 s.
+/// - A slow disk takes 10 to 600 ms for each operation, for 1 to 8 s. Half of them end in a power loss.
 /// - A power loss keeps all unsynced data, or none (a quarter each). Otherwise each sector has its own fate:
 ///   two in five are kept, one is torn, two are lost. Unsynced file names are lost from some moment on
 ///   (7/10), or independently. Six of ten crashes during a disk operation are power losses.
@@ -67,7 +68,7 @@ struct FaultProfile {
         (.processKilled, 14), (.powerLost, 12), (.allPowerLost, 3), (.paused, 8), (.partitioned, 10),
         (.partitionedOneWay, 6), (.clockChanged, 5), (.bitRotted, 5), (.bitRottedWhileRunning, 3),
         (.diskWiped, 1), (.leadershipTransferred, 8), (.diskStalled, 5), (.stateChanged, 2), (.logLost, 1),
-        (.leaderOutlived, 6), (.diskRolledBack, 4),
+        (.leaderOutlived, 6), (.diskRolledBack, 4), (.diskSlowed, 6),
     ]
 }
 

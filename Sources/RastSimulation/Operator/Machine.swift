@@ -15,14 +15,17 @@ struct NodeFlags {
     var peers: [(id: NodeID, url: String)] = []
     var join: [String] = []
     var valueBytesMax = RequestLimits.defaultValueBytesMax
+    var leaderPriority = LeadershipReport.defaultPriority
+    var storeBytesMax = Int.max
 }
 
-/// Its disk completes each operation at once, and never fails: the other runs test disks.
+/// Its disk never fails: the other runs test that.
 final class Machine {
     let number: Int
     let url: String
     var flags = NodeFlags()
     var disk = SimulatedDisk()
+    var syncs = SlowSyncs()
     private(set) var process: NodeProcess?
     /// Rises with each start and each end of a process.
     private(set) var generation = 0
@@ -36,10 +39,14 @@ final class Machine {
     private(set) var changedAt: UInt64 = 0
     /// The number of snapshots that it has received.
     private(set) var snapshotCount = 0
+    /// Gets each event that the node reports to its operator.
+    var onEvent: (OperatorEvent) -> Void = { _ in }
     var connections: [TCPConnection] = []
     var acceptedAt: UInt64 = 0
     /// While it is set, all events belong to one iteration that has begun at this time.
     var longIterationSince: Instant?
+
+    static let chunkBytes = 16 << 10
 
     private unowned let site: Site
     private var random: Random
@@ -85,6 +92,7 @@ final class Machine {
 
     func kill() {
         process = nil
+        syncs = SlowSyncs(time: syncs.time)
         peers = []
         contactsVersion = 0
         nextTick = .max
@@ -140,8 +148,9 @@ final class Machine {
         (options.namedURLs, options.joinURLs) = (flags.peers, flags.join)
         (options.isJoining, options.joinedMembers) = (!flags.join.isEmpty, joined)
         options.electionTimeout = .milliseconds(random.draw(450...700))
-        (options.snapshotEntries, options.chunkBytes) = (site.snapshotEntries, 64 << 10)
-        (options.store.historyEvents, options.appendDelay) = (50, .milliseconds(10))
+        (options.snapshotEntries, options.chunkBytes) = (site.snapshotEntries, Self.chunkBytes)
+        (options.store.historyEvents, options.unsyncedBytesMax) = (50, site.unsyncedBytesMax)
+        (options.leaderPriority, options.storeBytesMax) = (flags.leaderPriority, flags.storeBytesMax)
         var frontend = FrontendSettings(node: node)
         (frontend.electionTimeout, frontend.valueBytesMax) = (options.electionTimeout, flags.valueBytesMax)
         let service = Service(
@@ -172,6 +181,9 @@ final class Machine {
             process.exchanges.reportLostRequests(to: &process.service)
             process.service.decide()
             if process.replica.contacts.version != contactsVersion { followContacts(of: process) }
+            if let problem = syncs.problem(in: process, window: site.unsyncedBytesMax) {
+                site.fail("backpressure: n\(number) \(problem)")
+            }
             process.service.carryOutEffects()
             for task in exchange(&process.service.tasks, with: []) {
                 if case .openSnapshot = task { snapshotCount += 1 }
@@ -184,8 +196,9 @@ final class Machine {
             shutdown.proceed(
                 &process.frontend, &process.service, process.exchanges,
                 Shutdown.Surroundings(acceptedAt: acceptedAt))
-            hasWritten = !process.service.operations.isEmpty
-            for operation in exchange(&process.service.operations, with: []) {
+            let ended = syncs.complete(&process.service.operations, at: site.now)
+            hasWritten = !ended.isEmpty
+            for operation in ended {
                 disk.perform(operation.action)
                 process.service.completed(operation.id, failure: nil)
             }
@@ -211,12 +224,15 @@ final class Machine {
         }
         for connection in connections { site.transmit(connection) }
         connections.removeAll { $0.isOver }
+        if let moment = syncs.endsAt { tick(at: moment) }
         tick(at: max(min(process.wakeAt.nanoseconds, shutdown.wakeAt(site.now)), site.now + millisecond))
     }
 
     /// Rule 17. Followers that notice their timeouts late campaign together, and split the votes.
     private func checkElectionTimer(of process: NodeProcess) {
-        guard let deadline = process.replica.campaignDeadline else { return }
+        guard process.replica.nextDeadline != nil, let deadline = process.replica.raft.campaignDeadline else {
+            return
+        }
         let due = max(deadline, process.replica.time).nanoseconds
         guard site.now - min(due, site.now) > millisecond else { return }
         site.fail("promptness: n\(number) notices its election timeout \((site.now - due) / 1_000) µs late")
@@ -292,7 +308,9 @@ final class Machine {
         case .report(.waitingFor), .learnURL, .release, .scrub, .measureDisk, .removeKeptFiles,
             .completeMetrics:
             return
-        case .report(let event): site.note(self, "\(event)")
+        case .report(let event):
+            site.note(self, "\(event)")
+            onEvent(event)
         case .log(let message): site.note(self, message.text)
         }
     }

@@ -5,8 +5,8 @@ internal import RastReplica
 internal import RastService
 
 extension Operator {
-    /// From the response to a write until every watcher has its event: a pause of the leader, a deferred
-    /// append, its acknowledgement and the commit index. Each may wait for an earlier message, or a timer.
+    /// From the response to a write until every watcher has its event: an append, the acknowledgement
+    /// that reports the watcher, and the commit index. Each may wait for an earlier message, or a timer.
     var eventTimeMax: UInt64 { 8 * site.latency + 5 * millisecond }
     /// From the leader's end until a write is acknowledged: a dozen round trips, with those for new
     /// connections.
@@ -60,7 +60,7 @@ extension Operator {
         }
     }
 
-    /// Makes the leader busy, so that it defers appends and commit indexes.
+    /// Gives the leader so many batches that it defers appends and commit indexes.
     private func writeBurst(at machine: Machine) {
         for _ in 0..<40 {
             site.after(site.random.draw(0...2 * millisecond)) { [checker] in
@@ -208,7 +208,7 @@ extension Operator {
 }
 
 extension Machine {
-    fileprivate func has(write number: Int) -> Bool {
+    func has(write number: Int) -> Bool {
         process?.replica.store.record(Array("w\(number)".utf8).span) != nil
     }
 }

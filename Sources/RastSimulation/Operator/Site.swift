@@ -18,6 +18,8 @@ final class TCPConnection {
     fileprivate var reader = PipeReader()
     /// By sending end: whether bytes are in transit.
     fileprivate var isSending = [false, false]
+    /// By sending end: when the last bytes that have left it cover the distance.
+    fileprivate var arrivesAt: [UInt64] = [0, 0]
     /// It carries nothing any more, not even its end: a machine has vanished, or a firewall has forgotten it.
     var isDead = false
 
@@ -35,6 +37,7 @@ final class Site {
     private(set) var machines: [Machine] = []
     private(set) var violation: Violation?
     let snapshotEntries: UInt64
+    let unsyncedBytesMax: Int
 
     /// By number: the machine to which a name leads instead of its own.
     var staleNames: [Int?] = [] { didSet { changedAt = now } }
@@ -48,6 +51,8 @@ final class Site {
     var fencesClones = false
     /// Of each connection between machines.
     var bytesPerSecond = Site.fullBandwidth
+    /// The further time that bytes take between two machines. Later ones follow without waiting.
+    var distance: UInt64 = 0
     /// Of a million forwarded requests, a proxy answers this many with an error after it has passed them on.
     var proxyErrors: UInt64 = 0
     /// Whether the cluster has no fault, so that every node must keep up with the leader.
@@ -71,6 +76,7 @@ final class Site {
         (random, self.trace) = (Random(seed: seed), trace)
         latency = random.draw(50_000...3_000_000)
         snapshotEntries = random.happens(500_000) ? random.draw(40...300) : 1_000_000
+        unsyncedBytesMax = random.happens(500_000) ? 64 << 10 : Replica.Options.defaultUnsyncedBytesMax
         machines = (0..<count).map { Machine($0, at: self) }
     }
 
@@ -225,7 +231,8 @@ final class Site {
         {
             return after(until - now) { [self] in deliver(count, from: end, connection) }
         }
-        let (source, sink) = (connection.ends[end], connection.ends[1 - end])
+        let source = connection.ends[end]
+        var bytes = Array(source.written.prefix(count))
         let wasFull = source.written.count >= source.capacity
         let isForwarding = connection.link.map(PeerExchanges.isForwarding) == true
         // A proxy cannot replace a response that it has begun to pass on.
@@ -233,16 +240,27 @@ final class Site {
             source.written.starts(with: "HTTP/1.1 ".utf8)
         {
             counts.count(.proxyFailed)
-            sink.unread += SimulatedNetwork.proxyError
-        } else {
-            sink.unread += source.written.prefix(count)
+            bytes = SimulatedNetwork.proxyError
         }
         source.written.removeFirst(min(count, source.written.count))
-        sink.hasClientEnded = source.hasNodeEnded && source.written.isEmpty
-        connection.isSending[end] = false
-        notify(1 - end, of: connection)
+        // After the close, nothing follows.
+        connection.isSending[end] = source.hasNodeEnded && source.written.isEmpty
+        carry(bytes, isLast: connection.isSending[end], from: end, connection)
         if wasFull { notify(end, of: connection) }
         transmit(connection)
+    }
+
+    /// Passes bytes that have left their sender to the other end, in order.
+    private func carry(_ bytes: [UInt8], isLast: Bool, from end: Int, _ connection: TCPConnection) {
+        func arrive() {
+            connection.ends[1 - end].unread += bytes
+            connection.ends[1 - end].hasClientEnded = isLast
+            notify(1 - end, of: connection)
+        }
+        let delay = connection.dialer == nil ? 0 : distance
+        if delay == 0, connection.arrivesAt[end] < now { return arrive() }
+        connection.arrivesAt[end] = max(connection.arrivesAt[end], now + delay)
+        after(connection.arrivesAt[end] - now, arrive)
     }
 
     private func notify(_ end: Int, of connection: TCPConnection) {

@@ -1,10 +1,11 @@
-// The options of `rast serve` for joining a cluster, and for upgrades.
+// The options of `rast serve` for a member: joining, leadership and upgrades.
 internal import ArgumentParser
 internal import RaftCore
 internal import RastCommands
 internal import RastJSON
 internal import RastProgram
 internal import RastServer
+internal import RastWire
 
 struct ServeMemberOptions: ParsableArguments {
     @Option(help: .value("list", "Join the cluster of the member at this peer URL, or of several."))
@@ -20,6 +21,10 @@ struct ServeMemberOptions: ParsableArguments {
     var advertisePeer: String?
     @Option(help: .value("number", "Activate no newer format, so that a downgrade stays possible."))
     var holdFormat: UInt64?
+    @Option(
+        help: .value(
+            "number", "0 to 100, by default 1. A leader hands over to a healthy voter with a higher one."))
+    var leaderPriority: Int?
 
     /// `hasID`: whether `--id` is given.
     func apply(to configuration: inout RastServer.NodeConfiguration, hasID: Bool) throws(UsageError) {
@@ -28,6 +33,10 @@ struct ServeMemberOptions: ParsableArguments {
         }
         if holdFormat == 0 { throw UsageError("--hold-format expects a format, from 1 on.") }
         configuration.heldFormat = holdFormat.map { FormatVersion($0) }
+        if let leaderPriority, !LeadershipReport.priorities.contains(leaderPriority) {
+            throw UsageError("--leader-priority expects a number from 0 to 100, not \(leaderPriority).")
+        }
+        configuration.leaderPriority = leaderPriority
         if let role, role != "learner", role != "voter" {
             throw UsageError("--role expects learner or voter, not \"\(role)\".")
         }

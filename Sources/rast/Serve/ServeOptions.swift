@@ -15,7 +15,7 @@ enum ServeOptions {
         "slow-request", "log-level", "log-format", "drain-time", "tls-cert", "tls-key", "tls-client-ca",
         "tokens", "audit-log", "peer-tls-cert", "peer-tls-key", "peer-tls-ca", "peer-secret-file",
         "peer-listen", "join", "role", "advertise-peer", "hold-format", "etcd-api", "etcd-listen", "http2",
-        "etcd-version",
+        "etcd-version", "leader-priority",
         "scrub-interval", "peer-allow-name", "certs", "cluster-name",
     ]
     static let flags = ["insecure-peers", "allow-plain-http", "open-metrics"]

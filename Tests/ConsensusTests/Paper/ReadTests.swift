@@ -75,12 +75,13 @@ struct ReadTests {
 
     @Test("A follower may request a read index from the leader, and then read its own state")
     func follower() throws {
-        var cluster = try ScenarioCluster("nodes 3", "leader 1", "propose 1 \"x\"", "settle", "ask 2")
+        var cluster = try ScenarioCluster("nodes 5", "leader 1", "propose 1 \"x\"", "settle", "ask 2")
         #expect(cluster.count("read-index") == 1)
         try cluster("deliver 2→1")
         #expect(cluster.count("read-indexed") == 0, "the leader goes through steps 1 to 3")
-        #expect(try cluster("deliver 1→3", "deliver 3→1", "deliver 1→2").mentions("2  readable r1 at 2"))
-        #expect(cluster[2].commit < LogIndex(2) || cluster[2].commit == LogIndex(2))
+        try cluster("deliver 1→3", "deliver 3→1", "deliver 1→4", "deliver 4→1")
+        #expect(try cluster("deliver 1→2").mentions("2  readable r1 at 2"))
+        #expect(cluster[2].commit == LogIndex(2))
     }
 
     @Test("A partitioned follower serves no reads, not even after a late response")

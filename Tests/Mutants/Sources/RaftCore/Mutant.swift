@@ -354,28 +354,62 @@ public enum Mutant: String, CaseIterable, Sendable {
     case serviceKeepsOldTime
     /// Followers learn of a commit only with the next append or regular heartbeat (rule 32).
     case commitNotAnnounced
-    /// A busy leader does not wake up to send its last commit index (rule 32).
-    case pauseNotNoticed
-    /// It does not wake up for the followers without readers (rule 32).
-    case longPauseNotNoticed
     /// A follower with watchers says that it has no readers (rule 32).
     case watchersNotReported
     /// A follower with local reads says that it has no readers (rule 32).
     case localReadsNotReported
-    /// The leader defers the entry of a write for the follower that has forwarded it (rule 32).
-    case forwardedWriteDeferred
-    /// A follower delays the sync of entries that are not committed yet (rule 32).
-    case neededSyncDelayed
-    /// The leader relies on a response that has left before the commit (rule 32).
-    case commitLeftToResponse
-    /// The leader sleeps on, although its sync commits an entry (rule 32).
-    case sleepsThroughCommit
-    /// The leader sleeps on after its sync, although the next batch waits (rule 32).
-    case sleepsThroughBatch
+    /// The leader does not wake up for a deferred append or commit index (rule 32).
+    case deferredAppendForgotten
+    /// A follower that has forwarded a request counts as one without clients (rule 32).
+    case clientsNotServedFirst
+    /// The leader's next batch waits for its own disk (rule 32).
+    case batchWaitsForOwnDisk
+    /// Beside its slow disk, the leader's next batch waits for the commit of the last one (rule 32).
+    case batchWaitsForCommit
+    /// A follower applies only entries that it has synced (rule 14).
+    case appliesOnlySynced
+    /// A follower forgets a commit index that has arrived before its entries (rule 16).
+    case overtakingCommitForgotten
+    /// Appends that wait for a slow disk count as lost (rule 16).
+    case slowAppendsAbandoned
+    /// A follower may leave only eight appends unanswered (rule 32).
+    case fewAppendsInFlight
+    /// A follower gets entries however many bytes wait for its disk (rule 32).
+    case followerWindowUnbounded
+    /// The same for the leader's own disk (rule 32).
+    case leaderWindowUnbounded
+    /// Only one chunk of a snapshot is in flight (rule 26).
+    case chunksNotPipelined
+    /// Reads wait for the round in flight, however slow it is (rule 15).
+    case readRoundsSerial
+    /// A follower's request for a read index always waits for a round (rule 15).
+    case followerReadTakesRound
+    /// That request confirms the leader although the two are no quorum (rule 15).
+    case followerReadWithoutQuorum
+    /// A vote after the candidate's timeout does not count (rule 17).
+    case lateVoteIgnored
+    /// A node grants pre-votes while it syncs a vote (rule 17).
+    case preVoteWhileSyncing
+    /// The election timeout runs on while a node syncs its vote (rule 17).
+    case timeoutIncludesDisk
+    /// The connection for votes ends while the voter syncs (rule 16).
+    case voteLinkImpatient
+    /// A leader with a slow disk does not hand over (rule 45).
+    case slowLeaderStays
+    /// A leader with a slow disk hands over to one that is no better (rule 45).
+    case handsOverToEqualDisk
+    /// A leader hands over at the first stall (rule 45).
+    case handsOverAtOnce
+    /// A leader does not hand over to a higher priority (rule 45).
+    case priorityIgnored
+    /// A leader that is too small for the store does not hand over (rule 45).
+    case smallLeaderStays
+    /// A member that is too small for the store gets leadership by its priority (rule 45).
+    case smallMemberPreferred
+    /// A node takes leadership back as soon as its fault has ended (rule 45).
+    case leadershipFlaps
     /// A follower answers a forwarded write before it has applied it (rule 32).
     case respondsBeforeApplying
-    /// A follower takes a commit index for entries that no append of this term has verified (rule 16).
-    case forwardedCommitUnverified
     /// A peer that refuses connections still counts as reachable (rule 16).
     case endedPeerReachable
     /// Idle connections to a peer stay when its announcements fail (rule 16).

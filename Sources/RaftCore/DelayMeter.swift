@@ -1,0 +1,20 @@
+// Measures how long a counter lags behind another one, such as durable entries behind submitted ones.
+
+/// Times one value at a time, from when it is issued until it is reached.
+struct DelayMeter: Hashable, Sendable {
+    /// The last complete measurement.
+    private(set) var last: Interval?
+    private var goal: UInt64 = 0
+    /// When the measurement in progress began.
+    private var since: Instant?
+
+    mutating func observe(issued: UInt64, reached: UInt64, at now: Instant) {
+        if let since, reached >= goal { (last, self.since) = (now - since, nil) }
+        if since == nil, issued > reached { (goal, since) = (issued, now) }
+    }
+
+    /// The last delay, or the one in progress if that is longer already.
+    func delay(at now: Instant) -> Interval {
+        max(last ?? .milliseconds(0), now - (since ?? now))
+    }
+}

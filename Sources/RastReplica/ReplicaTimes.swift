@@ -1,0 +1,63 @@
+// The time constants of a member. timing.md lists them.
+public import RaftCore
+
+/// The times that no flag changes. ``Replica/Options`` has the others.
+public enum ReplicaTimes {
+    // Replication -----------------------------------------------------------------------------------------
+
+    /// Entries and reads wait at most this long for the batch or the round before them.
+    public static let overlap = Interval.milliseconds(1)
+    /// A follower that no client and no commit waits for gets one append and one commit index in this time.
+    public static let appendDelay = Interval.milliseconds(10)
+    /// A follower reports readers for this time after a local read.
+    static let localReader = Interval.milliseconds(1_000)
+    /// The timeouts of waiting requests are checked this often.
+    static let expiryCheck = Interval.milliseconds(10)
+
+    // Members ---------------------------------------------------------------------------------------------
+
+    /// Greetings and announcements are repeated this often while a peer is unknown or silent.
+    static let greeting = Interval.milliseconds(250)
+    /// A known peer gets an announcement this often.
+    static let announcement = Interval.milliseconds(1_000)
+    /// A caller from another cluster counts until it has been silent for this time.
+    static let callerTimeout = Interval.milliseconds(3_000)
+    /// A node asks the URLs in `--join` for their cluster during this time after its start.
+    static let joinProbes = Interval.milliseconds(10_000)
+    /// Two incarnations that overlap for this time are a node and its copy.
+    static let copyOverlap = Interval.milliseconds(1_500)
+    /// A node that has moved asks its former address for this time.
+    static let formerAddress = Interval.milliseconds(600_000)
+    /// An empty node that the leader refuses for this time causes a warning.
+    static let refusedAdmission = Interval.milliseconds(2_000)
+    /// A member that needs longer to catch up causes a warning.
+    static let catchUpWarning = Interval.milliseconds(10_000)
+    /// A voter that is silent for longer is not restarting, so writes need the disks of the others.
+    static let absence = Interval.milliseconds(30_000)
+
+    // Snapshots -------------------------------------------------------------------------------------------
+
+    /// A failed snapshot is tried again after this time.
+    public static let snapshotRetry = Interval.milliseconds(30_000)
+    /// The same for a snapshot that repairs the state or a file.
+    public static let repairRetry = Interval.milliseconds(5_000)
+    /// On a full disk, snapshots are this far apart, plus the duration of the last one.
+    static let fullDiskSnapshotPause = Interval.milliseconds(100)
+    /// An outdated snapshot stays for a receiver that has answered within this time.
+    static let snapshotReceiver = Interval.milliseconds(10_000)
+
+    // Upkeep ----------------------------------------------------------------------------------------------
+
+    /// Beside writes, the history is indexed this often, which takes about 1 % of the time.
+    static let indexingPause = Interval.milliseconds(100)
+    /// A lease that cannot expire yet is checked again after this time.
+    static let leaseRetry = Interval.milliseconds(10)
+    /// The shares of tokens in the stored responses are counted in periods of this length.
+    static let replySharePeriod = Interval.milliseconds(5_000)
+    /// The limits of the past are reviewed this often.
+    static let pastReview = Interval.milliseconds(1_000)
+    /// `/status` warns of dropped versions for this time.
+    static let droppedVersionsWarning = Interval.milliseconds(600_000)
+    /// On a full disk, watchers have this time for the deletes before the history is dropped.
+    static let historyGrace = Interval.milliseconds(3_000)
+}

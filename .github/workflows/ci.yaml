@@ -1,4 +1,5 @@
-# Runs the tests. For a tag such as v0.3.0, it then publishes the packages, the chart and the image.
+# Runs the tests, and builds the packages and the image, for x86-64 and arm64. Builds RaftCore on macOS.
+# For a tag such as v0.3.0, it then publishes the packages, the chart and the image.
 name: CI
 on:
   push:
@@ -10,41 +11,90 @@ permissions:
 
 jobs:
   test:
-    runs-on: ubuntu-24.04
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     container:
       image: swift:6.3-bookworm
       # Tests mount small volumes, and trace nodes.
       options: --privileged --init
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$PWD" && scripts/test
+
+  # RaftCore is the only product that needs no Linux.
+  macos:
+    runs-on: macos-26
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+      - name: Build RaftCore with the newest Xcode
+        run: |
+          DEVELOPER_DIR=$(printf '%s\n' /Applications/Xcode_*.app | grep -vi beta | sort -V | tail -1)
+          export DEVELOPER_DIR
+          RAST_SERVER_ONLY=1 swift build --target RaftCore
+
+  package:
+    if: github.event_name == 'push'
+    strategy:
+      matrix:
+        include:
+          - { arch: amd64, runner: ubuntu-24.04 }
+          - { arch: arm64, runner: ubuntu-24.04-arm }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    env:
+      ARCH: ${{ matrix.arch }}
+    steps:
+      - uses: actions/checkout@v5
+      - name: Build
+        run: |
+          docker run --rm --volume "$PWD:/rast" --workdir /rast swift:6.3-bookworm sh -ec "
+            apt-get update && apt-get install --yes python3
+            git config --global --add safe.directory /rast
+            scripts/package --image ghcr.io/${GITHUB_REPOSITORY,,}"
+          docker build --file docker/Dockerfile --build-arg "RAST_COMMIT=${GITHUB_SHA::12}" --tag "rast:$ARCH" .
+          mkdir -p out/dist
+          cp dist/rast* out/dist
+          # The chart is the same for both architectures.
+          [ "$ARCH" = amd64 ] || rm out/dist/*.tgz
+          docker save --output "out/image-$ARCH.tar" "rast:$ARCH"
+      - uses: actions/upload-artifact@v6
+        with:
+          name: ${{ matrix.arch }}
+          path: out
+          retention-days: 7
 
   release:
     if: github.ref_type == 'tag'
-    needs: test
+    needs: [test, macos, package]
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 15
     permissions:
       contents: write
       packages: write
     steps:
-      - uses: actions/checkout@v4
-      - name: Build
-        run: |
-          image=ghcr.io/${GITHUB_REPOSITORY,,} version=${GITHUB_REF_NAME#v}
-          grep -Fx "version: $version" docker/chart/Chart.yaml
-          docker run --rm --volume "$PWD:/rast" --workdir /rast swift:6.3-bookworm sh -ec "
-            apt-get update && apt-get install --yes python3
-            git config --global --add safe.directory /rast
-            scripts/package --image $image"
-          docker build --file docker/Dockerfile --build-arg "RAST_COMMIT=${GITHUB_SHA::12}" --tag "$image:$version" .
-          echo "IMAGE=$image:$version" >>"$GITHUB_ENV"
+      - uses: actions/checkout@v5
+      - uses: actions/download-artifact@v7
+        with:
+          merge-multiple: true
       - name: Publish
         env:
           GH_TOKEN: ${{ github.token }}
         run: |
+          version=${GITHUB_REF_NAME#v}
+          image=ghcr.io/${GITHUB_REPOSITORY,,}:$version
+          grep -Fx "version: $version" docker/chart/Chart.yaml
+          (cd dist && sha256sum rast* >SHA256SUMS)
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
-          docker push "$IMAGE"
-          awk -v version="${GITHUB_REF_NAME#v}" '/^## / { here = $2 == version; next } here' CHANGELOG.md |
+          for arch in amd64 arm64; do
+            docker load --input "image-$arch.tar"
+            docker tag "rast:$arch" "$image-$arch"
+            docker push "$image-$arch"
+          done
+          docker buildx imagetools create --tag "$image" "$image-amd64" "$image-arm64"
+          awk -v version="$version" '/^## / { here = $2 == version; next } here' CHANGELOG.md |
             gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --notes-file -

@@ -28,8 +28,9 @@ def expect(holds: object, failure: str) -> None:
 
 def without_extensions(source: str) -> str:
     """Removes the options for Go and for the JSON gateway, and the folders of the remaining imports."""
-    source = re.sub(r'import "(gogoproto|google)/.*|option \(gogoproto\..*', "", source)
+    source = re.sub(r'import "(gogoproto|google|protoc-gen-openapiv2)/.*|option \(gogoproto\..*', "", source)
     source = re.sub(r"option \(google\.api\.http\) = \{.*?\};", "", source, flags=re.DOTALL)
+    source = re.sub(r"^option \(grpc\.gateway\..*?^\};", "", source, flags=re.DOTALL | re.MULTILINE)
     return re.sub(r'import ".*/', 'import "', source)
 
 

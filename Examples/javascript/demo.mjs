@@ -1,0 +1,31 @@
+#!/usr/bin/env node
+// Counts, follows a configuration, and writes under a lock. Start a cluster with `rast dev` first.
+import { Rast } from './rast.mjs';
+
+const rast = new Rast();
+
+// A retry after a failure does not count twice.
+console.log(`visits: ${await rast.add('demo/visits')}`);
+
+// A program would run `for await (const settings of rast.follow(…))`.
+await rast.put('demo/config/host', 'db1');
+const changes = rast.follow('demo/config/');
+console.log('config:', (await changes.next()).value.get('demo/config/host'));
+await rast.call('POST', '/txn', {
+  then: [{ put: { key: 'demo/config/host', value: 'db2' } }, { put: { key: 'demo/config/port', value: '5433' } }],
+});
+console.log('config:', ...(await changes.next()).value.values());
+
+/** @param {object} guard */
+async function report(guard) {
+  const result = await rast.call('POST', '/txn', { if: [guard], then: [{ put: { key: 'demo/report', value: 'sent' } }] });
+  return result.succeeded ? 'written' : 'refused';
+}
+
+// An election is a lock whose value is the leader's address.
+const lost = await rast.lock('demo/leader', async lock => {
+  console.log('leader:', await rast.get('demo/leader'));
+  console.log('with the lock:', await report(lock.guard));
+  return lock.guard;
+}, { value: '10.0.0.1' });
+console.log('without it:', await report(lost));

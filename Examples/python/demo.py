@@ -1,0 +1,23 @@
+#!/usr/bin/env -S python3 -B
+"""Counts, follows a configuration, and writes under a lock. Start a cluster with `rast dev` first."""
+from rast import Rast
+
+rast = Rast()
+
+# A retry after a failure does not count twice.
+print("visits:", rast.add("demo/visits"))
+
+# A program would run `for settings in rast.follow(…)` in a thread.
+rast.put("demo/config/host", "db1")
+changes = rast.follow("demo/config/")
+print("config:", next(changes)["demo/config/host"])
+rast.call("POST", "/txn", {"then": [
+    {"put": {"key": "demo/config/host", "value": "db2"}}, {"put": {"key": "demo/config/port", "value": "5433"}}]})
+print("config:", *next(changes).values())
+
+# An election is a lock whose value is the leader's address.
+with rast.lock("demo/leader", "10.0.0.1") as lock:
+    print("leader:", rast.get("demo/leader"))
+    report = {"if": [lock.guard], "then": [{"put": {"key": "demo/report", "value": "sent"}}]}
+    print("with the lock:", "written" if rast.call("POST", "/txn", report)["succeeded"] else "refused")
+print("without it:", "written" if rast.call("POST", "/txn", report)["succeeded"] else "refused")

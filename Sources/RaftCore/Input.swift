@@ -113,7 +113,8 @@ public enum RaftInput: Sendable {
     case persisted(WriteID)
     /// This term and vote are durable.
     case persistedVote(HardState)
-    /// Transfers leadership to this voter, or to the most up-to-date one (thesis §3.10).
+    /// Transfers leadership to this voter, or else to the most up-to-date one whose disk is neither full nor
+    /// slow (thesis §3.10).
     case transfer(to: NodeID?)
     /// This node can no longer lead, because its disk failed. It steps down, and neither campaigns nor votes
     /// from now on.

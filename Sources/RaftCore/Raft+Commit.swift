@@ -87,7 +87,7 @@ extension Raft {
         tickMembership(into: &out)
         if leadership.lacksDiskSpace {
             updateDiskSpace()
-            if diskSpace != .plenty { _ = handOverIfDue(into: &out) }
+            if diskSpace != .plenty { handOverIfDue(into: &out) }
         }
         retryUnanswered(into: &out)
         if now >= leadership.nextHeartbeat { startRound(into: &out) }

@@ -70,7 +70,8 @@ struct LeaderChoice: Sendable {
 
 /// The facts that outlast a leadership, and keep it from flapping.
 struct HandoverHistory: Sendable {
-    /// The last attempt, and the number of attempts before it, until one succeeds.
+    var unreported: Handover?
+    /// The last attempt, and the number of earlier ones for the same reason, until one succeeds.
     private var attempt: (handover: Handover, at: Instant, failures: UInt64)?
     /// This node has given leadership up for a fault of its own, and does not want it back before this time.
     private(set) var pausedUntil = Instant(nanoseconds: 0)
@@ -81,12 +82,14 @@ struct HandoverHistory: Sendable {
     func allows(_ reason: Handover.Reason, at now: Instant, retryTime: Interval) -> Bool {
         guard let attempt else { return true }
         // A full leader refuses writes, so a failed attempt costs nothing.
-        let doublings = reason == .fullDisk ? 0 : min(attempt.failures, Self.doublingsMax)
+        let backsOff = reason != .fullDisk && reason == attempt.handover.reason
+        let doublings = backsOff ? min(attempt.failures, Self.doublingsMax) : 0
         return (now - attempt.at).nanoseconds >= retryTime.nanoseconds << doublings
     }
 
     mutating func noteAttempt(_ handover: Handover, at now: Instant) {
-        attempt = (handover, now, attempt.map { $0.failures + 1 } ?? 0)
+        let failures = attempt.map { $0.handover.reason == handover.reason ? $0.failures + 1 : 0 } ?? 0
+        (attempt, unreported) = ((handover, now, failures), handover)
     }
 
     mutating func noteLeader(_ leader: NodeID, at now: Instant) {
@@ -108,10 +111,10 @@ extension Raft {
     /// With `mayPropose`, an idle leader appends an empty entry if the choice needs new times of the disks.
     package mutating func reviewLeadership(
         among candidacies: [Candidacy], mayPropose: Bool, into out: inout [RaftOutput]
-    ) -> Handover? {
-        guard leadership != nil else { return nil }
+    ) {
+        guard leadership != nil else { return }
         leadership?.choice.candidacies = candidacies
-        if let handover = handOverIfDue(into: &out) { return handover }
+        handOverIfDue(into: &out)
         let isContested =
             !ownFitness.hasFastDisk
             || candidacies.contains { $0.priority > 0 && $0.capacity >= 0 && isActiveVoter($0.id) }
@@ -119,29 +122,31 @@ extension Raft {
         if isContested, isIdle, mayPropose, !lacksDiskSpace, leadership?.transfer == nil {
             append(1, into: &out)
         }
-        return nil
     }
 
-    mutating func handOverIfDue(into out: inout [RaftOutput]) -> Handover? {
+    /// The handover that this node has begun since the last call, for the log.
+    package mutating func takeHandover() -> Handover? { handovers.unreported.take() }
+
+    mutating func handOverIfDue(into out: inout [RaftOutput]) {
+        let own = ownFitness
+        let fitter = successors.filter { own.reason(toPrefer: $0.rank.0) != nil }
         guard let firstIndex = leadership?.firstIndex, commit >= firstIndex, leadership?.transfer == nil,
-            let best = successors.max(by: { $0.rank < $1.rank }),
-            let reason = ownFitness.reason(toPrefer: best.rank.0),
+            let best = fitter.max(by: { $0.rank < $1.rank }), let reason = own.reason(toPrefer: best.rank.0),
             // Otherwise writes would fail under any leader.
             reason != .fullDisk || membership.isQuorum(where: { $0 != id && isDiskFull(of: $0) != true })
         else {
             leadership?.choice.outrankedSince = nil
-            return nil
+            return
         }
         let since = leadership?.choice.outrankedSince ?? now
         leadership?.choice.outrankedSince = since
         let refusesWrites = reason == .fullDisk || reason == .capacity
         guard refusesWrites || now - since >= RaftTimes.handoverDelay,
             handovers.allows(reason, at: now, retryTime: settings.transferRetryTime)
-        else { return nil }
+        else { return }
         let handover = Handover(successor: best.id, reason: reason)
         handovers.noteAttempt(handover, at: now)
         beginTransfer(to: best.id, into: &out)
-        return handover
     }
 
     private func isActiveVoter(_ peer: NodeID) -> Bool { membership.voters.contains(peer) && isHeard(peer) }

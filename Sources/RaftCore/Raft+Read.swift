@@ -282,7 +282,8 @@ extension Raft {
     /// no later leader was elected before then.
     private func confirmsLeader(_ request: Message) -> Bool {
         guard let peer = leadership?.peers.first(where: { $0.id == request.from }),
-            peer.incarnation == request.incarnation, peer.match >= peer.recoveryIndex, !peer.isRolledBack
+            peer.incarnation == request.incarnation, peer.match >= peer.recoveryIndex,
+            !peer.isRolledBack || peer.isReadmitted
         else { return false }
         return membership.isQuorum { $0 == id || $0 == request.from }
     }

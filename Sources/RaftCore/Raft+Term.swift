@@ -55,10 +55,15 @@ extension Raft {
         heldMessages.removeAll(keepingCapacity: true)
         // The time of the disk is no part of the election timeout (rule 17). A candidate's requests leave
         // only now, and its voters' disks probably take as long as its own.
+        let timeout = settings.electionTimeout.nanoseconds
+        let diskTime = min(now - hardStateChangedAt, Interval(nanoseconds: Self.voteTimeoutsMax * timeout))
         if role == .candidate { drawElectionDeadline() }
-        electionDeadline = electionDeadline + (now - hardStateChangedAt)
+        electionDeadline = electionDeadline + diskTime
         maybeWin(into: &out)
     }
+
+    /// A disk that takes more election timeouts for a vote has only stalled.
+    private static let voteTimeoutsMax: UInt64 = 10
 
     /// Sends a message now, or when this node's term and vote are durable.
     mutating func emit(_ output: RaftOutput, into out: inout [RaftOutput]) {

@@ -15,7 +15,7 @@ struct OutgoingSnapshots: Sendable {
         var activeAt: Instant
         /// The offset of the chunk that is being read. One at a time keeps them in order.
         var loading: UInt64?
-        /// The peer has taken the last chunk that it answered. Until then, only one is in flight.
+        /// The peer has taken its last chunk quickly. Otherwise one chunk in flight fills the link.
         var isAdvancing = false
         /// Whether the peer was sent the whole file once.
         var wasFullySent = false
@@ -111,7 +111,8 @@ struct OutgoingSnapshots: Sendable {
         let hasAdvanced = next > one.offset && next < one.snapshot.bytes
         (one.offset, one.lastAnswer, one.hasStartedOver) = (min(next, one.snapshot.bytes), now, next == 0)
         if hasAdvanced {
-            (one.requested, one.activeAt, one.isAdvancing) = (max(one.requested, next), now, true)
+            one.isAdvancing = 2 * (now - one.activeAt).nanoseconds <= settings.electionTimeout.nanoseconds
+            (one.requested, one.activeAt) = (max(one.requested, next), now)
         } else {
             one.rewind()
             // The peer verifies the whole file before it installs it.

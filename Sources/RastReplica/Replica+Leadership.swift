@@ -27,8 +27,7 @@ extension Replica {
     mutating func reviewLeadership() {
         leading.nextReview = now + settings.heartbeat
         let candidacies = raft.membership.voters.compactMap(candidacy)
-        let handover = raft.reviewLeadership(among: candidacies, mayPropose: mayProposeUpkeep, into: &outputs)
-        if let handover { effects.append(.report(.handsOver(handover))) }
+        raft.reviewLeadership(among: candidacies, mayPropose: mayProposeUpkeep, into: &outputs)
         carryOutOutputs()
     }
 

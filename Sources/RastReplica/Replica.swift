@@ -156,6 +156,7 @@ public struct Replica: Sendable {
                 step(.changeMembership(change))
             }
             if raft.leadership != nil, self.now >= leading.nextReview { reviewLeadership() }
+            if let handover = raft.takeHandover() { effects.append(.report(.handsOver(handover))) }
             proposeExpiry()
             reviewDiskSpace()
             if self.now >= past.nextReview { reviewPastLimits() }

@@ -51,6 +51,20 @@ import Testing
         #expect(network.members[0].replica.raft.acceptsMembershipChange, "no transfer blocks writes")
     }
 
+    @Test(
+        "once writes wait for a leader's disk, a fast voter that is not ready beats a ready one that is slow")
+    func lastResort() throws {
+        var network = try TestNetwork.led(3) { $0.unsyncedBytesMax = 1_000 }
+        network.members[2].replica.isLeaving = true
+        network.advance(2_000)
+        let term = network.members[0].replica.raft.term
+        for at in [0, 1] { network.hangDisk(of: at) }
+        try network.put("a", String(repeating: "v", count: 2_000))
+        network.advance(2_600)
+        #expect(network.members[2].replica.raft.hardState.vote == NodeID(3))
+        #expect(network.members[2].replica.raft.term == term.next)
+    }
+
     @Test("the highest priority leads, and the next one while that node is down")
     func priorities() throws {
         var network = try network(priorities: [0, 5, 9])

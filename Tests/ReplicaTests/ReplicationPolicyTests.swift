@@ -239,6 +239,7 @@ import Testing
         try #require(try appends(member, to: 3) == [])
         member.replica.diskSpaceLeft(1 << 20)
         member.advance(10)
+        #expect(member.effects.contains { if case .report(.handsOver) = $0 { true } else { false } })
         #expect(try appends(member, to: 3) == [1])
     }
 

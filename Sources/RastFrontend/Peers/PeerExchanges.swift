@@ -197,9 +197,11 @@ public struct PeerExchanges: ~Copyable {
         guard let link = link(to: request.to, .replica(request.channel)) else { return }
         connectIfDue(link)
         // The replica repeats requests that take long. On a slow network, the copies would crowd them out.
-        let isBulk = request.channel == .appends || request.channel == .snapshots
-        let isCongested = isBulk && links[link].isInTransit(forAtLeast: electionTimeout, at: now)
-        if isCongested, request.channel == .snapshots { return }
+        if request.channel == .snapshots, links[link].isInTransit(forAtLeast: 3 * electionTimeout, at: now) {
+            return
+        }
+        let isCongested =
+            request.channel == .appends && links[link].isInTransit(forAtLeast: electionTimeout, at: now)
         guard links[link].hasCapacity, !isCongested else {
             return reportLoss(link, at: retryAt(link))
         }

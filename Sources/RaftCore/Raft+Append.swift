@@ -189,8 +189,14 @@ extension Raft {
         }
         // A node that lost its data may have voted for another leader. Until it is readmitted, its responses
         // must not confirm this one.
-        answer(
-            .heard(round: votingStatus == .lostData(until: nil) ? 0 : round, isFull: diskSpace != .plenty),
-            to: message, exchange, into: &out)
+        let body = Message.Body.heard(
+            round: votingStatus == .lostData(until: nil) ? 0 : round, isFull: diskSpace != .plenty)
+        guard durableTerm < term, votingStatus == .healthy, !isStoringRejoin else {
+            return answer(body, to: message, exchange, into: &out)
+        }
+        // The response only says that this node knows no later term, which needs no disk. If it waited, a new
+        // leader would lose its quorum (rule 16).
+        let heard = Message(from: id, to: message.from, incarnation: incarnation, term: term, body: body)
+        out.append(.answer(exchange, heard))
     }
 }

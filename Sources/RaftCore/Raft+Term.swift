@@ -1,4 +1,4 @@
-// Terms (§5.1): a member joins newer terms, and sends no message before its term is durable.
+// Terms (§5.1): a member joins newer terms, and holds its messages back until its term is durable.
 
 extension Raft {
     /// Becomes a follower, joining `term` if it is newer. `leader` is the leader to follow, and `vote` the
@@ -51,6 +51,7 @@ extension Raft {
         durableHardStateCount = max(durableHardStateCount, min(state.count, hardState.count))
         durableTerm = max(durableTerm, min(state.term, term))
         guard isHardStateDurable else { return }
+        isStoringRejoin = false
         out.append(contentsOf: heldMessages)
         heldMessages.removeAll(keepingCapacity: true)
         // The time of the disk is no part of the election timeout (rule 17). A candidate's requests leave

@@ -50,6 +50,7 @@ extension Raft {
             // because of its next acknowledgement. After a crash without the stored status, it could neither
             // vote nor be readmitted.
             changeHardState(term: hardState.term, vote: hardState.vote, into: &out)
+            isStoringRejoin = true
         }
     }
 

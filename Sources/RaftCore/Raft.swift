@@ -121,6 +121,8 @@ public struct Raft: Sendable {
     /// The number of its changes that are durable.
     var durableHardStateCount: UInt64
     var durableTerm: Term
+    /// One of the other changes restores the vote of a node that had lost its data.
+    var isStoringRejoin = false
     /// When the oldest change was made that is not durable yet.
     var hardStateChangedAt = Instant(nanoseconds: 0)
     /// The terms of all entries, durable or not.

@@ -25,7 +25,9 @@ extension Replica {
 
     /// On the leader: transfers leadership if another voter should lead.
     mutating func reviewLeadership() {
-        leading.nextReview = now + settings.heartbeat
+        // A new leader that cannot take writes hands over as soon as it has committed an entry.
+        let hasCommitted = raft.log.term(at: raft.commit) == raft.term
+        leading.nextReview = hasCommitted || !isStoreFull ? now + settings.heartbeat : now
         let candidacies = raft.membership.voters.compactMap(candidacy)
         raft.reviewLeadership(among: candidacies, mayPropose: mayProposeUpkeep, into: &outputs)
         carryOutOutputs()

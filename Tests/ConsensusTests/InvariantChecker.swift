@@ -141,7 +141,7 @@ struct InvariantChecker {
     mutating func sends(_ message: Message, by member: Member) {
         let hardState = member.durable.hardState
         switch message.body {
-        case .preVote, .preVoted(granted: true): return
+        case .preVote, .preVoted(granted: true), .heard: return
         case .voted(granted: true):
             vote(of: message.from, diskGeneration: member.diskGeneration, for: message.to, in: message.term)
             if case .lostData = member.raft.votingStatus { fail("\(message): a node without its data votes") }
@@ -164,7 +164,7 @@ struct InvariantChecker {
             acknowledge(match, message, by: member)
         case .chunkReceived(let snapshot, _, isInstalled: true):
             acknowledge(snapshot.index, message, by: member)
-        case .append, .rejected, .heartbeat, .heard, .preVoted, .voted, .timeoutNow, .noted, .readIndex,
+        case .append, .rejected, .heartbeat, .preVoted, .voted, .timeoutNow, .noted, .readIndex,
             .readIndexed, .chunk, .chunkReceived:
             break
         }

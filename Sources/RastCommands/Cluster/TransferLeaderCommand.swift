@@ -43,8 +43,9 @@ struct TransferLeaderCommand: ParsableCommand {
             try writeLine("Leadership was transferred; `rast status` shows the new leader.")
         }
         let members = JSONValue(response.body).map { NodeStatus.MemberReport.all(in: $0) } ?? []
+        let candidates = members.filter { $0.isVoter && $0.isHealthy != false }
         guard let own = members.first(where: { $0.id == successor }),
-            let best = members.filter(\.isVoter).max(by: { $0.leaderPriority < $1.leaderPriority }),
+            let best = candidates.max(by: { $0.leaderPriority < $1.leaderPriority }),
             best.leaderPriority > own.leaderPriority
         else { return }
         printError(

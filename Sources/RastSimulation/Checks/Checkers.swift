@@ -277,8 +277,9 @@ final class Checkers {
             try checkSilence(message, of: node)
         }
         switch message.body {
-        case .preVote, .preVoted(granted: true): break
-        case .append, .appended, .full, .rejected, .heartbeat, .heard, .preVoted, .vote, .voted, .timeoutNow,
+        // These promise nothing for the time after a crash.
+        case .preVote, .preVoted(granted: true), .heard: break
+        case .append, .appended, .full, .rejected, .heartbeat, .preVoted, .vote, .voted, .timeoutNow,
             .noted,
             .readIndex, .readIndexed, .chunk, .chunkReceived:
             guard durable.term >= message.term.rawValue else { throw broken("a message") }

@@ -61,8 +61,27 @@ extension Operator {
             }
         }
         expectSameTerm("a follower's slow disk") { wait(3_000...3_000) }
+        if slow !== leader { checkStop(of: leader) }
         // It has applied entries that its disk lacks.
         then { slow.start() }
+    }
+
+    /// The successor may need the slow follower for its quorum, while that still syncs the new term.
+    private func checkStop(of leader: Machine) {
+        var oldTerm: UInt64 = 0
+        then { [self] in
+            oldTerm = term
+            leader.terminate(drainTime: .milliseconds(0))
+        }
+        expect("the leader has ended", within: 9) { _ in leader.process == nil }
+        for _ in 0..<30 {
+            wait(100...100)
+            then { [self] in
+                if term == oldTerm + 1, checker.leader != nil { return }
+                site.fail("unseated: a slow follower ends the leadership of the successor")
+            }
+        }
+        then { leader.start() }
     }
 
     /// Disks that can commit can elect. No leader hands over to a disk that is no better.

@@ -394,6 +394,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case timeoutIncludesDisk
     /// The connection for votes ends while the voter syncs (rule 16).
     case voteLinkImpatient
+    /// A follower answers no heartbeat while it syncs the new term (rule 16).
+    case heartbeatWaitsForTerm
     /// A leader with a slow disk does not hand over (rule 45).
     case slowLeaderStays
     /// A leader with a slow disk hands over to one that is no better (rule 45).

@@ -167,6 +167,9 @@ public struct SnapshotEncoder: Sendable {
                 chunk.append { SnapshotRow.append("{\"versionOf\":", entries[next], to: &$0) }
                 next += 1
                 if next == entries.count, list.isOlder { chunk.append { $0 += "{\"older\":true}\n".utf8 } }
+                if next == entries.count, list.isCondemned {
+                    chunk.append { $0 += "{\"condemned\":true}\n".utf8 }
+                }
             }
             if chunk.isFull { rest = .versions(KeyRange(start: entries[0].key), skipping: next) }
             next = 0

@@ -16,7 +16,7 @@ extension SnapshotRow {
     /// {"gap":"lock/a","value":"lock/z","revision":9,"createdRevision":2,"version":0,"time":1800000000}
     /// {"older":true}
     /// ```
-    /// From format 6 on, the first row is `kept`, with the same numbers.
+    /// From format 6 on, the first row is `kept`, with the same numbers, and `{"condemned":true}` may follow.
     static func append(_ summary: Versions.Summary, of versions: Versions, to out: inout [UInt8]) {
         let unit: UInt64 = versions.isPerFolder ? 1 : 1_000
         var numbers = [UInt64(summary.bytesMax), summary.epoch, summary.timeFloor / unit]
@@ -48,6 +48,8 @@ extension SnapshotRowReader {
             isAdded = try summary(bytes, isPerFolder: true, isIncremental: true, into: &restoration)
         } else if accept("{\"older\":true}\n", bytes) {
             isAdded = restoration.markOlder()
+        } else if accept("{\"condemned\":true}\n", bytes) {
+            isAdded = restoration.markCondemned()
         } else if accept("{\"gap\":", bytes) {
             isAdded = try record(bytes) { restoration.add(gap: $0) }
         } else if accept("{\"versionOf\":", bytes) {

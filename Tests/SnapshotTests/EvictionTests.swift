@@ -77,6 +77,33 @@ struct EvictionTests {
         #expect(model.values(of: "t/50a/key") == ["2", "1"])
     }
 
+    @Test("among folders of similar size, the versions go exactly in the order of their age")
+    func oldestFirst() {
+        var model = Modelled(events: 1, budget: 100_000)
+        let keys = (0..<500).map { "jobs/\($0 * 37 % 500)/state" }
+        for (number, key) in keys.enumerated() {
+            for _ in 0..<2 { model.put(key, String(repeating: "x", count: number * number % 400)) }
+        }
+        let counts = keys.map { model.values(of: $0).count }
+        #expect(counts.first == 1)
+        #expect(counts == counts.sorted())
+    }
+
+    @Test(
+        "a copy from a snapshot continues the eviction of a change with the same keys", arguments: [150, 600])
+    func condemnedLists(count: Int) throws {
+        var model = Modelled(events: 1, budget: 100_000)
+        model.hasUpkeep = false
+        let keys = (0..<count).map { "logs/\($0 * 77 % count)" }
+        for value in ["1", "2"] { model.put(keys, value) }
+        for number in 0..<400 {
+            for value in ["1", "2"] { model.put("app/\(number)", value) }
+            if number % 50 == 0 { model.put(keys[number / 50], "3") }
+            if number % 20 == 0 { try model.reload() }
+        }
+        #expect(keys.dropFirst(8).allSatisfy { model.values(of: $0) == ["2"] })
+    }
+
     @Test("a merge of gaps does not read all expiring keys between them", arguments: [5, 6])
     func expiringKeys(format: Int) {
         var model = Modelled(events: 1, budget: 1 << 20, format: format)

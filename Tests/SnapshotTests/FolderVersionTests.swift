@@ -1,4 +1,4 @@
-// From format 5 on, other folders, compactions, imports and locks take no undo away (rule 40).
+// A folder keeps its versions despite other folders, compactions, imports and locks (rule 40).
 import RastKeyValue
 import RastSnapshot
 import Testing
@@ -54,10 +54,39 @@ struct FolderVersionTests {
             for value in ["1", "2"] { model.put("\(cache)\(number)\(suffix)", value) }
             if number % 250 == 249 { try model.reload() }
         }
-        let evicted = (0..<600).filter { model.values(of: "\(cache)\($0)\(suffix)") == ["2"] }
-        #expect(evicted.count > 200)
-        #expect(evicted.allSatisfy { $0 < 450 })
+        #expect(model.values(of: "\(cache)0\(suffix)") == ["2"])
         #expect(model.plan(folder, to: good) == [1, 1])
+    }
+
+    @Test(
+        "a large delete evicts nothing from a folder that has most of the budget",
+        arguments: [("logs/", "", 500), ("logs/", "/x", 500), ("logs/", "", 130), ("logs/", "/x", 130)]
+            + [("t", "/x", 500)], [5, 6])
+    func largerNeighbour(deleted: (prefix: String, suffix: String, count: Int), format: Int) throws {
+        var model = Modelled(events: 1, budget: 100_000, format: format)
+        let (keys, value) = ((0..<120).map { "app/\($0)" }, String(repeating: "x", count: 300))
+        for key in keys { model.put(key, value) }
+        let good = model.present
+        for key in keys { model.put(key, "bad") }
+        model.put((0..<deleted.count).map { "\(deleted.prefix)\(100 + $0)\(deleted.suffix)" }, value)
+        model.delete(prefix: deleted.prefix)
+        try model.reload()
+        for number in 0..<20 { for value in ["1", "2"] { model.put("other/\(number)", value) } }
+        try model.reload()
+        #expect(model.twin.versions.displacedCount > 0)
+        #expect(model.plan("app/", to: good) == [120, 0])
+    }
+
+    @Test("a delete that exceeds the budget only with earlier versions can be undone", arguments: [5, 6])
+    func deepLists(format: Int) {
+        var model = Modelled(events: 1, budget: 100_000, format: format)
+        let keys = (0..<20).map { "app/\($0)" }
+        for round in 0..<5 { model.put(keys, String(repeating: "\(round)", count: 1_000)) }
+        let before = model.present
+        model.delete(prefix: "app/")
+        for _ in 0..<2 { model.put("other", "x") }
+        #expect(model.store.versions.displacedCount > 0)
+        #expect(model.plan("app/", to: before) == [20, 0])
     }
 
     @Test(

@@ -305,6 +305,15 @@ extension Restoration {
         return true
     }
 
+    /// The versions that were added last are evicted before all others.
+    public mutating func markCondemned() -> Bool {
+        guard store.versions.isIncremental, let lastVersion else { return false }
+        if let slot = lastVersion.withKey({ store.versions.slots.record($0) }) {
+            store.versions.condemn(Int(slot.version))
+        }
+        return true
+    }
+
     public mutating func add(vanished mark: Record) -> Bool {
         guard store.versions.summary != nil, mark.revision <= store.revision else { return false }
         if mark.mark == .expired {

@@ -1,4 +1,4 @@
-// Finds the list of versions that the budget evicts next, from format 6 on (rule 40).
+// Finds the lists of versions that the budget evicts next, from format 6 on (rule 40).
 
 /// The older lists in a crit-bit tree: a binary trie that branches only where keys differ.
 ///
@@ -8,36 +8,62 @@ struct EvictionIndex: Sendable {
     /// The number of a branch, or the complement of a list's slot.
     private typealias NodeNumber = Int32
 
-    private struct ListAge {
-        var lastChange = UInt64.max
-        var slot: Int32 = 0
+    /// A subfolder, and the revision that it loses next.
+    private struct Candidate {
+        var revision = UInt64.max
+        var bytes = 0
 
-        func orOlder(_ other: ListAge) -> ListAge { other.lastChange < lastChange ? other : self }
+        /// Itself, unless its size spares it.
+        func unlessSpared(_ sparedBytesMax: Int) -> Candidate { bytes > sparedBytesMax ? self : Candidate() }
+
+        func orOlder(_ other: Candidate) -> Candidate {
+            (other.revision, bytes) < (revision, other.bytes) ? other : self
+        }
     }
 
-    /// A subtree as a part of one folder. Every tie goes to the first key.
+    /// A subtree as a part of one folder.
     private struct SubtreeTotals {
         var bytes = 0
         /// The keys that are directly in the folder.
-        var flatBytes = 0
-        var oldestFlat = ListAge()
+        var flat = Candidate()
+        /// Among subfolders of similar size, the oldest one. It has over 1/8 of their mean size.
+        var oldestSubfolder = Candidate()
         var largestSubfolderBytes = 0
-        /// The oldest list, except in subtrees that are far smaller than their siblings.
-        var oldest = ListAge()
+        /// A tie goes to the first key.
         var largestSubfolder: NodeNumber = 0
+        var subfolderCount: Int32 = 0
+
+        /// In a whole folder, parts up to this size are spared.
+        var sparedBytesMax: Int {
+            bytes / ((Int(subfolderCount) + flat.bytes.signum()) * EvictionIndex.sparedRatio)
+        }
+
+        /// The revision that a whole folder loses next.
+        var oldest: UInt64 {
+            let spared = sparedBytesMax
+            return min(flat.unlessSpared(spared).revision, oldestSubfolder.unlessSpared(spared).revision)
+        }
 
         @inline(__always)
         func followed(by next: SubtreeTotals) -> SubtreeTotals {
-            let larger = next.largestSubfolderBytes > largestSubfolderBytes ? next : self
-            let isSpared = bytes <= next.bytes / EvictionIndex.sparedRatio
-            let isNextSpared = next.bytes <= bytes / EvictionIndex.sparedRatio
-            return SubtreeTotals(
-                bytes: bytes + next.bytes, flatBytes: flatBytes + next.flatBytes,
-                oldestFlat: oldestFlat.orOlder(next.oldestFlat),
-                largestSubfolderBytes: larger.largestSubfolderBytes,
-                oldest: isSpared ? next.oldest : isNextSpared ? oldest : oldest.orOlder(next.oldest),
-                largestSubfolder: larger.largestSubfolder)
+            var sum = next.largestSubfolderBytes > largestSubfolderBytes ? next : self
+            sum.bytes = bytes + next.bytes
+            sum.flat = Candidate(
+                revision: min(flat.revision, next.flat.revision), bytes: flat.bytes + next.flat.bytes)
+            sum.subfolderCount = subfolderCount + next.subfolderCount
+            guard subfolderCount > 0, next.subfolderCount > 0 else { return sum }
+            let spared = (sum.bytes - sum.flat.bytes) / (Int(sum.subfolderCount) * EvictionIndex.sparedRatio)
+            sum.oldestSubfolder = oldestSubfolder.unlessSpared(spared)
+                .orOlder(next.oldestSubfolder.unlessSpared(spared))
+            return sum
         }
+    }
+
+    /// The parts of one folder that lose a revision.
+    private struct FolderSelection {
+        let depth: Int16
+        let hasFlat: Bool
+        let sparedBytesMax: Int
     }
 
     private struct TrieLeaf {
@@ -53,6 +79,8 @@ struct EvictionIndex: Sendable {
         /// In an unused branch, the next unused one.
         var parent = EvictionIndex.noNode
         var children: (low: NodeNumber, high: NodeNumber) = (0, 0)
+        /// The slot of its first key.
+        var firstSlot: Int32 = 0
         var bit = KeyBit()
         /// The number of slashes before that bit.
         var depth: Int16 = 0
@@ -72,20 +100,50 @@ struct EvictionIndex: Sendable {
     /// The memory of all its lists.
     private(set) var bytes = 0
 
-    /// Descends into the largest subfolder while that is large, and returns the slot of the oldest list
-    /// there. The keys directly in a folder count as one subfolder.
-    var next: Int? {
-        guard root != Self.noNode else { return nil }
+    /// Descends into the largest subfolder while that is large, and returns the slots of the oldest revision
+    /// there, in the order of their keys. The keys directly in a folder count as one subfolder.
+    var next: [Int] {
+        guard root != Self.noNode else { return [] }
         let smallBytesMax = bytes / Self.largeFolderDivisor
         var node = root
         while node >= 0 {
-            let folder = branches[node].totals
-            guard folder.largestSubfolderBytes > max(folder.flatBytes, smallBytesMax) else {
-                return Int((folder.flatBytes > smallBytesMax ? folder.oldestFlat : folder.oldest).slot)
+            let (folder, depth) = (branches[node].totals, branches[node].depth)
+            if folder.largestSubfolderBytes > max(folder.flat.bytes, smallBytesMax) {
+                node = folder.largestSubfolder
+            } else if folder.flat.bytes > smallBytesMax {
+                let flat = FolderSelection(depth: depth, hasFlat: true, sparedBytesMax: .max)
+                return slots(of: folder.flat.revision, below: node, in: flat)
+            } else {
+                return slots(of: folder.oldest, below: node, in: unsparedParts(of: node))
             }
-            node = folder.largestSubfolder
         }
-        return Int(~node)
+        return [Int(~node)]
+    }
+
+    private func unsparedParts(of folder: NodeNumber) -> FolderSelection {
+        let (totals, depth) = (branches[folder].totals, branches[folder].depth)
+        let spared = totals.sparedBytesMax
+        return FolderSelection(depth: depth, hasFlat: totals.flat.bytes > spared, sparedBytesMax: spared)
+    }
+
+    /// It visits only the paths to its results, of which there is at least one.
+    private func slots(of revision: UInt64, below top: NodeNumber, in selection: FolderSelection) -> [Int] {
+        var (found, pending) = ([Int](), [(top, selection)])
+        while let (node, outer) = pending.popLast() {
+            let part = totals(of: node, inFolderAt: outer.depth)
+            guard
+                outer.hasFlat && part.flat.revision == revision
+                    || part.oldestSubfolder.unlessSpared(outer.sparedBytesMax).revision == revision
+            else { continue }
+            guard node >= 0 else {
+                found.append(Int(~node))
+                continue
+            }
+            let inner = branches[node].depth == outer.depth ? outer : unsparedParts(of: node)
+            pending.append((branches[node].children.high, inner))
+            pending.append((branches[node].children.low, inner))
+        }
+        return found
     }
 
     /// The slot of a list whose key shares the most leading bits with this one.
@@ -94,7 +152,7 @@ struct EvictionIndex: Sendable {
         var node = root
         while node >= 0 {
             let branch = branches[node]
-            if branch.bit.offset > key.count { return Int(branch.totals.oldest.slot) }
+            if branch.bit.offset > key.count { return Int(branch.firstSlot) }
             node = branch.bit.isSet(in: key) ? branch.children.high : branch.children.low
         }
         return Int(~node)
@@ -146,7 +204,8 @@ struct EvictionIndex: Sendable {
         updateTotals(from: branch.parent)
     }
 
-    private static func depth(of prefix: Span<UInt8>) -> Int16 {
+    /// The number of slashes.
+    static func depth(of prefix: Span<UInt8>) -> Int16 {
         var depth: Int16 = 0
         for index in prefix.indices where prefix[index] == UInt8(ascii: "/") { depth += 1 }
         return depth
@@ -182,6 +241,8 @@ struct EvictionIndex: Sendable {
             let branch = branches[node]
             branches[node].totals = totals(of: branch.children.low, inFolderAt: branch.depth)
                 .followed(by: totals(of: branch.children.high, inFolderAt: branch.depth))
+            let low = branch.children.low
+            branches[node].firstSlot = low < 0 ? ~low : branches[low].firstSlot
             node = branch.parent
         }
     }
@@ -189,19 +250,21 @@ struct EvictionIndex: Sendable {
     /// A node that is deeper than the folder is one whole subfolder of it.
     @inline(__always)
     private func totals(of node: NodeNumber, inFolderAt depth: Int16) -> SubtreeTotals {
-        let (bytes, age): (Int, ListAge)
+        let part: Candidate
         if node >= 0 {
             let branch = branches[node]
             if branch.depth == depth { return branch.totals }
-            (bytes, age) = (branch.totals.bytes, branch.totals.oldest)
+            part = Candidate(revision: branch.totals.oldest, bytes: branch.totals.bytes)
         } else {
             let leaf = leaves[~node]
-            (bytes, age) = (leaf.bytes, ListAge(lastChange: leaf.lastChange, slot: ~node))
-            if leaf.depth == depth, bytes <= Self.flatListBytesMax {
-                return SubtreeTotals(bytes: bytes, flatBytes: bytes, oldestFlat: age, oldest: age)
+            part = Candidate(revision: leaf.lastChange, bytes: leaf.bytes)
+            if leaf.depth == depth, part.bytes <= Self.flatListBytesMax {
+                return SubtreeTotals(bytes: part.bytes, flat: part)
             }
         }
-        return SubtreeTotals(bytes: bytes, largestSubfolderBytes: bytes, oldest: age, largestSubfolder: node)
+        return SubtreeTotals(
+            bytes: part.bytes, oldestSubfolder: part, largestSubfolderBytes: part.bytes,
+            largestSubfolder: node, subfolderCount: 1)
     }
 }
 

@@ -129,9 +129,11 @@ extension Store {
                 }
                 step.end = last.map { $0.key + [0] }
             }
+            let newer = store.versions.newerBytes
             guard case .deleted = store.apply(step, clusterTime) else { break }
+            _ = store.versions.trim(beside: store.tree, newerBytesBefore: newer)
             store = store.afterEviction
-            _ = store.versions.trim(beside: store.tree, newerBytesBefore: 0)
+            _ = store.versions.mergeGaps(beside: store.tree)
         }
         return store
     }

@@ -21,6 +21,8 @@ public struct VersionList: Sendable {
     public private(set) var lastChange = Revision.empty
     /// Whether it has left the newer half of the budget, so that it may be displaced.
     public internal(set) var isOlder = false
+    /// Whether its last change is lost in its folder, so that it is evicted before all other lists.
+    public internal(set) var isCondemned = false
 
     /// The most versions, besides the mark of lost ones.
     static let countMax = 10

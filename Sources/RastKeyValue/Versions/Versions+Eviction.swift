@@ -10,6 +10,7 @@ extension Versions {
     private static let addedBytesPerStep = 128
     /// A longer key takes further steps, because its path in the index can be longer.
     private static let keyBytesPerStep = 128
+    private static let condemnedListsPerStep = 16
 
     var bytesMax: Int { summary?.bytesMax ?? .max }
     @inline(__always)
@@ -22,7 +23,10 @@ extension Versions {
     mutating func trim(beside tree: Tree, newerBytesBefore: Int) -> Int {
         let earned = max(0, newerBytes - newerBytesBefore) / Self.addedBytesPerStep
         let steps = min(Self.entrySteps.lowerBound + earned, Self.entrySteps.upperBound)
-        let effort = isIncremental ? evict(steps: steps, beside: tree) : evictAtOnce(beside: tree)
+        // Only an entry that adds versions has made the newest revision.
+        let isChecked = isIncremental && newerBytes > max(bytesMax, newerBytesBefore)
+        var effort = isChecked ? limitOversizedChange() : 0
+        effort += isIncremental ? evict(steps: steps, beside: tree) : evictAtOnce(beside: tree)
         return effort + (hasNewGaps ? mergeGaps(beside: tree) : 0)
     }
 
@@ -30,12 +34,33 @@ extension Versions {
     mutating func evict(steps stepsMax: Int, beside tree: Tree) -> Int {
         var steps = 0
         while steps < stepsMax {
-            // Ageing comes first: a large delete must count in its folder before any folder loses versions.
-            guard let slot = takeListToAge() ?? (bytes > bytesMax ? olderLists.next : nil) else { break }
-            steps += 1 + self[slot].entries[0].keyCount / Self.keyBytesPerStep
-            if self[slot].isOlder { shortenOrEvict(slot, beside: tree) } else { makeOlder(slot) }
+            let slot: Int
+            if bytes > bytesMax, let first = condemned.oldest {
+                slot = first
+            } else if let next = takeListToAge() {
+                // A large delete must count in its folder before any folder loses versions.
+                steps += stepCount(of: next)
+                makeOlder(next)
+                continue
+            } else if bytes > bytesMax, case let change = olderLists.next, let first = change.first {
+                // A part of a change cannot undo it, so its other lists go before those of any other folder.
+                if change.count > 1 { for slot in change { condemn(slot) } }
+                steps += change.count / Self.condemnedListsPerStep
+                slot = first
+            } else {
+                break
+            }
+            steps += stepCount(of: slot)
+            shortenOrEvict(slot, beside: tree)
         }
         return steps
+    }
+
+    private func stepCount(of slot: Int) -> Int { 1 + self[slot].entries[0].keyCount / Self.keyBytesPerStep }
+
+    /// Sorts lists by their keys.
+    func inKeyOrder(_ slots: [Int]) -> [Int] {
+        slots.map { (slot: $0, name: self[$0].entries[0]) }.sorted { $0.name.precedes($1.name) }.map(\.slot)
     }
 
     /// The next list to leave the newer half of the budget. A revision leaves it as a whole, in the order of
@@ -49,13 +74,8 @@ extension Versions {
             if self[slot].lastChange == revision, self[slot].bytes > 0 { return slot }
         }
         guard order.slot(after: oldest).map({ self[$0].lastChange }) == revision else { return oldest }
-        var (lists, next) = ([(slot: Int, name: Record)](), Optional(oldest))
-        while let slot = next, self[slot].lastChange == revision {
-            lists.append((slot, self[slot].entries[0]))
-            next = order.slot(after: slot)
-        }
-        lists.sort { $0.name.precedes($1.name) }
-        ageing = (revision, lists.map(\.slot)[...])
+        let lists = sequence(first: oldest) { [order] in order.slot(after: $0) }
+        ageing = (revision, inKeyOrder(lists.prefix { self[$0].lastChange == revision })[...])
         return ageing.slots.popFirst()
     }
 

@@ -61,6 +61,8 @@ public struct Versions: Sendable {
     private(set) var order = SlotOrder()
     /// The same for the lists that have left the newer half of the budget, from format 5 on.
     private(set) var olderOrder = SlotOrder()
+    /// The condemned lists, by their last change and then by key. They are in one of the other orders too.
+    private(set) var condemned = SlotOrder()
     /// Format 5 maintains it too, so that the activation of format 6 need not build it.
     private(set) var olderLists = EvictionIndex()
     /// The remaining lists of the revision that is becoming older. Some may have changed since. Not a part of
@@ -157,7 +159,8 @@ extension Versions {
             let known = entry.version == 1 ? nil : slots.record(key)
             return known.map { Int($0.version) } ?? findOrAddList(for: key)
         }
-        let (isOlder, isListed) = self[slot].standing
+        let (isOlder, isCondemned, isListed) = self[slot].standing
+        if isCondemned { pardon(slot) }
         if isOlder { dequeue(slot) } else if isListed { order.remove(slot) }
         order.append(slot)
         change(slot) { $0.append(entry, at: revision) }
@@ -210,6 +213,19 @@ extension Versions {
         self[slot].isOlder = true
     }
 
+    /// Queues a list for eviction, after the lists that are condemned already.
+    mutating func condemn(_ slot: Int) {
+        guard !self[slot].isCondemned else { return }
+        self[slot].isCondemned = true
+        condemned.append(slot)
+    }
+
+    @inline(never)
+    private mutating func pardon(_ slot: Int) {
+        self[slot].isCondemned = false
+        condemned.remove(slot)
+    }
+
     private mutating func addOlderBytes(_ bytes: Int, of slot: Int) {
         guard !isIncremental else { return }
         let name = self[slot].entries[0]
@@ -226,6 +242,7 @@ extension Versions {
     }
 
     mutating func removeList(_ slot: Int) {
+        if self[slot].isCondemned { pardon(slot) }
         dequeue(slot)
         bytes -= self[slot].storedBytes - self[slot].bytes
         let name = self[slot].entries[0]
@@ -238,6 +255,7 @@ extension Versions {
         slotCount = 0
         order = SlotOrder()
         olderOrder = SlotOrder()
+        condemned = SlotOrder()
         olderLists = EvictionIndex()
         ageing.slots = []
     }
@@ -252,11 +270,9 @@ extension Versions {
     mutating func sortLists() {
         func sorted(_ slots: SlotOrder) -> SlotOrder {
             let changes = slots.newestFirst.map { (revision: self[$0].lastChange, slot: $0) }
-            return changes.sorted { $0.revision < $1.revision }.reduce(into: SlotOrder()) {
-                $0.append($1.slot)
-            }
+            return changes.sorted(by: <).reduce(into: SlotOrder()) { $0.append($1.slot) }
         }
-        (order, olderOrder) = (sorted(order), sorted(olderOrder))
+        (order, olderOrder, condemned) = (sorted(order), sorted(olderOrder), sorted(condemned))
     }
 
     /// After a compaction in format 4, earlier states can be neither read nor restored.
@@ -286,7 +302,7 @@ extension Versions {
             var moved = list.entries.reduce(into: VersionList()) {
                 $0.append($1.relocated, at: list.lastChange)
             }
-            moved.isOlder = list.isOlder
+            (moved.isOlder, moved.isCondemned) = (list.isOlder, list.isCondemned)
             return moved
         }
         return true
@@ -295,7 +311,9 @@ extension Versions {
 
 extension VersionList {
     @inline(__always)
-    fileprivate var standing: (isOlder: Bool, isListed: Bool) { (isOlder, bytes > 0) }
+    fileprivate var standing: (isOlder: Bool, isCondemned: Bool, isListed: Bool) {
+        (isOlder, isCondemned, bytes > 0)
+    }
 
     /// The list's bytes before and after a change.
     @inline(__always)

@@ -7,7 +7,8 @@ struct DisplacementCheck {
     private var bytesMax: [(key: [UInt8], bytes: Int)] = []
     /// By key: the older lists that are left.
     private var keptBytes: [(key: [UInt8], bytes: Int)] = []
-    /// The keys that have lost their lists. Format 5 may drop the last change in any folder, if it is large.
+    /// The keys whose lists the entry has evicted or condemned. Format 5 may drop the last change in any
+    /// folder, if it is large.
     private var displaced: [[UInt8]] = []
 
     init(from before: Store, to store: Store) {
@@ -26,14 +27,14 @@ struct DisplacementCheck {
             return true
         }
         store.versions.forEachList(in: .all) {
-            kept.insert($0.entries[0].key)
+            if !$0.isCondemned { kept.insert($0.entries[0].key) }
             // From format 6 on, a large list counts as a subfolder.
             let suffix = store.versions.isIncremental && $0.storedBytes > 64 << 10 ? "\0/" : ""
             if $0.isOlder { keptBytes.append(($0.entries[0].key + suffix.utf8, $0.storedBytes)) }
             return true
         }
         let last = store.versions.isIncremental ? nil : lists.map(\.lastChange).max()
-        displaced = lists.filter { $0.lastChange != last }.map { $0.entries[0].key }
+        displaced = lists.filter { $0.lastChange != last && !$0.isCondemned }.map { $0.entries[0].key }
             .filter { !kept.contains($0) && !changed.contains($0) }
     }
 

@@ -18,13 +18,14 @@ struct EvictionWorkCheck {
     init(from before: Store, to store: Store, setsLimits: Bool) {
         var written: [[UInt8]: Record] = [:]
         var growth: [[UInt8]: Int] = [:]
-        var (addedBytes, largest) = (0, 0)
+        var (addedBytes, changedListBytes, largest) = (0, 0, 0)
         store.history.forEach(after: .end(of: before.revision)) { event in
             let key = event.record.key
             let earlier = written.updateValue(event.record, forKey: key)
             guard let old = earlier ?? before.record(key.span) else { return true }
             let bytes = old.storedBytes + 3 * key.count + Self.listBytesMax
             growth[key, default: 0] += bytes
+            changedListBytes += bytes
             (addedBytes, largest) = (addedBytes + bytes, max(largest, growth[key, default: 0]))
             return true
         }
@@ -33,15 +34,19 @@ struct EvictionWorkCheck {
             largest = max(largest, old.storedBytes + growth[key, default: 0])
             if growth[key] != nil {
                 addedBytes += old.isOlder ? old.storedBytes : 0
+                changedListBytes += old.storedBytes
             } else if let list = store.versions.keptList(of: key) {
                 steps += list.isOlder == old.isOlder ? 0 : 1
             } else {
-                steps += old.isOlder ? 1 : 2
+                steps += old.isOlder || old.isCondemned ? 1 : 2
             }
             return true
         }
         stepsMax += addedBytes / Self.bytesPerStep + (setsLimits ? Self.upkeepSteps : 0)
-        needlessBytes = (store.versions.summary?.bytesMax ?? 0) - store.versions.bytes - largest
+        // A change that exceeds the budget shortens all its lists at once.
+        let budget = store.versions.summary?.bytesMax ?? 0
+        guard changedListBytes <= budget else { return }
+        needlessBytes = budget - store.versions.bytes - largest
     }
 
     var problem: String? {

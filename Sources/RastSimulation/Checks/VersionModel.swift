@@ -82,6 +82,7 @@ struct VersionModel {
         let setsLimits =
             store.revision == before.revision && !Self.inner(command)["settings"].elements.isEmpty
         problem = EvictionWorkCheck(from: before, to: store, setsLimits: setsLimits).problem ?? problem
+        problem = EvictionOrderCheck(from: before, to: store).problem ?? problem
     }
 
     /// Only its own loss excuses a key, and only if no larger folder had to lose first.
@@ -319,8 +320,8 @@ extension Store {
                 mix(hash, record.revision.rawValue), record.stamp.milliseconds ^ record.stamp.writer << 48)
             return true
         }
-        func add(_ entries: [Record], isOlder: Bool) -> Bool {
-            hash = mix(hash, isOlder ? 1 : 0)
+        func add(_ entries: [Record], isOlder: Bool, isCondemned: Bool = false) -> Bool {
+            hash = mix(hash, (isOlder ? 1 : 0) + (isCondemned ? 2 : 0))
             for entry in entries {
                 hash = mix(mix(hash, entry.createdRevision.rawValue), entry.version)
                 hash = entry.withKey { digest($0, $0.indices, after: hash) }
@@ -331,7 +332,7 @@ extension Store {
         }
         forEach(in: .all, addTime)
         history.forEach(after: .end(of: history.floor)) { addTime($0.record) }
-        versions.forEachList(in: .all) { add($0.entries, isOlder: $0.isOlder) }
+        versions.forEachList(in: .all) { add($0.entries, isOlder: $0.isOlder, isCondemned: $0.isCondemned) }
         _ = add(versions.vanishedMarks + versions.gapMarks, isOlder: false)
         return hash
     }

@@ -300,6 +300,10 @@ public enum Mutant: String, CaseIterable, Sendable {
     case smallFolderDisplaced
     /// The entry that exceeds the budget evicts all older versions (rule 40).
     case evictionUnbounded
+    /// A folder keeps the rest of a change of which it has lost a part (rule 40).
+    case changeEvictedInPart
+    /// A change that exceeds the budget evicts the versions of other keys (rule 40).
+    case oversizedChangeKept
     /// Times of format 4 name states, although its last write is ahead of the clock (rule 40).
     case upgradeTrustsOldTimes
     /// A listed time is refused as a future one after a clock went back (rule 40).

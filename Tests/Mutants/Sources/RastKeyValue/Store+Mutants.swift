@@ -15,6 +15,8 @@ public enum StoreMutants {
     nonisolated(unsafe) public static var repeatedTimeAnswered = false
     nonisolated(unsafe) public static var smallFolderDisplaced = false
     nonisolated(unsafe) public static var evictionUnbounded = false
+    nonisolated(unsafe) public static var changeEvictedInPart = false
+    nonisolated(unsafe) public static var oversizedChangeKept = false
     nonisolated(unsafe) public static var upgradeTrustsOldTimes = false
     nonisolated(unsafe) public static var repeatedTimeInFuture = false
     nonisolated(unsafe) public static var endedKeyTakenForAbsent = false

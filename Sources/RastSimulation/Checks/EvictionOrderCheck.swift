@@ -1,0 +1,67 @@
+// Checks that format 6 evicts whole changes, and that an oversized change evicts only itself (rule 40).
+internal import RastKeyValue
+
+/// One entry that has displaced versions. It compares the lists before and after it.
+struct EvictionOrderCheck {
+    private let before: Store
+    private let store: Store
+    /// The lists of unchanged keys that the entry has chosen for eviction.
+    private var chosen: [VersionList] = []
+    /// The lists that neither it nor an earlier entry has chosen.
+    private var safe: [VersionList] = []
+
+    init(from before: Store, to store: Store) {
+        (self.before, self.store) = (before, store)
+        before.versions.forEachList(in: .all) { old in
+            let key = old.entries[0].key
+            guard !old.isCondemned, before.record(key.span)?.revision == store.record(key.span)?.revision
+            else { return true }
+            let kept = store.versions.keptList(of: key)
+            guard kept?.lastChange ?? old.lastChange == old.lastChange else { return true }
+            if kept?.isCondemned == false { safe.append(old) } else { chosen.append(old) }
+            return true
+        }
+    }
+
+    var problem: String? {
+        guard let first = chosen.first else { return nil }
+        if isOversizedBesideFewVersions {
+            return "eviction: a change that exceeds the budget takes the versions of \(Self.name(of: first))"
+        }
+        for lost in chosen where Self.isFlat(lost) {
+            let folder = Self.folder(of: lost)
+            let rest = safe.first {
+                $0.lastChange <= lost.lastChange && Self.isFlat($0) && Self.folder(of: $0) == folder
+            }
+            guard let rest else { continue }
+            return "eviction: \(Self.name(of: lost)) loses its versions, but \(Self.name(of: rest)) keeps "
+                + "those of the same or an older change"
+        }
+        return nil
+    }
+
+    /// The smallest folders of an oversized change may take a quarter of the budget.
+    private var isOversizedBesideFewVersions: Bool {
+        let budget = store.versions.summary?.bytesMax ?? 0
+        var replacedBytes = 0
+        before.forEach(in: .all) { old in
+            let isReplaced = old.withKey { store.record($0) }?.revision != old.revision
+            // A list has at least the value, and the record that finds the list.
+            if isReplaced, old.expiry == .none { replacedBytes += old.storedBytes + 160 }
+            return true
+        }
+        return replacedBytes > budget && before.versions.bytes <= budget / 4 * 3
+    }
+
+    /// A larger list counts as a subfolder.
+    private static func isFlat(_ list: VersionList) -> Bool { list.storedBytes <= 64 << 10 }
+
+    private static func folder(of list: VersionList) -> ArraySlice<UInt8> {
+        let key = list.entries[0].key
+        return key.prefix(key.lastIndex(of: UInt8(ascii: "/")).map { $0 + 1 } ?? 0)
+    }
+
+    private static func name(of list: VersionList) -> String {
+        String(decoding: list.entries[0].key, as: UTF8.self)
+    }
+}

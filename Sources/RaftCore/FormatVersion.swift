@@ -55,6 +55,8 @@ public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvert
     package static var leaderPriorities: Self { Self(6) }
     /// A node that reads this format takes several chunks at a time, whichever format is active.
     package static var pipelinedChunks: Self { Self(6) }
+    /// Forwarded requests have numbers, and their entries name them.
+    package static var writeOrigins: Self { Self(6) }
     /// The newest format that this program reads and writes.
     @inlinable public static var newest: Self { Self(6) }
 }

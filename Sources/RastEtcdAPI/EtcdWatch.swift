@@ -11,6 +11,7 @@ public enum EtcdWatchCommand: Sendable {
 
     /// Whether its response depends on the latest writes and compactions.
     public var needsCurrentStore: Bool { if case .cancel = self { false } else { true } }
+    public var startsNow: Bool { if case .create(let watch) = self { watch.startsNow } else { false } }
     public var isProgress: Bool { if case .progress = self { true } else { false } }
 
     var permission: Permission? { if case .create(let watch) = self { watch.permission } else { nil } }

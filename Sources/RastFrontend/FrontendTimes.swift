@@ -44,6 +44,14 @@ enum FrontendTimes {
     /// A long response may hold up a peer's later requests for this time.
     static let peerResponseStall = Interval.milliseconds(1_000)
 
+    // Requests without a leader ---------------------------------------------------------------------------
+
+    /// A refused request is tried again after this time, and then after as long as it has waited.
+    static let heldPauseMin = Interval.milliseconds(5)
+    static let heldPauseMax = Interval.milliseconds(40)
+    /// A request waits for a leader for three election timeouts, but at most this long.
+    static let heldMax = Interval.milliseconds(2_000)
+
     // Memory of connections -------------------------------------------------------------------------------
 
     /// A client without progress for this time is closed when others need its memory.
@@ -59,6 +67,8 @@ enum FrontendTimes {
 
     /// New watches of a gRPC stream share one linearizable read for this time.
     static let sharedWatchRead = Interval.milliseconds(20)
+    /// On a node without data, a watch from now on asks for the leader's revision this often.
+    static let emptyNodeWatch = Interval.milliseconds(100)
     /// A blocked subscriber keeps its events for this time. Then it continues from the history.
     static let watchBacklog = Interval.milliseconds(1_000)
     /// A large encoded event is kept this long for further subscribers.

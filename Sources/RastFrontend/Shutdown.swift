@@ -102,10 +102,7 @@ public struct Shutdown {
     }
 
     /// Is called at the end of each iteration.
-    public mutating func proceed(
-        _ frontend: inout Frontend, _ service: inout Service, _ exchanges: borrowing PeerExchanges,
-        _ host: Surroundings
-    ) {
+    public mutating func proceed(_ frontend: inout Frontend, _ service: inout Service, _ host: Surroundings) {
         let now = frontend.now
         switch stage {
         case .running, .over: return
@@ -123,10 +120,8 @@ public struct Shutdown {
             transferLeadership(&service, at: now)
         case .draining(let until):
             // Streams end once the store has every write that this node acknowledges.
-            let isForwarding = service.state.otherLeader.map { exchanges.isForwarding(to: $0) } ?? false
-            let isCurrent = service.hasAppliedOwnWrites && !isForwarding
             if frontend.phase.lastStreamedRevision == nil,
-                isCurrent || now + FrontendTimes.shutdownStreams >= until
+                service.hasAppliedOwnWrites || now + FrontendTimes.shutdownStreams >= until
             {
                 frontend.phase.lastStreamedRevision = service.state.revision
             }

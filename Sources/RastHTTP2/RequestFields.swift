@@ -16,6 +16,7 @@ struct RequestFields {
     private var linesStart: Int?
     private var hasFlaw = false
     private var hasContentType = false
+    private var hasHost = false
     private var isGRPC = false
     private var metadata = GRPCMetadata()
     private(set) var contentLength: Int?
@@ -41,6 +42,7 @@ struct RequestFields {
         contentLength = nil
         hasFlaw = false
         hasContentType = false
+        hasHost = false
         isGRPC = false
         metadata = GRPCMetadata()
     }
@@ -109,6 +111,7 @@ struct RequestFields {
         } else if isGRPC, name.isUnusedByGRPC {
             return false
         } else if name.equals("host") {
+            hasHost = true
             guard let authority else { return true }
             hasFlaw =
                 authority.count != value.count
@@ -164,10 +167,10 @@ struct RequestFields {
             out.write(" ")
             out.write(bytes: all.extracting(target))
             out.write(" HTTP/1.1\r\n")
-            if let authority {
-                // That of a gRPC client need not be a host.
+            // The authority of a gRPC client need not be a host, and may be missing.
+            if authority != nil || isGRPC && !hasHost {
                 out.write("host: ")
-                if !isGRPC { out.write(bytes: all.extracting(authority)) }
+                if !isGRPC, let authority { out.write(bytes: all.extracting(authority)) }
                 out.write("\r\n")
             }
             out.write(bytes: all.extracting(droppingFirst: linesStart ?? all.count))

@@ -73,7 +73,10 @@ extension MemberSurvey {
             let text = "Member \(id) was added, but has never answered at \(record.urls.peer). Start it."
             return MemberWarning("member_not_started", id, text, command: joinCommand + " --id \(id)")
         }
-        if !isAnswering(id) {
+        // The path to a leader that this node hears has a warning of its own.
+        let isHeard =
+            id == raft.leader && now - (raft.lastLeaderContact ?? now) <= raft.settings.electionTimeout
+        if !isAnswering(id), !isHeard {
             if let new = members.roster.records.first(where: { $0.replaces == id })?.id {
                 return MemberWarning(
                     "member_down", id, "Member \(id) does not answer. Member \(new) will replace it.")

@@ -187,6 +187,16 @@ extension Replica {
     /// Whether this node knows no other voter.
     var isAlone: Bool { latestMembership.voters == [settings.node] }
 
+    /// Whether this node's members may be those of another cluster than its clients mean. An only voter first
+    /// listens for callers, and asks its named peers.
+    public var doubtsMembers: Bool {
+        switch identity.state {
+        case .consistent: lastLeader == nil && isAlone
+        case .checking: isAlone
+        case .conflicting, .claimed: true
+        }
+    }
+
     var isRestored: Bool { raft.log.lastIndex >= .restoredMin }
 
     /// Whether this node may still stay out of its cluster: it has other voters, and has known no leader.

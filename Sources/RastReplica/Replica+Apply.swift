@@ -39,14 +39,17 @@ extension Replica {
             if let began, let ended = progress.stopwatch?() { progress.nanoseconds.append(ended &- began) }
         }
         let index = progress.committed
+        let own = (raft.id, raft.incarnation)
         while applied < index, progress.effortLeft > 0 {
             let effort = store.effort
             let next = applied.next
             var reply = Reply.none
             let isAwaited = waiting.hasWrites
             let revision = store.revision
+            var forwardedNumber: UInt64?
             let bytes = cache.lineBytes(at: next) {
-                reply = store.apply($0, index: next.rawValue, isAwaited: isAwaited)
+                forwardedNumber = ForwardedEntries.number(in: $0, of: own)
+                reply = store.apply($0, index: next.rawValue, isAwaited: isAwaited || forwardedNumber != nil)
             }
             guard let bytes else { preconditionFailure("entries that are not applied are in the cache") }
             if progress.keepsEvents { keepEvents(after: revision) }
@@ -61,6 +64,7 @@ extension Replica {
                 storeLimit.shares.settle(next, bytes: store.lastStoredReplyBytes, at: now)
             }
             if leading.leaseClock != nil { leading.noteLease(reply, at: next, in: store, now: now) }
+            if let forwardedNumber { noteApplied(forwarded: forwardedNumber, reply) }
             if !isAwaited { continue }
             answerWaiting(for: next, reply)
         }

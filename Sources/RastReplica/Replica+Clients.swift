@@ -22,7 +22,7 @@ extension Replica {
         guard let place else {
             return
         }
-        append(at: place, by: author) {
+        append(at: place, by: author, from: forwarded.nextOrigin) {
             Command.appendPut(
                 key: key, value: value, contentType: contentType, precondition: precondition,
                 lifetime: lifetime, idempotencyKey: idempotencyKey, at: $0, to: &$1)
@@ -159,14 +159,15 @@ extension Replica {
         _ append: (ClusterTime, inout [UInt8]) -> Void
     ) -> EntryID? {
         let place = place(growth, idempotencyKey, for: ticket, until: deadline, append)
-        if let place { self.append(at: place, by: author, append) }
+        if let place { self.append(at: place, by: author, from: forwarded.nextOrigin, append) }
         return place
     }
 
     /// Encodes the command of a proposed entry.
     @inline(__always)
     mutating func append(
-        at place: EntryID, by author: Author? = nil, _ append: (ClusterTime, inout [UInt8]) -> Void
+        at place: EntryID, by author: Author? = nil, from origin: WriteOrigin? = nil,
+        _ append: (ClusterTime, inout [UInt8]) -> Void
     ) {
         let time = clusterTime
         let before = cache.bytes
@@ -176,9 +177,11 @@ extension Replica {
         if clock?.isClose(to: leading.clock) != false || logFormat < .versions { clock = nil }
         if let clock { leading.clock = clock }
         cache.append(index: place.index, term: place.term) {
+            origin?.appendOpening(to: &$0)
             clock?.appendOpening(to: &$0)
             $0.append(commandBy: author) { append(time, &$0) }
             if clock != nil { $0.append(UInt8(ascii: "}")) }
+            if origin != nil { $0.append(UInt8(ascii: "}")) }
         }
         proposalBytes += cache.bytes - before
     }

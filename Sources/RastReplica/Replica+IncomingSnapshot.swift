@@ -181,6 +181,7 @@ extension Replica {
         nextSnapshot.logBytes = 0
         nextSnapshot.overheadBytes = 0
         clusterClock.follow(store.clusterTime, at: now, leads: false)
+        forwarded.missedTerm = id.term
         waiting.skip(through: id.index) { effects.append(.failed($0, .timedOut(.unknown))) }
         formats.markDirectory(for: opened.head.configuration, &effects)
         effects.append(.installSnapshot(id, discardsLog: discardsLog, write))

@@ -6,8 +6,8 @@ extension Replica {
     /// The texts are constant while a problem lasts, so that each is logged once.
     public var problems: [MemberWarning] {
         if let copyProblem { return [copyProblem] }
-        return [otherClusterProblem, admissionProblem, refusedNodeProblem, progressProblem].compactMap { $0 }
-            + duplicateProblems
+        return [otherClusterProblem, admissionProblem, refusedNodeProblem, progressProblem, pathProblem]
+            .compactMap { $0 } + duplicateProblems
     }
 
     /// The alarms of this node, or those that a peer has reported within the last second or so.
@@ -18,6 +18,7 @@ extension Replica {
         var alarms: MemberAlarms = isStoreFull ? .storeFull : []
         if raft.diskSpace != .plenty { alarms.insert(.diskFull) }
         if raft.votingStatus == .corrupted || stateIntegrity != .trusted { alarms.insert(.corrupted) }
+        if activeFormat >= .pathAlarms, cannotCallLeader { alarms.insert(.leaderUnreachable) }
         return alarms
     }
 
@@ -89,6 +90,16 @@ extension Replica {
         let known =
             raft.membership.contains(hello.node) ? contacts[hello.node]?.peerURL ?? settings.urls.peer : nil
         return .notAdmitted(hello.node, at: String(decoding: hello.url, as: UTF8.self), insteadOf: known)
+    }
+
+    private var pathProblem: MemberWarning? {
+        guard cannotCallLeader, let leader = knownLeader else { return nil }
+        let url = shellWord(contacts[leader]?.peerURL ?? "")
+        return MemberWarning(
+            "leader_unreachable", settings.node,
+            "Node \(settings.node) hears leader \(leader), but gets no answers from it at \(url). So its "
+                + "writes and linearizable reads fail. Check that address, and the firewall on the way."
+        )
     }
 
     private var progressProblem: MemberWarning? {

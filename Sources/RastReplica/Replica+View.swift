@@ -85,6 +85,7 @@ extension Replica {
                 view.isHealthy =
                     now - peer.lastHeard <= settings.electionTimeout && hasStarted
                     && !stuckMembers.contains(id)
+                    && contacts[id]?.report?.alarms.contains(.leaderUnreachable) != true
                 (view.match, view.isFull) = (peer.knownMatch, peer.isFull)
             }
             return view

@@ -42,6 +42,7 @@ public struct Replica: Sendable {
     public var protection = OwnProtection()
     /// The sender of the writes that are proposed next. The caller resets it after them.
     public var author: Author?
+    public var forwarded = ForwardedEntries()
     /// The time of day in this iteration, in milliseconds since 1970. Without it, writes have no times.
     public var wallClock: UInt64?
     var formats = FormatProgress()

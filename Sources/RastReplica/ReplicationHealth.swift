@@ -11,6 +11,8 @@ struct ReplicationHealth: Sendable {
     private(set) var isBehind = true
     /// On the leader: a majority has answered within ``Replica/Options/quorumSilenceMax``.
     private(set) var isUnopposed = true
+    /// When the role, the term or the leader last changed.
+    private(set) var changedAt = Instant(nanoseconds: 0)
     /// On the leader: the commit index, and since when a later entry has waited.
     private var commit = (index: LogIndex.zero, since: Instant(nanoseconds: 0))
     /// On a follower: the oldest commit index of the leader that is not applied, and when it was heard.
@@ -18,7 +20,7 @@ struct ReplicationHealth: Sendable {
 
     /// The role or the term has changed.
     mutating func reset(leads: Bool, at now: Instant) {
-        (isStalled, isUnopposed, commit.since) = (false, true, now)
+        (isStalled, isUnopposed, commit.since, changedAt) = (false, true, now, now)
         if leads { (isBehind, awaited) = (false, nil) }
     }
 
@@ -64,6 +66,14 @@ extension Replica {
         if identity.state.isInConflict { return .otherCluster }
         guard store.revision == .empty else { return nil }
         return raft.votingStatus == .corrupted || bootstrap.hasLostData || isFounding ? unavailability : nil
+    }
+
+    /// Whether this node hears its leader, but gets no answers to its own requests.
+    public var cannotCallLeader: Bool {
+        // A new leader may have just started, while the link to it still pauses.
+        guard now - health.changedAt >= settings.electionTimeout else { return false }
+        let patience = Interval(nanoseconds: 2 * settings.electionTimeout.nanoseconds)
+        return knownLeader.flatMap { contacts[$0] }?.isSilent(at: now, for: patience) == true
     }
 
     /// Whether the cluster has admitted another disk for this member. A peer may know a later admission.

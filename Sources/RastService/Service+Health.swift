@@ -55,7 +55,8 @@ extension Service {
         if isBrieflyTroubled { return [] }
         let (problems, condition) = (replica.problems, NodeCondition(replica.view))
         var warnings = problems
-        if condition != .healthy, problems.allSatisfy({ $0.member != node || $0.code == "behind" }) {
+        let besides = ["behind", "leader_unreachable"]
+        if condition != .healthy, problems.allSatisfy({ $0.member != node || besides.contains($0.code) }) {
             warnings.append(MemberWarning(condition.rawValue, node, "Node \(node): \(condition.detail)."))
         }
         if replica.isStoreFull {
@@ -76,7 +77,9 @@ extension Service {
             replica.problems.first { codes.contains($0.code) }?.text
         }
         let hasLeader = view.leader != nil && !replica.isRemoved
-        add("leader", isOK: hasLeader, hasLeader ? "" : NoLeaderReason(view.unavailability).rawValue)
+        let lack: NoLeaderReason? =
+            hasLeader ? (replica.cannotCallLeader ? .unreachable : nil) : NoLeaderReason(view.unavailability)
+        add("leader", isOK: lack == nil, lack?.rawValue ?? "")
         let lag = view.commit > view.applied ? view.commit - view.applied : 0
         let behind = lag > 1_000 ? "\(lag) committed entries are not applied yet" : problem("behind")
         add("applied", isOK: behind == nil, behind ?? "")

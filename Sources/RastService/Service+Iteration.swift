@@ -42,7 +42,7 @@ extension Service {
         var batch = exchange(&effects, with: [])
         batch.takeEach { carryOut($0) }
         effects = consume batch
-        passEarlyResponses()
+        continueForwards()
         if journal.hasIncoming, replica.releasesIncomingSnapshot() {
             journal.discardIncoming(into: &operations)
         }

@@ -1,4 +1,4 @@
-// Messages of peers go to the replica, and clients' requests to the leader (http-api.md §9).
+// Messages of peers go to the replica, and the requests that they forward to the frontend (http-api.md §9).
 public import RaftCore
 public import RastAPI
 public import RastIO
@@ -29,33 +29,6 @@ extension Service {
         return replica.raft.leader
     }
 
-    // Forwarding ------------------------------------------------------------------------------------------
-
-    /// Has a client's request sent to the leader, once (rule 18).
-    mutating func forward(_ request: [UInt8], to leader: NodeID, timeout: Interval, for ticket: SlotToken) {
-        // This node's watches may have ended, and would lack the write (rule 43).
-        if replica.isClosing { return fail(ticket, .noLeader(.closing)) }
-        guard let cluster = replica.cluster else { return notForwarded(ticket, wasSent: false) }
-        let header = ForwardingHeader(
-            cluster: cluster, from: node, incarnation: replica.raft.incarnation, to: leader,
-            term: replica.raft.term)
-        if forwarding.header != header {
-            forwarding = (header, [])
-            header.encode(into: &forwarding.line)
-        }
-        tasks.append(
-            .forward(
-                ForwardedRequest(
-                    ticket: ticket, leader: leader, header: forwarding.line, request: request,
-                    timeout: timeout)
-            ))
-    }
-
-    /// A forwarded request gets no response. `wasSent`: the leader may have executed it.
-    public mutating func notForwarded(_ ticket: SlotToken, wasSent: Bool) {
-        reply(.notForwarded(wasSent: wasSent, noLeader(.unreachable)), to: ticket)
-    }
-
     // Peers' requests -------------------------------------------------------------------------------------
 
     mutating func takePeerRequest(_ call: PeerCall, _ body: ByteSlice, _ exchange: Exchange) {
@@ -71,9 +44,13 @@ extension Service {
                 refuse(exchange, refusal)
                 return
             }
+            if let number = forwarding.number, !receivedForwards.admit(forwarding, number: number) {
+                return respond(to: exchange, [])
+            }
             replica.noteClient(on: forwarding.from)
             let request = ByteSlice(bytes, body.range.lowerBound + start..<body.range.upperBound)
-            reply(.forwardedRequest(request, number: exchange.number), to: exchange.connection)
+            let origin = forwarding.number.map { RequestOrigin(forwarding, number: $0) }
+            reply(.forwardedRequest(request, number: exchange.number, origin), to: exchange.connection)
         } catch {
             refuse(exchange, .malformed(error.description))
         }
@@ -93,6 +70,13 @@ extension Service {
         }
         if forwarding.from == node || !replica.raft.membership.contains(forwarding.from) {
             return .wrongCluster("node \(forwarding.from) is not a peer of node \(node)")
+        }
+        // Only the process that leads the term knows which of its numbers have come before.
+        if forwarding.number != nil,
+            replica.raft.leadership == nil || replica.raft.term != forwarding.term
+                || replica.logFormat < .writeOrigins
+        {
+            return .notReady("this node does not lead term \(forwarding.term)")
         }
         return nil
     }

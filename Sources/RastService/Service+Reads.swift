@@ -82,14 +82,16 @@ extension Service {
     /// Whether a local read will do for ``ReadGuarantee/afterOwnWrites``. A node that is catching up asks the
     /// leader, and one without data must not report an empty store.
     private mutating func hasOwnWrites() -> Bool {
-        guard replica.applied > .zero, replica.store.revision >= forwardedRevision else { return false }
+        guard replica.applied > .zero, replica.store.revision >= forwards.passedRevision else {
+            return false
+        }
         if state.isLeader { return replica.raft.log.term(at: replica.applied) == replica.raft.term }
         return state.otherLeader == nil || replica.isFresh(within: replica.settings.electionTimeout)
     }
 
-    /// Whether no request waits for the replica, and the store has all forwarded writes that were answered.
+    /// Whether no request waits for the replica or the leader, and the store has all answered writes.
     public var hasAppliedOwnWrites: Bool {
-        !hasWaitingRequests && earlyResponses.isEmpty && replica.store.revision >= forwardedRevision
+        !hasWaitingRequests && forwards.requests.isEmpty && replica.store.revision >= forwards.passedRevision
     }
 
     /// Has a follower apply everything that its leader has acknowledged, by a read without a client.

@@ -67,17 +67,28 @@ extension Service {
         case .takeSnapshot: replica.takeSnapshot(for: ticket)
         case .transferLeadership(let member):
             transferLeadership(to: member, for: call, until: deadline)
-        case .forward(let bytes, let leader, let timeout):
-            forward(bytes, to: leader, timeout: timeout, for: call)
+        case .forward(let order): forward(order, for: call)
+        case .forwardedWrite(let write, let origin):
+            let inner = ServiceRequest(
+                ticket: call, deadline: deadline, operation: write, token: request.token)
+            execute(inner, from: origin)
         case .changeMembers(let change, let isForced):
             changeMembers(change, isForced: isForced, for: ticket, until: deadline)
-        case .cancelForwarding(let leader): cancelForwarding(of: call, to: leader)
         case .peer(let peerCall, let body, let number, let certificate):
             if let refusal = refusal(ofSender: certificate, peerCall, body) {
                 return reply(.peerRefusal(refusal, number: number), to: call)
             }
             takePeerRequest(peerCall, body, Exchange(call, number: number))
         }
+    }
+
+    /// The follower repeats a write that its term has not committed, so no later term may propose it.
+    @inline(never)
+    private mutating func execute(_ write: ServiceRequest, from origin: RequestOrigin) {
+        guard replica.raft.term == origin.term else { return fail(write.ticket, .noLeader(.election)) }
+        replica.forwarded.nextOrigin = origin.write
+        execute(write)
+        replica.forwarded.nextOrigin = nil
     }
 
     private mutating func administer(_ command: AdminCommand, for ticket: Ticket, until deadline: Instant) {

@@ -1,5 +1,4 @@
 // The service of a node: its replica with the journal, and the requests that wait for them.
-internal import DequeModule
 public import RaftCore
 internal import RastAPI
 public import RastIO
@@ -45,12 +44,8 @@ public struct Service: ~Copyable {
     var transfer: RequestedTransfer?
     var health = HealthRecord()
     var diskSpace: DiskSpaceRecord
-    /// The highest revision in leaders' responses that clients have got.
-    var forwardedRevision = Revision.empty
-    /// In the order of their arrival.
-    var earlyResponses: Deque<EarlyResponse> = []
-    /// The first line of the last forwarded request, which the next ones usually share.
-    var forwarding: (header: ForwardingHeader?, line: [UInt8]) = (nil, [])
+    var forwards = PendingForwards()
+    var receivedForwards = ReceivedForwards()
     /// As an existential, it also keeps the compiler's ownership checks from counting all fields at each use.
     let addresses: any AddressRules
     /// The last reading of the clock.
@@ -86,7 +81,7 @@ public struct Service: ~Copyable {
         let idle = min(50_000_000, replica.settings.heartbeat.nanoseconds / 2)
         var moment = now + Interval(nanoseconds: replica.hasWaiting ? 10_000_000 : idle)
         if let next = replica.nextDeadline { moment = min(moment, next) }
-        if let early = earlyResponses.first { moment = min(moment, early.deadline) }
+        if let next = forwards.wakeAt { moment = min(moment, next) }
         if let next = journal.wakeAt { moment = min(moment, next) }
         if let transfer { moment = min(moment, transfer.deadline) }
         return moment
@@ -112,6 +107,8 @@ public struct Service: ~Copyable {
         state.commit = replica.raft.commit
         if state.cluster == 0 { state.cluster = replica.cluster?.high ?? 0 }
         state.revision = replica.store.revision
+        state.lacksPast =
+            if case .lostData = replica.raft.votingStatus { true } else { replica.applied == .zero }
         state.historyFloor = replica.store.history.floor
         state.previousFloor = replica.store.history.previousFloor
         state.lastCompaction = replica.store.history.lastCompaction ?? Revision(0)
@@ -119,9 +116,12 @@ public struct Service: ~Copyable {
             state.hasLeader ? nil : replica.obstacle.map(NoLeaderReason.init) ?? .election
         // The entries that were just applied may be stamped by another clock, with a later time.
         state.clusterTime = max(replica.clusterTime, replica.store.clusterTime)
+        state.doubtsMembers = replica.doubtsMembers
         if replica.stateIntegrity != .trusted {
             state.endOfStreams = noLeader(.divergedState)
-        } else if state.endOfStreams != nil || state.isRemoved || now >= health.nextReview {
+        } else if state.endOfStreams != nil || state.isRemoved || state.doubtsMembers
+            || now >= health.nextReview
+        {
             state.endOfStreams = reviewHealth().map { noLeader(NoLeaderReason($0)) }
         }
         // A store that is being replaced must not open the node.

@@ -4,7 +4,7 @@ internal import RastJSON
 
 /// The first line of a `/raft/propose` body:
 /// ```
-/// {"cluster":"32 hex","from":2,"boot":5,"to":1,"term":7}
+/// {"cluster":"32 hex","from":2,"boot":5,"to":1,"term":7,"number":17}
 /// ```
 /// The client's HTTP request follows it. Every ``Envelope`` begins with the same members.
 public struct ForwardingHeader: Hashable, Sendable {
@@ -13,6 +13,8 @@ public struct ForwardingHeader: Hashable, Sendable {
     public let incarnation: Incarnation
     public let to: NodeID
     public let term: Term
+    /// From format 6 on. The request is executed only by the leader of ``term``, and only once.
+    public var number: UInt64?
 
     public init(cluster: ClusterID, from: NodeID, incarnation: Incarnation, to: NodeID, term: Term) {
         self.cluster = cluster
@@ -27,9 +29,13 @@ public struct ForwardingHeader: Hashable, Sendable {
         _ bytes: Span<UInt8>
     ) throws(WireError) -> (forwarding: ForwardingHeader, request: Int) {
         var reader = CanonicalReader(0..<bytes.count)
-        let forwarding = try ForwardingHeader(&reader, in: bytes)
-        // With this member, 0.4.0 asks for the commit index in the response. It also works without one.
-        _ = reader.accept(",\"format\":5", in: bytes)
+        var forwarding = try ForwardingHeader(&reader, in: bytes)
+        if reader.accept(",\"number\":", in: bytes) {
+            forwarding.number = try reader.number(from: 1, in: bytes)
+        } else {
+            // With this member, 0.4.0 asks for the commit index in the response. It also works without one.
+            _ = reader.accept(",\"format\":5", in: bytes)
+        }
         try reader.expect("}\n", in: bytes)
         return (forwarding, reader.position)
     }
@@ -49,6 +55,7 @@ public struct ForwardingHeader: Hashable, Sendable {
         out.append(",\"boot\":", incarnation.rawValue)
         out.append(",\"to\":", to.rawValue)
         out.append(",\"term\":", term.rawValue)
+        if let number { out.append(",\"number\":", number) }
         out.append(literal: "}\n")
     }
 }

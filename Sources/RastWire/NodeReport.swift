@@ -40,6 +40,8 @@ public struct MemberAlarms: OptionSet, Hashable, Sendable {
     public static let diskFull = MemberAlarms(rawValue: 2)
     /// Its files are corrupted, or its state has diverged.
     public static let corrupted = MemberAlarms(rawValue: 4)
+    /// It hears its leader, but cannot call it.
+    public static let leaderUnreachable = MemberAlarms(rawValue: 8)
 }
 
 /// Request and response of `/raft/announce`. Its form is the same in all formats, because it negotiates them.
@@ -162,4 +164,6 @@ public struct NodeReport: Hashable, Sendable {
 extension FormatVersion {
     /// Reports have ``NodeReport/alarms`` and ``NodeReport/restoredLogEnd``.
     package static var alarmReports: Self { Self(5) }
+    /// Reports have ``MemberAlarms/leaderUnreachable``.
+    package static var pathAlarms: Self { Self(6) }
 }

@@ -23,10 +23,10 @@ struct EarlyResponseTests {
     private func write() throws -> LocalClient {
         let (client, direct) = (LocalClient(follower), LocalClient(try #require(cluster.leader)))
         client.send("PUT /kv/a?redirect=no", "1")
-        let ticket = try #require(follower.forwardedRequests.last).ticket
+        let number = try #require(follower.forwardedRequests.last).number
         direct.send("PUT /kv/a", "1")
         cluster.run(milliseconds: 10)
-        follower.service.forwarded(ByteSlice(direct.pipe.written), for: ticket)
+        follower.service.forwarded(ByteSlice(direct.pipe.written), number: number)
         follower.settle()
         return client
     }

@@ -12,6 +12,8 @@ final class ThreeNodes {
     private var unanswered: [(sender: LocalNode, request: PeerRequest)] = []
     /// The messages from and to this node wait.
     var delayed: LocalNode?
+    /// The requests in this direction are lost.
+    var blocked: (from: LocalNode, to: LocalNode)?
     /// While this holds, all messages wait.
     var isCut = { false }
     private(set) var deliveredCount = 0
@@ -47,6 +49,7 @@ final class ThreeNodes {
         for sender in nodes where sender !== delayed {
             for request in exchange(&sender.peerRequests, with: []) {
                 let receiver = nodes[Int(request.to.rawValue) - 1]
+                if sender === blocked?.from, receiver === blocked?.to { continue }
                 if receiver === delayed || isCut() {
                     sender.peerRequests.append(request)
                     continue

@@ -58,9 +58,11 @@ extension TestClient {
         #expect(try readers[0].ask("GET", "/livez").status == 200)
     }
 
-    @Test("a follower without memory for the response to a write reports an unknown outcome")
-    func forwarded() throws {
-        let cluster = try TestCluster(Self.flags, electionTimeout: 3_000)
+    @Test(
+        "a follower writes a large response in parts. Before format 6, it may lack memory for the leader's",
+        arguments: [([], [200]), (["--hold-format", "5"], [200, 504])] as [([String], Set<Int?>)])
+    func forwarded(flags: [String], statuses: Set<Int?>) throws {
+        let cluster = try TestCluster(Self.flags + flags, electionTimeout: 3_000)
         let (leader, follower) = try cluster.leaderAndFollower()
         try TestClient(leader.port).fill(with: "a")
         let body = #"{"then":[{"add":{"key":"n","by":1}},\#(Self.list)]}"#
@@ -68,7 +70,7 @@ extension TestClient {
             try TestClient(follower, posting: body, to: "/txn?redirect=no&timeout=60s")
         }
         try until { callers.allSatisfy { $0.statusSoFar() != nil } }
-        #expect(Set(callers.map { $0.statusSoFar() }) == [200, 504])
+        #expect(Set(callers.map { $0.statusSoFar() }) == statuses)
         for caller in callers where caller.statusSoFar() == 504 {
             #expect(try caller.response().text.contains(#""outcome":"unknown""#))
         }

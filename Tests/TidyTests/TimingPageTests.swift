@@ -9,6 +9,7 @@ struct TimingPageTests {
         arguments: [
             "Sources/RaftCore/RaftTimes.swift", "Sources/RastReplica/ReplicaTimes.swift",
             "Sources/RastFrontend/FrontendTimes.swift",
+            "Sources/RastService/Forwarding/PendingForwards.swift",
         ])
     func constants(path: String) throws {
         let page = try #require(try Checkout.pages().first { $0.path == "docs/internals/timing.md" })

@@ -31,6 +31,15 @@ import Testing
         #expect(try read(bytes) == (forwarding, bytes.count))
     }
 
+    @Test("a header of format 6 has the number of the request")
+    func number() throws {
+        var (numbered, bytes) = (forwarding, [UInt8]())
+        numbered.number = 17
+        numbered.encode(into: &bytes)
+        #expect(String(decoding: bytes, as: UTF8.self) == line.replacing("}", with: #","number":17}"#))
+        #expect(try read(bytes).forwarding == numbered)
+    }
+
     @Test("a truncated header is refused, and a changed one never decodes to the original")
     func corruption() {
         let bytes = Array(line.utf8)

@@ -79,8 +79,8 @@ func putThrough(client *clientv3.Client) call {
 }
 
 // puts reports the end of its warm-up, so that a fault can begin under load.
-func puts(node string) result {
-	put := putThrough(connect(node))
+func puts(nodes []string) result {
+	put := putThrough(connect(nodes...))
 	time.AfterFunc(warmUp, func() { fmt.Println("warm") })
 	return atRandomTimes(put)
 }

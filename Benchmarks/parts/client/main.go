@@ -227,7 +227,7 @@ func main() {
 	case "create", "update":
 		times = objects(nodes, command == "update")
 	case "puts":
-		times = puts(nodes[0])
+		times = puts(nodes)
 	case "gets":
 		times = gets(nodes[0], nodes[1:])
 	case "events":

@@ -38,6 +38,11 @@ final class NodeConnection: Sendable {
     ) async throws -> NodeConnection {
         let (connections, result) = AsyncThrowingStream<NodeConnection, any Error>.makeStream()
         ClientBootstrap(group: group).connectTimeout(TimeAmount(deadline - .now))
+            // As on all sockets of rast: probes after 15 s of silence, and the end after 30 s.
+            .channelOption(.socketOption(.so_keepalive), value: 1)
+            .channelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: 15)
+            .channelOption(.tcpOption(.init(rawValue: TCP_KEEPINTVL)), value: 5)
+            .channelOption(.tcpOption(.init(rawValue: TCP_KEEPCNT)), value: 3)
             .connect(host: endpoint.host, port: Int(endpoint.port))
             .flatMapThrowing { try NodeConnection($0, to: endpoint) }
             .whenComplete { result.yield(with: $0.mapError(explained)) }

@@ -50,6 +50,8 @@ struct Call: ~Copyable {
     var startedAt: UInt64 = 0
     /// When it first had to wait for the next leader; 0 if it did not.
     var heldAt: UInt64 = 0
+    /// When its first attempt began that has failed, or was held; 0 if there is none.
+    var timedFrom: UInt64 = 0
     /// ``ResponseScheduler`` counts its response among the long ones.
     var isLong = false
     var tokenCheck = TokenCheck()
@@ -66,7 +68,7 @@ struct Call: ~Copyable {
     mutating func releaseRequest() {
         message.clear()
         stream?.clear()
-        (hasRequest, heldAt) = (false, 0)
+        (hasRequest, heldAt, timedFrom) = (false, 0, 0)
         (memory.inputBytes, memory.parsedBytes) = (0, 0)
     }
 
@@ -126,12 +128,23 @@ struct Call: ~Copyable {
 
     // The client's timeout --------------------------------------------------------------------------------
 
-    mutating func restartTimeout(at now: UInt64) { (startedAt, heldAt) = (now, 0) }
+    mutating func restartTimeout(at now: UInt64) { (startedAt, heldAt, timedFrom) = (now, 0, 0) }
+
+    /// Its forwarded request has ended with this failure, and without an effect. That time counts.
+    mutating func noteUnappliedForwarding(_ failure: ServiceFailure) {
+        if timedFrom == 0 { timedFrom = phase.forwardedAt ?? 0 }
+        phase.noteRefusal(failure)
+    }
+
+    /// Whether its attempts have used up the timeout.
+    func hasWaitedTooLong(at now: UInt64) -> Bool {
+        timedFrom != 0 && now >= timedFrom + request.timeoutMilliseconds * 1_000_000
+    }
 
     /// The rest of the timeout. The time until a first refusal hardly counts.
     func remainingMilliseconds(at now: UInt64) -> UInt64 {
         let timeout = request.timeoutMilliseconds
-        let waited = heldAt == 0 ? 0 : (now - min(now, heldAt)) / 1_000_000
+        let waited = timedFrom == 0 ? 0 : (now - min(now, timedFrom)) / 1_000_000
         return max(timeout - min(timeout, waited), 1)
     }
 

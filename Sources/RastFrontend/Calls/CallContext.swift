@@ -114,9 +114,12 @@ internal import RastWire
     /// The leader, if it is another node. A request that was forwarded already goes no further.
     var otherLeader: NodeID? { call.isFromPeer ? nil : calls.service.otherLeader }
 
-    /// Has the leader execute the request with this body, once. `line` replaces the method and the target.
-    func forward(to leader: NodeID, as line: [UInt8]? = nil, _ body: ByteSlice, isWrite: Bool) {
-        calls.forwarder.forward(id, to: leader, as: line, body, isWrite: isWrite, &calls)
+    /// Whether the leader is executing the request.
+    var isForwarded: Bool { call.phase.isForwarded }
+
+    /// Has the leader execute the request with this body. `line` replaces the method and the target.
+    func forward(to leader: NodeID, as line: [UInt8]? = nil, _ body: ByteSlice, _ kind: Forwarding.Kind) {
+        calls.forwarder.forward(id, to: leader, as: line, body, kind, &calls)
     }
 
     // Respond ---------------------------------------------------------------------------------------------

@@ -1,5 +1,4 @@
 // The phases of a call, the transitions between them, and whether its write may have taken effect (rule 18).
-internal import RaftCore
 internal import RastAPI
 internal import RastKeyValue
 internal import RastService
@@ -15,8 +14,8 @@ struct CallPhase {
         case waiting
         /// The service is about to take a peer's request.
         case submitting
-        /// The leader has the request, and this node waits for its response until this moment.
-        case forwarded(to: NodeID, until: UInt64)
+        /// The service has the leader execute the request, since this moment.
+        case forwarded(at: UInt64)
         /// It waits for a change of keys, and has sent nothing.
         case polling
         /// Its stream is open, and waits for events or for its client's messages.
@@ -45,7 +44,6 @@ struct CallPhase {
         case none
         /// The client is idle, or its request is incomplete.
         case input
-        case cancelForwarding(to: NodeID, until: UInt64)
         /// Its API decides.
         case notify
         /// The client does not take its response.
@@ -76,8 +74,8 @@ struct CallPhase {
         mayHaveWritten = isWrite
     }
 
-    mutating func forward(to leader: NodeID, until deadline: UInt64, isWrite: Bool) {
-        enter(.forwarded(to: leader, until: deadline))
+    mutating func forward(at now: UInt64, isWrite: Bool) {
+        enter(.forwarded(at: now))
         mayHaveWritten = isWrite
     }
 
@@ -101,7 +99,8 @@ struct CallPhase {
     var isIdle: Bool { if case .idle = state { true } else { false } }
     var isReceiving: Bool { if case .receiving = state { true } else { false } }
     var isWaiting: Bool { if case .waiting = state { true } else { false } }
-    var isForwarded: Bool { if case .forwarded = state { true } else { false } }
+    var forwardedAt: UInt64? { if case .forwarded(let moment) = state { moment } else { nil } }
+    var isForwarded: Bool { forwardedAt != nil }
     var isPolling: Bool { if case .polling = state { true } else { false } }
     var isListening: Bool { if case .listening = state { true } else { false } }
     var isClosed: Bool { if case .closed = state { true } else { false } }
@@ -133,9 +132,8 @@ struct CallPhase {
 
     var expiry: Expiry {
         switch state {
-        case .waiting, .submitting, .closed: .none
+        case .waiting, .submitting, .forwarded, .closed: .none
         case .idle, .receiving: .input
-        case .forwarded(let leader, let deadline): .cancelForwarding(to: leader, until: deadline)
         case .polling, .listening: .notify
         case .streaming, .encoding: .output
         }

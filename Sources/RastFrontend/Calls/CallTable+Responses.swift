@@ -150,7 +150,7 @@ extension CallTable {
     /// The kernel is still to take a part of the output: the client has as much time as an idle one.
     private mutating func extendDeadline(_ id: CallID) {
         // The deadline is that of the next request, or the next moment at which an open stream is looked at.
-        if calls[id].phase.isPolling || calls[id].phase.isListening || calls[id].phase.isForwarded { return }
+        if calls[id].phase.isPolling || calls[id].phase.isListening { return }
         setDeadline(id, at: max(calls[id].deadline.at, now + settings.idleTime.nanoseconds))
     }
 }

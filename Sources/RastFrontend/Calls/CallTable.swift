@@ -144,6 +144,9 @@ struct CallTable: ~Copyable {
     mutating func ask(_ operation: consuming ServiceOperation, isWrite: Bool, for id: CallID) {
         if calls[id].phase.isClosed { return }
         calls[id].phase.ask(isWrite: isWrite)
+        if isWrite, let origin = calls[id].origin?.source, operation.isProposal {
+            return notify(.forwardedWrite(operation, origin), as: calls[id].caller?.token, for: id)
+        }
         notify(operation, as: calls[id].caller?.token, for: id)
     }
 

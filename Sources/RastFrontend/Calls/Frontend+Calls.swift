@@ -72,14 +72,14 @@ extension Frontend {
         case .peerResponse(let body, let number):
             respond(to: PeerRequestID(call: id, number: number), body, contentType: "application/json")
         case .peerRefusal(let refusal, let number): refuse(PeerRequestID(call: id, number: number), refusal)
-        case .forwardedRequest(let request, let number):
-            execute(request, for: PeerRequestID(call: id, number: number))
+        case .forwardedRequest(let request, let number, let source):
+            execute(request, for: PeerRequestID(call: id, number: number, source: source))
         case .leaderResponse(let response):
             if calls.forwarder.leaderResponded(response, id, &calls) { deliver(toAPI: reply.result, id) }
         case .notForwarded(let wasSent, let noLeader):
             calls.forwarder.lostResponse(id, wasSent: wasSent, noLeader, &calls)
-        case .failed where calls[id].phase.isForwarded: deliver(reply.result, to: id)
-        default: if calls[id].phase.isWaiting { deliver(reply.result, to: id) }
+        case .leaderReplaced: calls.forwarder.leaderReplaced(id, &calls)
+        default: if calls[id].phase.isWaiting || calls[id].phase.isForwarded { deliver(reply.result, to: id) }
         }
         guard let token = calls[id].connection else {
             if calls[id].stream != nil, calls[id].phase.isReceiving { answered.append(id) }

@@ -164,8 +164,6 @@ extension Frontend {
             if let token = calls[id].connection { return connections[token].expire(&calls) }
             if calls[id].phase.isIdle { return calls.close(id) }
             if calls[id].message.body == nil { calls.refuse(id, .requestTimeout, closing: true) }
-        case .cancelForwarding(let leader, let deadline):
-            calls.forwarder.expire(id, at: leader, until: deadline, &calls)
         case .notify: if isStuck(id) { calls.close(id) } else { calls.report(.timeIsOver, to: id) }
         case .output:
             // If the response waits for this node, the client is not to blame.

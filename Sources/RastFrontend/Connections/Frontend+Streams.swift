@@ -91,7 +91,9 @@ extension Frontend {
             switch event {
             case .request(let slot, let start):
                 connection.noteRequest()
-                guard let id = call(in: slot, calls) ?? addCall(to: connection, in: slot) else {
+                guard !connection.turnsAway(start, calls),
+                    let id = call(in: slot, calls) ?? addCall(to: connection, in: slot)
+                else {
                     connection.session.reset(start.id, .refusedStream)
                     continue
                 }

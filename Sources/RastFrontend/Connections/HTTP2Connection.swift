@@ -72,6 +72,7 @@ final class HTTP2Connection {
     private var index: Int
     private var liveness = Liveness.heard
     private var frameCount = 0
+    private var hasHadRequest = false
 
     /// The most reads in an iteration, for the sake of other connections.
     static let readsMax = 16
@@ -183,16 +184,17 @@ final class HTTP2Connection {
         }
         if awaitsFarewell || liveness == .mute { return }
         var moment = deadline.at
-        if exchange(&frameCount, with: session.frameCount) != frameCount {
+        if sender.isReserved, session.frameCount > 0 {
+            sender.isReserved = calls.identity.group.connections > calls.settings.connectionsMax
+        }
+        if exchange(&frameCount, with: session.frameCount) != frameCount, !sender.isReserved {
             moment = calls.now + calls.settings.idleTime.nanoseconds
             if liveness == .pinged { liveness = .heard }
         }
         let headEnd = session.isWithinFields ? calls.now + calls.settings.headTime.nanoseconds : .max
         setDeadline(min(moment, headEnd), &calls)
-        guard sender.isReserved, frameCount > 0 else { return }
-        // A connection beyond the limit serves the probes that it has begun with.
-        sender.isReserved = calls.identity.group.connections > calls.settings.connectionsMax
-        if sender.isReserved { announceEnd(&calls) }
+        // A connection beyond the limit serves the probes that it begins with, in the time of a head.
+        if sender.isReserved, hasHadRequest { announceEnd(&calls) }
     }
 
     /// A timer has fired. Clients of gRPC keep silent connections, so one ends only if it answers no ping.
@@ -203,6 +205,7 @@ final class HTTP2Connection {
         switch liveness {
         case .leaving where awaitsFarewell: session.goAway()
         case .heard where session.isWithinFields || frameCount == 0: session.terminate(.protocolError)
+        case .heard where sender.isReserved: announceEnd(&calls)
         case .heard, .leaving:
             liveness = .pinged
             session.ping()
@@ -222,7 +225,19 @@ final class HTTP2Connection {
     }
 
     /// A client that does not wait for the settings gets its answer.
-    func noteRequest() { if liveness == .mute { liveness = .heard } }
+    func noteRequest() {
+        hasHadRequest = true
+        if liveness == .mute { liveness = .heard }
+    }
+
+    /// Whether a stream is refused in the way that gRPC repeats elsewhere. A client that has waited for the
+    /// settings takes a connection beyond the limit for a usable one.
+    func turnsAway(_ start: StreamStart, _ calls: borrowing CallTable) -> Bool {
+        guard sender.isReserved, frameCount > 0, start.grpc != nil,
+            calls.identity.group.connections > calls.settings.connectionsMax
+        else { return false }
+        return !session.heads[start.head].starts(with: "POST /grpc.health.v1.Health/".utf8)
+    }
 
     private func closeStreams(_ calls: inout CallTable) {
         inbound.discard(to: &calls.memory.pool)

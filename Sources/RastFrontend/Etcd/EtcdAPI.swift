@@ -23,9 +23,8 @@ enum EtcdAPI {
         }
         do throws(EtcdError) {
             guard let request = try parse(procedure, call) else { return }
-            if let obstacle = call.service.otherCluster, !call.isDuplex {
-                return call.fail(.noLeader(obstacle))
-            }
+            let obstacle = procedure == .members ? call.service.unknownMembers : call.service.otherCluster
+            if let obstacle, !call.isDuplex { return call.fail(.noLeader(obstacle)) }
             switch request {
             case .watch(let commands): start(EtcdWatchCall(commands), call)
             case .keepAlive(let leases): start(EtcdKeepAliveCall(leases, in: call.body), call)
@@ -110,13 +109,13 @@ extension CallContext {
     }
 
     /// Returns whether this node executes a step that needs the leader. Otherwise the step is under way.
-    func executesAsLeader(_ body: ByteSlice, isWrite: Bool) -> Bool {
+    func executesAsLeader(_ body: ByteSlice, _ kind: Forwarding.Kind) -> Bool {
         // A leader of an older format may not know this API.
         let format: FormatVersion = message.isGRPC ? .tokens : .pastRevisions
         if service.format < format {
             ask(.requireFormat(format))
         } else if let leader = otherLeader {
-            forward(to: leader, body, isWrite: isWrite)
+            forward(to: leader, body, kind)
         } else {
             return true
         }

@@ -25,7 +25,7 @@ final class EtcdKeepAliveCall: CallHandler {
     func begin(_ call: borrowing CallContext) {
         if call.isDuplex, !call.stream.isOpen {
             if call.openMessages() { takeNextBatch(call) }
-        } else if call.executesAsLeader(body, isWrite: false) {
+        } else if call.executesAsLeader(body, .repeatable) {
             let renewal = ServiceOperation.read(.keepAlives(leases, since: call.arrival), .onLeader)
             // A lack of memory must not replace the response, or the client would lose its leases.
             if call.stream.isOpen { call.ask(renewal) } else { call.write(renewal) }

@@ -42,7 +42,7 @@ final class EtcdLockCall: CallHandler {
 
     func begin(_ call: borrowing CallContext) {
         guard case .outside = standing else { return call.ask(.read(.store, .current)) }
-        guard call.executesAsLeader(call.body, isWrite: true) else { return }
+        guard call.executesAsLeader(call.body, .writeAfterGrant) else { return }
         guard candidate.lease == 0 else { return call.write(.transact(candidate.entry, nil)) }
         call.write(
             .grant(LeaseRequest(id: nil, ttlMilliseconds: EtcdCandidate.leaseMillisecondsDefault), nil))
@@ -54,6 +54,8 @@ final class EtcdLockCall: CallHandler {
             case .written(.leaseForbidden, _): return call.refuse(.leaseForbidden)
             case .written(.granted(let lease, _), _):
                 candidate.lease = lease
+                // The leader proposes the key next.
+                if call.isForwarded { return }
                 return call.write(.transact(candidate.entry, nil))
             case .written(.transacted(let reply), _):
                 candidate.entered(reply)
@@ -120,7 +122,7 @@ final class EtcdLockCall: CallHandler {
             AccessToken.node.appendForwardedFields(withGrants: false, to: &head)
             head += "Content-Length: \(body.count)\r\n\r\n".utf8
             call.writeForNode(
-                .forward(request: head + body, to: leader, timeout: FrontendTimes.etcdReview))
+                .forward(Forwarding(to: leader, .write, head + body, timeout: FrontendTimes.etcdReview)))
         } else if case .write(let transaction) = try? EtcdRequest(
             .transaction, body: body.span, limits: EtcdLimits(valueBytesMax: 0))
         {

@@ -23,10 +23,10 @@ final class EtcdMaintenanceCall: CallHandler {
             guard call.service.format >= .alarmReports, let leader = call.otherLeader else {
                 return call.ask(.status)
             }
-            call.forward(to: leader, call.body, isWrite: false)
+            call.forward(to: leader, call.body, .repeatable)
         case .defragment: call.respond(Response(message: call.header(at: call.service.revision).done))
         case .transfer(let member):
-            guard call.executesAsLeader(call.body, isWrite: true) else { return }
+            guard call.executesAsLeader(call.body, .untraceable) else { return }
             call.write(.transferLeadership(to: NodeID(member)))
         case .hashOfKeys: call.ask(.read(.store, guarantee))
         case .snapshot where call.isFromPeer: call.refuse(.badRequest("A stream cannot be forwarded."))

@@ -25,9 +25,8 @@ final class EtcdUnaryCall: CallHandler {
     // The request -----------------------------------------------------------------------------------------
 
     func begin(_ call: borrowing CallContext) {
-        if request.isForLeader, !call.executesAsLeader(call.body, isWrite: procedure != .timeToLive) {
-            return
-        }
+        let kind: Forwarding.Kind = procedure == .timeToLive ? .repeatable : .write
+        if request.isForLeader, !call.executesAsLeader(call.body, kind) { return }
         switch request {
         case .get(let key, let isSerializable):
             call.ask(.read(.record(key: ByteSlice(key)), isSerializable ? .afterOwnWrites : .current))

@@ -45,6 +45,10 @@ final class EtcdWatchCall: CallHandler {
     /// The store is as current as it can be.
     func receive(_ result: ServiceResult, _ call: borrowing CallContext) {
         guard call.stream.isOpen || open(call) else { return }
+        // Without the leader's revision, a watch from now on would get the past as this node catches up.
+        if call.isDuplex, !awaitsLeader, call.service.lacksPast, commands.contains(where: \.startsNow) {
+            return call.changes.listen(until: call.now + FrontendTimes.emptyNodeWatch, takesMessages: false)
+        }
         executeCommands(call)
         proceed(call)
     }
@@ -55,7 +59,7 @@ final class EtcdWatchCall: CallHandler {
             call.ask(.read(.events(after: nil), .local(atLeast: Revision(0))))
             return true
         }
-        // The empty store of a cluster that is being founded lacks nothing.
+        // A node that is starting can serve watches with a start revision.
         guard case .noLeader(let noLeader) = failure, !noLeader.reason.isFaultOfNode else { return false }
         receive(.accepted, call)
         return true

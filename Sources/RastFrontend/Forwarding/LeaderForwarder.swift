@@ -16,57 +16,44 @@ final class LeaderForwarder {
     @safe @exclusivity(unchecked) private var held:
         [(id: CallID, failure: ServiceFailure, retryAt: UInt64, ledTerm: UInt64?)] = []
 
-    /// The pause before a request is tried again. A leader that transfers leadership refuses it until then.
-    private static let pause: ClosedRange<UInt64> = 5_000_000...40_000_000
-    /// The longest time that a request is held.
-    private static let heldTimeMax: UInt64 = 2_000_000_000
-    /// The leader observes the client's timeout. This node waits this much longer for its response.
-    private static let graceMilliseconds: UInt64 = 100
-
     /// When the next held call is to be continued.
     var wakeAt: UInt64 { held.reduce(.max) { min($0, $1.retryAt) } }
 
     // Forwarding ------------------------------------------------------------------------------------------
 
-    /// Has the leader execute a request, once. `line` replaces the client's method and target.
+    /// Has the leader execute a request. `line` replaces the client's method and target.
     func forward(
-        _ id: CallID, to leader: NodeID, as line: [UInt8]?, _ body: ByteSlice, isWrite: Bool,
+        _ id: CallID, to leader: NodeID, as line: [UInt8]?, _ body: ByteSlice, _ kind: Forwarding.Kind,
         _ calls: inout CallTable
     ) {
         if calls[id].phase.isClosed { return }
         let milliseconds = calls[id].remainingMilliseconds(at: calls.now)
         // Any other timeout is in the request's target.
         let isExtended = calls[id].hasOwnDeadline && milliseconds > Request.procedureTimeoutMilliseconds
-        let request = Self.request(
-            calls[id].message, line, body, calls[id].request, calls[id].caller?.token, calls.service.format,
+        let isLarge = body.count > BufferPool.bufferBytes
+        var start = Self.head(
+            calls[id].message, line, bodyBytes: body.count, calls[id].request, calls[id].caller?.token,
+            calls.service.format,
             timeout: isExtended && calls.service.format >= .forwardedDeadlines ? milliseconds : nil)
-        calls.notify(.forward(request: request, to: leader, timeout: .milliseconds(milliseconds)), for: id)
-        let deadline = calls.now + (milliseconds + Self.graceMilliseconds) * 1_000_000
-        calls[id].phase.forward(to: leader, until: deadline, isWrite: isWrite)
-        let usual = calls.now + (Request.procedureTimeoutMilliseconds + Self.graceMilliseconds) * 1_000_000
-        calls.setDeadline(id, at: isExtended ? usual : deadline)
+        // A reference to a small body would have its connection copy the whole buffer.
+        if !isLarge { body.withSpan { start.append(bytes: $0) } }
+        let order = Forwarding(
+            to: leader, kind, start, rest: isLarge ? body : nil, timeout: .milliseconds(milliseconds),
+            leaderlessTimeout: isExtended ? .milliseconds(Request.procedureTimeoutMilliseconds) : nil)
+        calls.notify(.forward(order), for: id)
+        calls[id].phase.forward(at: calls.now, isWrite: kind != .repeatable)
     }
 
-    /// The leader should have answered by now. A client with more time waits on, as long as that node leads.
-    func expire(_ id: CallID, at leader: NodeID, until deadline: UInt64, _ calls: inout CallTable) {
-        if calls.now < deadline, calls.service.otherLeader == leader {
-            return calls.setDeadline(
-                id, at: min(deadline, calls.now + calls.settings.electionTimeout.nanoseconds))
-        }
-        // The service knows whether the leader has the request.
-        calls.notify(.cancelForwarding(to: leader), for: id)
-    }
-
-    /// The request as the leader gets it: without the fields that concern the client's connection only.
-    private static func request(
-        _ message: RequestMessage, _ line: [UInt8]?, _ body: ByteSlice, _ request: Request,
+    /// The head as the leader gets it: without the fields that concern the client's connection only.
+    private static func head(
+        _ message: RequestMessage, _ line: [UInt8]?, bodyBytes: Int, _ request: Request,
         _ token: AccessToken?,
         _ format: FormatVersion, timeout: UInt64?
     ) -> [UInt8] {
         let (head, bytes) = (message.head, message.bytes)
         var out: [UInt8] = []
         // Only a token's fields are longer than those that are left out.
-        out.reserveCapacity(head.count + body.count + 48)
+        out.reserveCapacity(head.count + (bodyBytes > BufferPool.bufferBytes ? 0 : bodyBytes) + 48)
         if let line {
             out += line
         } else {
@@ -96,9 +83,8 @@ final class LeaderForwarder {
             token.appendForwardedFields(withGrants: !isPlainWrite, in: format.rawValue, to: &out)
         }
         if let timeout { MessageWriter.appendField("Rast-Timeout", Int(timeout), to: &out) }
-        if head.framing != .none { MessageWriter.appendField("Content-Length", body.count, to: &out) }
+        if head.framing != .none { MessageWriter.appendField("Content-Length", bodyBytes, to: &out) }
         MessageWriter.appendEnd(to: &out)
-        body.withSpan { out.append(bytes: $0) }
         return out
     }
 
@@ -107,7 +93,7 @@ final class LeaderForwarder {
         guard calls[id].phase.isForwarded else { return false }
         if response.status == 503, response.cause == .noLeader || response.cause == .shuttingDown {
             let isChanging = NoLeader(reason: .notLeading, reachable: [], missing: [], lastLeader: nil)
-            calls[id].phase.noteRefusal(.noLeader(isChanging))
+            calls[id].noteUnappliedForwarding(.noLeader(isChanging))
             return !holds(id, calls[id].phase.failure(.noLeader(isChanging)), &calls)
         }
         calls[id].caller?.audit { $0.revision = response.revision }
@@ -119,8 +105,8 @@ final class LeaderForwarder {
     func lostResponse(_ id: CallID, wasSent: Bool, _ noLeader: NoLeader, _ calls: inout CallTable) {
         guard calls[id].phase.isForwarded else { return }
         if wasSent { return calls.fail(id, .timedOut(.unknown)) }
-        // Nothing was applied: the request has not left this node, or the leader has refused it.
-        calls[id].phase.noteRefusal(.noLeader(noLeader))
+        // The request has not left this node, the leader has refused it, or it may be repeated.
+        calls[id].noteUnappliedForwarding(.noLeader(noLeader))
         if calls.recovers(id, from: .noLeader(noLeader)) { return }
         // A leader that has just failed is replaced within a moment.
         var isChanging = noLeader
@@ -129,12 +115,21 @@ final class LeaderForwarder {
         calls.reject(id, calls[id].phase.failure(.noLeader(noLeader)))
     }
 
+    /// A new leader is known, and the request cannot have had an effect that forbids to repeat it.
+    func leaderReplaced(_ id: CallID, _ calls: inout CallTable) {
+        guard calls[id].phase.isForwarded else { return }
+        calls[id].noteUnappliedForwarding(.timedOut(.notApplied))
+        if calls[id].hasWaitedTooLong(at: calls.now) { return calls.fail(id, .timedOut(.notApplied)) }
+        calls[id].heldAt = 0
+        calls.redispatch(id)
+    }
+
     // Holding ---------------------------------------------------------------------------------------------
 
     /// Keeps a request that has failed because leadership is changing. So a planned transfer fails no client.
     ///
-    /// Two election timeouts are enough for most elections. Without a majority there is none, and the client
-    /// gets the failure at once.
+    /// Three election timeouts are enough for an election with a split vote. Without a majority there is
+    /// none, and the client gets the failure at once.
     ///
     /// - Returns: whether it does. Otherwise, the client is to get the failure.
     func holds(_ id: CallID, _ failure: CallFailure, _ calls: inout CallTable) -> Bool {
@@ -151,14 +146,16 @@ final class LeaderForwarder {
             if calls[id].isFromPeer || request.mayRedirect && url != nil { return false }
         case .timedOut, .storeFull, .refused: return false
         }
+        // Only the follower can repeat its request in another term.
+        if let term = calls[id].origin?.source?.term, term.rawValue != calls.service.term { return false }
         if calls[id].heldAt == 0 { calls[id].heldAt = now }
+        if calls[id].timedFrom == 0 { calls[id].timedFrom = now }
         let age = now - min(now, calls[id].heldAt)
-        let election = min(2 * calls.settings.electionTimeout.nanoseconds, Self.heldTimeMax)
-        if calls.phase.isStopping || age >= min(request.timeoutMilliseconds * 1_000_000, election) {
-            return false
-        }
+        let election = min(3 * calls.settings.electionTimeout.nanoseconds, FrontendTimes.heldMax.nanoseconds)
+        if calls.phase.isStopping || age >= election || calls[id].hasWaitedTooLong(at: now) { return false }
         calls[id].phase.wait()
-        let retryAt = now + min(max(age, Self.pause.lowerBound), Self.pause.upperBound)
+        let pause = max(age, FrontendTimes.heldPauseMin.nanoseconds)
+        let retryAt = now + min(pause, FrontendTimes.heldPauseMax.nanoseconds)
         held.append((id, failure.cause, retryAt, calls.service.hasLeader ? calls.service.term : nil))
         return true
     }

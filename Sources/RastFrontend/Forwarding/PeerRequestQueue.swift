@@ -1,11 +1,14 @@
 // Responses to a peer's pipelined requests, in the order of the requests (RFC 9112 §9.3.2).
 internal import DequeModule
 internal import RastIO
+internal import RastService
 
 /// A request of a peer: the call of its connection, and its number there.
 struct PeerRequestID {
     let call: CallID
     let number: UInt16
+    /// Of a forwarded request, from format 6 on.
+    var source: RequestOrigin?
 }
 
 /// The requests of one peer's connection that are under way.

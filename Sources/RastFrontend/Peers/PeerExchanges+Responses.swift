@@ -78,17 +78,19 @@ extension PeerExchanges {
         let range = start + body.lowerBound..<start + body.upperBound
         switch owner {
         case .none: break
-        case .client(let ticket) where status != 200:
+        case .client(let number) where status != 200:
             // A node refuses the message before it executes the request. A proxy may fail afterwards.
             let isRefusal = links[link].respondingNode(head) != nil && (status / 100 == 4 || status == 503)
-            service.notForwarded(ticket, wasSent: !isRefusal)
+            service.notForwarded(number, wasSent: !isRefusal)
             return status != 409 && (status != 503 || !links[link].isIdle)
-        case .client(let ticket):
+        case .client(let number):
+            // This node has mostly applied the write by now, and answered its client.
+            guard service.awaitsForwarded(number) else { break }
             // To copy a small response costs less than another buffer for the link.
             let isSmall = range.count <= 4 << 10
             service.forwarded(
                 isSmall ? ByteSlice(Array(bytes[range])) : ByteSlice(bytes, range),
-                for: ticket)
+                number: number)
         case .replica(.announce) where status == 404:
             service.replica.announcementNotUnderstood(by: links[link].peer)
         case .replica(let route):

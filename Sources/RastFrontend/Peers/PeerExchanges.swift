@@ -2,7 +2,7 @@
 public import RaftCore
 public import RastAPI
 internal import RastHTTP
-public import RastIO
+internal import RastIO
 public import RastReplica
 public import RastService
 
@@ -31,7 +31,7 @@ public struct PeerExchanges: ~Copyable {
     var probe: LeaderProbe?
     private var timers = Timers()
     /// Forwarded requests whose connection was lost, until the service learns of it.
-    private var lostRequests: [(ticket: SlotToken, wasSent: Bool)] = []
+    private var lostRequests: [(number: UInt64, wasSent: Bool)] = []
     /// Links that have something to send.
     private var touched: [Int] = []
     /// When connections that no request needs are made again.
@@ -114,10 +114,6 @@ public struct PeerExchanges: ~Copyable {
 
     /// The latest round trip of a heartbeat.
     func roundTrip(at place: Int) -> UInt64? { links[link(at: place, .replica(.quick))].roundTrip }
-
-    func isForwarding(to leader: NodeID) -> Bool {
-        link(to: leader, .forwarding).map { !links[$0].isIdle } ?? false
-    }
 
     // Connecting ------------------------------------------------------------------------------------------
 
@@ -212,36 +208,33 @@ public struct PeerExchanges: ~Copyable {
         }
     }
 
-    /// Sends a client's request to the leader, once (rule 18).
+    /// Sends a client's request to the leader (rule 18).
     public mutating func forward(_ request: ForwardedRequest, for service: inout Service) {
         guard let link = link(to: request.leader, .forwarding) else {
-            return service.notForwarded(request.ticket, wasSent: false)
+            return service.notForwarded(request.number, wasSent: false)
         }
         disconnectIfSilent(link)
         connectIfDue(link)
         if case .disconnected = links[link].state {
-            return service.notForwarded(request.ticket, wasSent: false)
+            return service.notForwarded(request.number, wasSent: false)
         }
-        guard links[link].hasCapacity else { return service.fail(request.ticket, .overloaded) }
-        links[link].enqueue(
-            request.header, request.request, for: request.ticket, dueAt: now + request.timeout.nanoseconds,
-            at: now)
+        guard links[link].hasCapacity else { return service.overloaded(forwarding: request.number) }
+        links[link].enqueue(request, at: now)
         touch(link)
     }
 
-    /// The client's time is over. Others on the same connection may have more time, and wait on.
-    public mutating func cancelForwarding(of ticket: SlotToken, to leader: NodeID, for service: inout Service)
-    {
-        guard let link = link(to: leader, .forwarding) else { return }
-        // (A request that is not in flight has its reply already, or its connection was just lost.)
-        if let wasSent = links[link].forget(ticket) { service.notForwarded(ticket, wasSent: wasSent) }
-        disconnectIfSilent(link)
+    /// The response to a request is no longer needed. Others on the same connection wait on.
+    public mutating func cancelForwarding(of number: UInt64, to leader: NodeID, for service: inout Service) {
+        let link = link(to: leader, .forwarding)
+        // A request that is not in flight may have been on an earlier connection.
+        service.notForwarded(number, wasSent: link.flatMap { links[$0].forget(number) } ?? true)
+        if let link { disconnectIfSilent(link) }
     }
 
     /// Replies to clients whose requests were on a connection that was lost.
     public mutating func reportLostRequests(to service: inout Service) {
         if lostRequests.isEmpty { return }
-        for request in lostRequests { service.notForwarded(request.ticket, wasSent: request.wasSent) }
+        for request in lostRequests { service.notForwarded(request.number, wasSent: request.wasSent) }
         lostRequests.removeAll()
     }
 
@@ -306,7 +299,9 @@ public struct PeerExchanges: ~Copyable {
         case .replica(.votes), .replica(.quick), .replica(.announcements): 2 * electionTimeout
         // Requests with a waiting client are checked when its time is over (`disconnectIfSilent`). This limit
         // is for a connection without waiting clients: the longest timeout of a client and 10 s.
-        case .forwarding: 70_000_000_000
+        case .forwarding where links[link].hasDeliveredOldest: 70_000_000_000
+        // The kernel of a busy leader acknowledges a request at once. A firewall may have dropped the path.
+        case .forwarding: dialTime
         }
     }
 
@@ -314,7 +309,8 @@ public struct PeerExchanges: ~Copyable {
     /// progress of the request.
     private mutating func watchForSilence(_ link: Int) {
         guard links[link].silenceTimerAt == nil, let since = links[link].waitsSince else { return }
-        let moment = min(since + patience(link), now + patience(link) / 4)
+        let interval = links[link].purpose == .forwarding ? dialTime : patience(link)
+        let moment = min(since + patience(link), now + interval / 4)
         links[link].silenceTimerAt = moment
         timers.set(moment, for: LinkTimer.silence.name(link))
     }

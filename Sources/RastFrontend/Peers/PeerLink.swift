@@ -7,6 +7,7 @@ internal import RastIO
 internal import RastJSON
 internal import RastKeyValue
 internal import RastReplica
+internal import RastService
 internal import RastWire
 
 /// A connection to a peer while there is one, the requests that wait for it, and those in flight.
@@ -39,8 +40,8 @@ struct PeerLink: ~Copyable {
     struct Flight {
         enum FlightOwner {
             case replica(PeerRoute)
-            /// The frontend's ticket of a forwarded request.
-            case client(SlotToken)
+            /// The service's number of a forwarded request.
+            case client(UInt64)
             /// A client that no longer waits. The response still arrives in order, and is discarded.
             case none
         }
@@ -147,16 +148,11 @@ struct PeerLink: ~Copyable {
         unwrittenBytes += request.count
     }
 
-    /// Queues a client's request. The response is for `client`, and due at `dueAt`.
-    mutating func enqueue(
-        _ header: [UInt8], _ request: [UInt8], for client: SlotToken, dueAt: UInt64,
-        at now: UInt64
-    ) {
-        flights.append(
-            Flight(
-                owner: .client(client), sentAt: now, dueAt: dueAt,
-                body: [ByteSlice(header), ByteSlice(request)]))
-        unwrittenBytes += header.count + request.count
+    mutating func enqueue(_ request: ForwardedRequest, at now: UInt64) {
+        let flight = Flight(
+            owner: .client(request.number), sentAt: now, dueAt: now + request.timeout, body: request.body)
+        unwrittenBytes += flight.unwrittenBytes
+        flights.append(flight)
     }
 
     /// Writes as many requests as are sent together: one that is not written can be withdrawn.
@@ -182,10 +178,10 @@ struct PeerLink: ~Copyable {
     /// flight.
     ///
     /// A request that is written goes out completely, or the peer would not understand the next one. Its
-    /// response is discarded: the connection's next request has the same ticket.
-    mutating func forget(_ client: SlotToken) -> Bool? {
+    /// response is discarded.
+    mutating func forget(_ client: UInt64) -> Bool? {
         let place = flights.firstIndex {
-            if case .client(let token) = $0.owner { token == client } else { false }
+            if case .client(let number) = $0.owner { number == client } else { false }
         }
         guard let place else { return nil }
         if place < written {
@@ -218,11 +214,11 @@ struct PeerLink: ~Copyable {
     }
 
     /// The clients whose requests are in flight, and whether a byte of each was sent.
-    var clientsInFlight: [(ticket: SlotToken, wasSent: Bool)] {
+    var clientsInFlight: [(number: UInt64, wasSent: Bool)] {
         let sent = queued - outbound.count
         return flights.compactMap { flight in
-            guard case .client(let ticket) = flight.owner else { return nil }
-            return (ticket, flight.start < sent)
+            guard case .client(let number) = flight.owner else { return nil }
+            return (number, flight.start < sent)
         }
     }
 
@@ -240,6 +236,7 @@ struct PeerLink: ~Copyable {
         isIdentified = false
         state = .open
         timing.backOff = Self.backOffMin
+        if purpose == .forwarding { timing.progressAt = now }
         mayRead = true
         isEnding = false
     }
@@ -299,6 +296,9 @@ struct PeerLink: ~Copyable {
         guard let oldest = flights.first, oldest.sentAt + time <= now else { return false }
         return written == 0 || acknowledgedBytes < (written > 1 ? flights[1].start : queued)
     }
+
+    /// Whether the peer's machine had all of the oldest request at the last ``noteProgress(at:)``.
+    var hasDeliveredOldest: Bool { written > 0 && delivered >= (written > 1 ? flights[1].start : queued) }
 
     /// Whether nothing has come for this long, though the oldest response was due.
     func isSilent(for patience: UInt64, at now: UInt64) -> Bool {
@@ -364,7 +364,9 @@ struct PeerLink: ~Copyable {
         guard written > 0, let flight = flights.popFirst() else { return nil }
         written -= 1
         timing.roundTrip = now - flight.sentAt
-        if purpose == .replica(.appends) || purpose == .replica(.snapshots) { timing.progressAt = now }
+        if purpose == .replica(.appends) || purpose == .replica(.snapshots) || purpose == .forwarding {
+            timing.progressAt = now
+        }
         return flight
     }
 

@@ -84,8 +84,15 @@ enum RestAPI {
             return try revert(call)
         }
         if call.request.action == .terraform { return try beginTerraform(call) }
-        let isRead = call.request.action == .lease || call.request.action == .leases
-        call.forward(to: leader, call.body, isWrite: !isRead)
+        call.forward(to: leader, call.body, forwardingKind(of: call.request))
+    }
+
+    private static func forwardingKind(of request: Request) -> Forwarding.Kind {
+        if request.action.traits.contains(.read) { return .repeatable }
+        // Only the leader has the secret of a new token. The other two have no command.
+        let isLeadersOwn =
+            request.route == .tokens || request.action == .changeMembers || request.action == .transfer
+        return isLeadersOwn ? .untraceable : .write
     }
 
     private static func execute(_ action: RequestAction, _ call: borrowing CallContext) throws(Refusal) {
@@ -142,10 +149,10 @@ enum RestAPI {
     }
 
     private static func listMembers(_ call: borrowing CallContext) {
-        if let obstacle = call.service.otherCluster { return call.fail(.noLeader(obstacle)) }
+        if let obstacle = call.service.unknownMembers { return call.fail(.noLeader(obstacle)) }
         guard let leader = call.otherLeader else { return call.ask(.members) }
         call.handler = MemberListing()
-        call.forward(to: leader, call.body, isWrite: false)
+        call.forward(to: leader, call.body, .repeatable)
     }
 
     // Writes ----------------------------------------------------------------------------------------------

@@ -67,7 +67,7 @@ extension CommandReader {
 
     /// Skips a literal, if the bytes continue with it.
     @inline(__always)
-    private static func skip(_ literal: StaticString, _ bytes: Span<UInt8>, _ offset: inout Int) -> Bool {
+    static func skip(_ literal: StaticString, _ bytes: Span<UInt8>, _ offset: inout Int) -> Bool {
         let isMatch = matches(literal, in: bytes, at: offset)
         if isMatch { offset &+= literal.utf8CodeUnitCount }
         return isMatch
@@ -75,7 +75,7 @@ extension CommandReader {
 
     /// Reads a decimal number up to the next `end`.
     @inline(__always)
-    private static func number(
+    static func number(
         _ bytes: Span<UInt8>, _ offset: inout Int, before end: Unicode.Scalar = ","
     ) -> UInt64? {
         let start = offset

@@ -19,6 +19,7 @@ extension Store {
         appliedIndex = index
         let newer = versions.newerBytes
         defer { if versions.mayNeedTrim { effort += versions.trim(beside: tree, newerBytesBefore: newer) } }
+        let command = command.extracting(WriteOrigin.read(command)?.command ?? command.indices)
         var range = command.indices
         if command.count > 3, command[2] == UInt8(ascii: "e"), command[3] == UInt8(ascii: "p") {
             guard let (clock, inner) = try? LeaderClock.read(command) else { return malformed() }

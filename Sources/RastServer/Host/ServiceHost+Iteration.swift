@@ -97,8 +97,8 @@ extension ServiceHost {
         switch task {
         case .send(let request): exchanges.send(request)
         case .forward(let request): exchanges.forward(request, for: &service)
-        case .cancelForwarding(let leader, let ticket):
-            exchanges.cancelForwarding(of: ticket, to: leader, for: &service)
+        case .cancelForwarding(let leader, let number):
+            exchanges.cancelForwarding(of: number, to: leader, for: &service)
         case .learnURL(let node, let url):
             peers.learnURL(of: node, url)
             listPeers()

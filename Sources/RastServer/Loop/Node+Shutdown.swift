@@ -48,7 +48,7 @@ extension ServiceHost {
     fileprivate mutating func proceed(
         _ shutdown: inout Shutdown, _ frontend: inout Frontend, _ surroundings: Shutdown.Surroundings
     ) {
-        shutdown.proceed(&frontend, &service, exchanges, surroundings)
+        shutdown.proceed(&frontend, &service, surroundings)
         health.isStopping = shutdown.isDraining
     }
 }

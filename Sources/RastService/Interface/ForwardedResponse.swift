@@ -43,6 +43,8 @@ public struct ForwardedResponse: Sendable {
         grpcError = EtcdError(grpc: head.fields, in: span)
     }
 
+    var isTimeout: Bool { status == 504 || cause == .timeout }
+
     public var body: ByteSlice { ByteSlice(bytes.bytes, bytes.range.dropFirst(headBytes)) }
 
     /// The id in the response to a grant, in either API.

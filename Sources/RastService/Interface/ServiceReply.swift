@@ -68,12 +68,14 @@ public enum ServiceResult: Sendable {
     case leaderResponse(ForwardedResponse)
     /// There is no response of the leader. `wasSent`: it may have received the request.
     indirect case notForwarded(wasSent: Bool, NoLeader)
+    /// A forwarded request may go to the new leader: it is repeatable, or can never be applied.
+    case leaderReplaced
 
     /// The response to a peer's request, the given one on its connection.
     case peerResponse([UInt8], number: UInt16)
     indirect case peerRefusal(Refusal, number: UInt16)
     /// A peer has forwarded this request of its client, as HTTP: it is to be executed as one of this node's.
-    case forwardedRequest(ByteSlice, number: UInt16)
+    case forwardedRequest(ByteSlice, number: UInt16, RequestOrigin?)
 
     /// From these sizes on, another thread writes the response, and so the result is pinned.
     public static let largeBytes = 64 << 10

@@ -57,15 +57,25 @@ public enum ServiceOperation: Sendable {
     /// Answered by `.memberChange`.
     indirect case changeMembers(MemberRequest, isForced: Bool)
 
-    /// A client's request that the leader is to execute, as HTTP; answered by `.leaderResponse`, or by
-    /// `.notForwarded`.
-    case forward(request: [UInt8], to: NodeID, timeout: Interval)
-    /// The client of a forwarded request waits no more; answered by `.notForwarded`.
-    case cancelForwarding(to: NodeID)
+    /// A client's request that the leader is to execute. Answered by `.leaderResponse`, `.notForwarded` or
+    /// `.leaderReplaced`. A write may also be answered as if this node had executed it.
+    case forward(Forwarding)
+    /// On the leader: a write that a follower has forwarded.
+    indirect case forwardedWrite(ServiceOperation, RequestOrigin)
 
     /// A request of a peer, the given one on its connection; answered by `.peerResponse`, `.peerRefusal` or
     /// `.forwardedRequest`, now or later. The certificate is given if it is the sender's only proof.
     case peer(PeerCall, body: ByteSlice, number: UInt16, (any VerifiedCertificate)?)
+
+    /// Whether it proposes a command of the store.
+    public var isProposal: Bool {
+        switch self {
+        case .put, .delete, .deleteRange, .transact, .grant, .revoke, .administer: true
+        case .requireFormat, .offer, .read, .query, .status, .readiness, .members, .metrics, .takeSnapshot,
+            .transferLeadership, .changeMembers, .forward, .forwardedWrite, .peer:
+            false
+        }
+    }
 }
 
 /// A rare write.

@@ -24,6 +24,8 @@ public struct ServiceState: Sendable {
     public internal(set) var term: UInt64 = 0
     public internal(set) var commit = LogIndex.zero
     public internal(set) var revision = Revision.empty
+    /// The store may lack any part of the cluster's past: this node has no data yet, or has lost them.
+    public internal(set) var lacksPast = true
     /// The history has the events after this revision.
     public internal(set) var historyFloor = Revision.empty
     /// The events after this revision have their previous records; nil before format 3.
@@ -44,11 +46,19 @@ public struct ServiceState: Sendable {
     /// The number of log batches that this node has synced. Lists are throttled while it rises.
     public internal(set) var logBatches: UInt64 = 0
 
+    var doubtsMembers = true
+
     public var hasLeader: Bool { isLeader || otherLeader != nil }
 
     /// Set while this node's store and members may be those of another cluster than its clients mean (rule
     /// 35).
     public var otherCluster: NoLeader? { endOfStreams?.reason == .otherCluster ? endOfStreams : nil }
+
+    /// Why this node lists no members. Clients take them for their endpoints.
+    public var unknownMembers: NoLeader? {
+        guard doubtsMembers else { return nil }
+        return otherCluster ?? NoLeader(reason: .election, reachable: [], missing: [], lastLeader: nil)
+    }
 
     public init() {}
 }

@@ -11,10 +11,11 @@ public import RastWire
 public enum ServiceTask: Sendable {
     /// Answered by ``Service/receivedResponse(from:route:body:)`` or ``Service/lostRequests(to:on:)``.
     case send(PeerRequest)
-    /// Answered by ``Service/forwarded(status:_:for:)`` or ``Service/notForwarded(_:wasSent:)``.
+    /// Answered by ``Service/forwarded(_:number:)``, ``Service/notForwarded(_:wasSent:)`` or
+    /// ``Service/overloaded(forwarding:)``.
     case forward(ForwardedRequest)
-    /// The client waits no more. Answered by ``Service/notForwarded(_:wasSent:)`` if it is still in flight.
-    case cancelForwarding(to: NodeID, ticket: SlotToken)
+    /// The response is no longer needed. Answered by ``Service/notForwarded(_:wasSent:)``.
+    case cancelForwarding(to: NodeID, number: UInt64)
     /// A peer has reported the URL at which clients reach it.
     case learnURL(NodeID, [UInt8])
 
@@ -39,16 +40,6 @@ public enum ServiceTask: Sendable {
     indirect case completeMetrics(Metrics, ticket: SlotToken)
     indirect case report(OperatorEvent)
     indirect case log(LogMessage)
-}
-
-/// A client's request that the leader is to execute, once (rule 18).
-public struct ForwardedRequest: Sendable {
-    public let ticket: SlotToken
-    public let leader: NodeID
-    /// Together they are the body of `/raft/propose`.
-    public let header: [UInt8]
-    public let request: [UInt8]
-    public let timeout: Interval
 }
 
 /// The result of a ``ServiceTask`` that another thread has carried out.

@@ -80,9 +80,10 @@ struct ReferenceModel {
         }
     }
 
-    private mutating func apply(_ command: [UInt8], of entry: EntryID) {
+    private mutating func apply(_ logged: [UInt8], of entry: EntryID) {
         let (before, index) = (store, Int(entry.index.rawValue))
-        let reply = store.apply(command.span, index: UInt64(index))
+        let reply = store.apply(logged.span, index: UInt64(index))
+        let command = WriteOrigin.read(logged.span).map { Array(logged[$0.command]) } ?? logged
         replies.append((reply, store.revision))
         leases.follow(reply, at: index, in: store)
         versions.follow(command, of: entry, reply, from: before, to: store)

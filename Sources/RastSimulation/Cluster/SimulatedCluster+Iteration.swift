@@ -143,8 +143,8 @@ extension SimulatedCluster {
         case .forward(let request):
             world.counts.count(.requestForwarded)
             process.exchanges.forward(request, for: &process.service)
-        case .cancelForwarding(let leader, let ticket):
-            process.exchanges.cancelForwarding(of: ticket, to: leader, for: &process.service)
+        case .cancelForwarding(let leader, let number):
+            process.exchanges.cancelForwarding(of: number, to: leader, for: &process.service)
         case .measureDisk: try checkers.measureDisk(of: node)
         case .learnURL, .release, .removeKeptFiles, .completeMetrics, .log: return
         }

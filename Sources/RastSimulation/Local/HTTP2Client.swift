@@ -77,11 +77,13 @@ public final class ReceivedStream {
         return stream
     }
 
+    public var authority: String? = "node"
+
     public func open(
         _ method: String, _ path: String, _ fields: [(String, String)] = [], hasBody: Bool = false
     ) -> ReceivedStream {
-        let pseudo = [(":method", method), (":scheme", "http"), (":path", path), (":authority", "node")]
-        return open(pseudo + fields, hasBody: hasBody)
+        let pseudo = [(":method", method), (":scheme", "http"), (":path", path)]
+        return open(pseudo + (authority.map { [(":authority", $0)] } ?? []) + fields, hasBody: hasBody)
     }
 
     /// Ignores the node's windows, which are large.

@@ -85,6 +85,9 @@ public final class LocalNode {
             for task in service.tasks {
                 if case .send(let request) = task { peerRequests.append(request) }
                 if case .forward(let request) = task { forwardedRequests.append(request) }
+                if case .cancelForwarding(_, let number) = task {
+                    service.notForwarded(number, wasSent: true)
+                }
                 if case .completeMetrics(let metrics, let ticket) = task {
                     service.reply(.metrics(metrics), to: ticket)
                 }

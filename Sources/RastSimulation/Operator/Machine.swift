@@ -194,8 +194,7 @@ final class Machine {
             process.frontend.serveWatchers()
             process.checkLeader()
             shutdown.proceed(
-                &process.frontend, &process.service, process.exchanges,
-                Shutdown.Surroundings(acceptedAt: acceptedAt))
+                &process.frontend, &process.service, Shutdown.Surroundings(acceptedAt: acceptedAt))
             let ended = syncs.complete(&process.service.operations, at: site.now)
             hasWritten = !ended.isEmpty
             for operation in ended {
@@ -282,8 +281,8 @@ final class Machine {
         switch task {
         case .send(let request): process.exchanges.send(request)
         case .forward(let request): process.exchanges.forward(request, for: &process.service)
-        case .cancelForwarding(let leader, let ticket):
-            process.exchanges.cancelForwarding(of: ticket, to: leader, for: &process.service)
+        case .cancelForwarding(let leader, let number):
+            process.exchanges.cancelForwarding(of: number, to: leader, for: &process.service)
         case .readEntries(let extents, let after, let peer):
             do throws(LoadError) {
                 let blocks = try extents.map { extent throws(LoadError) in

@@ -12,7 +12,7 @@ extension Operator {
         wait(100...1_000)
         then { [self] in
             dead = machine.connections.filter { $0.dialer != nil }
-            for connection in dead { connection.isDead = true }
+            machine.vanish()
             checker.increment(at: anyMember()) { _, _ in }
             guard happens(700_000) else { return }
             site.isolated = machine

@@ -181,6 +181,7 @@ extension Operator {
     /// Moves a volume to the spare machine. A node that has joined may find its log corrupted there.
     private func move(_ old: Machine) {
         let (new, id) = (spare, old.id)
+        if plan.faults.contains(.connectionsVanished), happens(500_000) { old.vanish() }
         stop(old)
         (new.disk, new.flags, old.flags) = (old.disk, old.flags, NodeFlags())
         new.flags.peers = new.flags.peers.map { $0.id == id ? (id, new.url) : $0 }

@@ -52,6 +52,7 @@ final class Operator {
             let began = site.now
             checkReactions()
             checkLongIterations()
+            checkOutages()
             then { [self] in checkConditions() }
             then { [self] in
                 reactionTime = site.now - began

@@ -11,7 +11,7 @@ final class TCPConnection {
     /// The dialer's end and the acceptor's.
     let ends = [MemoryPipe(), MemoryPipe()]
     /// The link that it serves; nil for a single request.
-    fileprivate var link: Int?
+    fileprivate(set) var link: Int?
     fileprivate var onResponse: ((ReceivedResponse?) -> Void)?
     /// Gets the bytes of a client that keeps its connection.
     fileprivate var onBytes: (([UInt8]) -> Void)?
@@ -43,7 +43,9 @@ final class Site {
     var staleNames: [Int?] = [] { didSet { changedAt = now } }
     /// It reaches no other machine.
     var isolated: Machine? { didSet { changedAt = now } }
-    /// When one of these two was last set.
+    /// A firewall drops the connections in this direction only.
+    var blocked: (from: Machine, to: Machine)? { didSet { changedAt = now } }
+    /// When one of these three was last set.
     private(set) var changedAt: UInt64 = 0
     /// Machines with copies of the members' volumes. No client knows them.
     var clones: [Machine] = []
@@ -118,6 +120,7 @@ final class Site {
 
     func isCut(_ from: Machine?, _ to: Machine?) -> Bool {
         guard let from, let to else { return false }
+        if from === blocked?.from, to === blocked?.to { return true }
         if fencesClones, clones.count(where: { $0 === from || $0 === to }) == 1 { return true }
         return (from === isolated) != (to === isolated)
     }
@@ -149,11 +152,15 @@ final class Site {
         for machine in machines {
             for connection in machine.connections
             where connection.dialer === machine && isBroken(machine, connection.acceptor) {
-                for end in 0...1 {
-                    connection.ends[end].hasClientEnded = true
-                    notify(end, of: connection)
-                }
+                reset(connection)
             }
+        }
+    }
+
+    func reset(_ connection: TCPConnection) {
+        for end in 0...1 {
+            connection.ends[end].hasClientEnded = true
+            notify(end, of: connection)
         }
     }
 

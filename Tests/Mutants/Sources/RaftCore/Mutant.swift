@@ -436,6 +436,22 @@ public enum Mutant: String, CaseIterable, Sendable {
     case acceptedRequestDropped
     /// A follower still forwards writes after its watches have ended (rule 43).
     case stoppingNodeForwards
+    /// A write that a replaced leader has not committed ends as `unknown` (rule 18).
+    case forwardedWriteAbandoned
+    /// A follower repeats a write when it knows a new leader, which may still commit the first one (rule 18).
+    case forwardedWriteRepeatedEarly
+    /// A leader executes a write again that is resent with the same number (rule 18).
+    case resentWriteExecutedAgain
+    /// A write whose connection breaks is not sent again (rule 18).
+    case brokenWriteNotResent
+    /// A follower repeats a write whose entry may be in the snapshot that it has installed (rule 18).
+    case snapshotHidesForwardedWrite
+    /// A keepalive waits for a leader that is replaced (rule 18).
+    case keepAliveAwaitsOldLeader
+    /// A connection for forwarding stays, although the leader's machine acknowledges nothing (rule 16).
+    case forgottenLinkKept
+    /// A follower that cannot call its leader is ready (rule 37).
+    case readyWithoutCallingLeader
 
     /// The active mutant of this process. It is set before a run, and does not change during it.
     nonisolated(unsafe) public static var active: Mutant?

@@ -1,0 +1,194 @@
+// Requests at healthy followers while the leader or the path to it goes silent (rules 16, 18, 37).
+internal import RaftCore
+internal import RastFrontend
+internal import RastJSON
+internal import RastReplica
+internal import RastService
+
+extension Operator {
+    func checkOutages() {
+        var proxyErrors: UInt64 = 0
+        then { [site] in proxyErrors = exchange(&site.proxyErrors, with: 0) }
+        let endings = [Fault.processKilled, .partitioned, .connectionsVanished].filter(plan.faults.contains)
+        if !endings.isEmpty { then { [self] in loseLeader(by: endings[site.random.index(endings.count)]) } }
+        if plan.faults.contains(.connectionsVanished) { then { [self] in forgetIdleConnections() } }
+        if plan.faults.contains(.proxyFailed) { then { [self] in breakForwarding() } }
+        if plan.faults.contains(.partitionedOneWay), happens(500_000) { then { [self] in blockCalls() } }
+        then { [site] in site.proxyErrors = proxyErrors }
+    }
+
+    /// A request at a follower, and its end.
+    private struct Outcome {
+        let name: String
+        let machine: Machine
+        let sentAt: UInt64
+        let endedAt: UInt64
+        let status: Int
+    }
+
+    /// Sends a counter, a put of etcd's API, or a keepalive. The next `heal` finds a repeated write.
+    private func send(to machine: Machine, renewing lease: UInt64?, _ onEnd: @escaping (Outcome) -> Void) {
+        let (sentAt, snapshots) = (site.now, machine.snapshotCount)
+        let end = { [site] (name: String, status: Int?) in
+            // A snapshot hides the entries that it replaces.
+            let status = machine.snapshotCount > snapshots ? 200 : status ?? 0
+            onEnd(Outcome(name: name, machine: machine, sentAt: sentAt, endedAt: site.now, status: status))
+        }
+        if let lease {
+            return site.request("POST /leases/\(lease)/keepalive?redirect=no", to: machine) {
+                end("a keepalive", $0?.status)
+            }
+        }
+        if happens(500_000) { return checker.increment(at: machine) { end("w\($0)", $1) } }
+        let number = checker.beginWrite()
+        var body = Array(#"{"key":""#.utf8)
+        body.append(base64: Array("w\(number)".utf8).span)
+        site.request("POST /v3/kv/put", body: body + #""}"#.utf8, to: machine) { [checker] in
+            if $0?.status == 200 { checker.noteAcknowledged(number) }
+            end("w\(number)", $0?.status)
+        }
+    }
+
+    /// No request fails, and none takes much longer than the election.
+    private func loseLeader(by fault: Fault) {
+        guard let leader = checker.leader, let term = leader.process?.service.state.term else { return }
+        var (lease, outcomes, electedAt) = (UInt64?.none, [Outcome](), UInt64.max)
+        site.request("POST /v3/lease/grant", body: Array(#"{"TTL":2}"#.utf8), to: leader) {
+            lease = JSONMembers($0?.body ?? []).number("ID")
+        }
+        expect("a lease is granted") { _ in lease != nil }
+        let (count, burst) = (48, 12 * site.latency)
+        var lostAt: UInt64 = 0
+        then { [self] in
+            for index in 0..<count {
+                // Half of them are on their way at the failure, at every stage.
+                let delay = site.random.draw(0...(index % 2 == 0 ? burst : 1_200 * millisecond))
+                site.after(delay) { [self] in
+                    send(to: anyMember(besides: leader), renewing: index % 8 < 2 ? lease : nil) {
+                        outcomes.append($0)
+                    }
+                }
+            }
+            site.after(burst * 3 / 4) { [self] in
+                lostAt = site.now
+                site.counts.count(fault)
+                site.note(leader, "is lost under load: \(fault)")
+                if fault != .processKilled { site.isolated = leader }
+                if fault == .connectionsVanished { leader.vanish() }
+                if fault != .partitioned { leader.kill() }
+            }
+        }
+        expect("a new leader is elected") { [self] _ in
+            guard checker.leader?.process?.service.state.term ?? 0 > term else { return false }
+            electedAt = site.now
+            return true
+        }
+        expect("all requests have ended") { _ in outcomes.count == count }
+        then { [self] in
+            // After several split votes, requests no longer wait for the election.
+            if electedAt - lostAt < 1_350 * millisecond { check(outcomes, notBefore: electedAt) }
+            site.isolated = nil
+            if leader.process == nil { leader.start() }
+        }
+        heal()
+    }
+
+    /// Each request must have succeeded, at most 300 ms after it could.
+    private func check(_ outcomes: [Outcome], notBefore moment: UInt64) {
+        for one in outcomes {
+            let (late, subject) = (
+                one.endedAt - min(one.endedAt, max(one.sentAt, moment)), one.machine.number
+            )
+            if one.status / 100 != 2 {
+                site.fail("needless failure: n\(subject) answers \(one.name) with \(one.status)")
+            } else if late > 300 * millisecond {
+                site.fail("promptness: n\(subject) answers \(one.name) \(late / millisecond) ms late")
+            }
+        }
+    }
+
+    /// A firewall forgets the connections without regular messages. The leader stays.
+    private func forgetIdleConnections() {
+        guard let leader = checker.leader else { return }
+        var (forgotten, outcomes, sent) = ([TCPConnection](), [Outcome](), 0)
+        let followers = members.filter { $0 !== leader }
+        for follower in followers { send(to: follower, renewing: nil) { _ in sent += 1 } }
+        expect("each follower has forwarded a write") { _ in sent == followers.count }
+        then { [self] in
+            site.counts.count(.connectionsVanished)
+            forgotten = leader.connections.filter {
+                guard let link = $0.link else { return false }
+                return PeerExchanges.isForwarding(link) || PeerExchanges.carries(.votes, on: link)
+            }
+            for connection in forgotten { connection.isDead = true }
+            for follower in followers { send(to: follower, renewing: nil) { outcomes.append($0) } }
+        }
+        expect("the writes have ended") { _ in outcomes.count == followers.count }
+        then { [self] in
+            check(outcomes, notBefore: site.now)
+            // TCP keepalive ends the rest.
+            for connection in forgotten { site.reset(connection) }
+        }
+        heal()
+    }
+
+    /// Connections to a working leader break, before and after it has read their requests.
+    private func breakForwarding() {
+        guard let leader = checker.leader else { return }
+        var outcomes: [Outcome] = []
+        let (count, burst) = (16, 8 * site.latency)
+        for _ in 0..<count {
+            site.after(site.random.draw(0...burst)) { [self] in
+                send(to: anyMember(besides: leader), renewing: nil) { outcomes.append($0) }
+            }
+        }
+        // So the entries do not overtake the repeated requests.
+        site.lateAppends = (anyMember(besides: leader), site.now + burst + 100 * millisecond)
+        site.after(burst * 3 / 4) { [site] in
+            site.counts.count(.proxyFailed)
+            for connection in leader.connections where connection.link.map(PeerExchanges.isForwarding) == true
+            {
+                connection.isDead = true
+                site.reset(connection)
+            }
+        }
+        expect("the writes have ended") { _ in outcomes.count == count }
+        then { [self] in check(outcomes, notBefore: 0) }
+        heal()
+    }
+
+    /// A follower hears its leader, but cannot call it. It must not be ready, or blame the leader.
+    private func blockCalls() {
+        guard let leader = checker.leader else { return }
+        let follower = anyMember(besides: leader)
+        site.counts.count(.partitionedOneWay)
+        site.note(follower, "cannot call its leader")
+        site.blocked = (follower, leader)
+        // An announcement, two election timeouts, and a probe.
+        wait(3_300...3_400)
+        then { [self] in
+            if checker.isReady(follower) {
+                site.fail("health: n\(follower.number) is ready, but serves nothing")
+            }
+            if !checker.hasWarning(follower, "leader_unreachable")
+                || checker.hasWarning(follower, "member_down")
+            {
+                site.fail("health: n\(follower.number) does not name the path to its leader as the cause")
+            }
+            site.blocked = nil
+        }
+        expect("the follower is ready again", within: 3) { [checker] _ in checker.isReady(follower) }
+        var outcomes: [Outcome] = []
+        then { [self] in send(to: follower, renewing: nil) { outcomes.append($0) } }
+        expect("the write has ended") { _ in !outcomes.isEmpty }
+        then { [self] in check(outcomes, notBefore: 0) }
+        heal()
+    }
+}
+
+extension Machine {
+    /// Its connections to other machines carry nothing any more, not even their end.
+    func vanish() {
+        for connection in connections where connection.dialer != nil { connection.isDead = true }
+    }
+}

@@ -567,6 +567,48 @@ paths:
         '507': { $ref: '#/components/responses/DiskFull' }
         default: { $ref: '#/components/responses/Problem' }
 
+  /undo:
+    post:
+      tags: [keys]
+      operationId: undo
+      summary: Take back the changes of some revisions
+      description: |
+        The keys that these revisions have changed get their values from before them, at one new revision. No other
+        key changes. Locks, and keys with a TTL or lease, are left alone as by a revert. The token needs `write` for
+        the keys of these revisions, and for a dry run also `read`.
+        Nothing changes after an error: `409` `changed_since` if another revision has written one of the keys since,
+        `409` `wrong_cluster`, `409` `format_not_active` before format 6, `410` `compacted` if the change is not known
+        exactly, `400` `future_revision`, `422` `too_many_keys` above 100,000 changes, and `507` if the store is full.
+      parameters:
+        - $ref: '#/components/parameters/IdempotencyKey'
+        - $ref: '#/components/parameters/Timeout'
+        - $ref: '#/components/parameters/Redirect'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/Undo' }
+            examples:
+              change: { value: { revisions: [4] } }
+      responses:
+        '200':
+          description: The changes are taken back, or would be without `dryRun`.
+          headers: *changedHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Reverted' }
+              examples:
+                change: { value: { revision: 5, restored: 0, deleted: 1, skipped: 0, skippedKeys: [], undone: [{ revision: 4, time: '2027-01-04T09:30:00Z' }] } }
+        '307': { $ref: '#/components/responses/NotLeader' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '403': { $ref: '#/components/responses/CrossOrigin' }
+        '422': { $ref: '#/components/responses/Unprocessable' }
+        '429': { $ref: '#/components/responses/Overloaded' }
+        '503': { $ref: '#/components/responses/Unavailable' }
+        '504': { $ref: '#/components/responses/WriteTimeout' }
+        '507': { $ref: '#/components/responses/DiskFull' }
+        default: { $ref: '#/components/responses/Problem' }
+
   /import:
     post:
       tags: [keys]
@@ -680,7 +722,7 @@ paths:
             application/json:
               schema: { $ref: '#/components/schemas/Status' }
               example:
-                node: { id: 1, url: 'http://127.0.0.1:8001', version: 0.4.0, uptimeSeconds: 4021, role: leader, condition: whole }
+                node: { id: 1, url: 'http://127.0.0.1:8001', version: 0.4.0, uptimeSeconds: 4021, time: '2027-01-04T09:30:00.000Z', role: leader, condition: whole }
                 cluster: { id: 9f2c41d07ab35e88, leader: { id: 1, url: 'http://127.0.0.1:8001' }, term: 4, nextMemberId: 5, format: { active: 6, supported: 6, heldBackBy: [] } }
                 raft: { commitIndex: 1204, appliedIndex: 1204, firstIndex: 1, lastIndex: 1205, snapshotIndex: 0, lastLeaderContactMs: 0 }
                 store: { revision: 1198, keys: 266, bytes: 48213, leases: 0, watchers: 0, memoryBytes: 78480, maxBytes: 11811160064, full: false }
@@ -1899,7 +1941,7 @@ components:
       description: |
         The idempotency key was used for another request (`idempotency_key_reused`), or too many keys would change at
         once or belong to one lease (`too_many_keys`, with their number in `count`). The maximum for both is 10,000, and
-        100,000 for a revert. The request had no effect.
+        100,000 for a revert or an undo. The request had no effect.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -2173,6 +2215,30 @@ components:
       properties:
         deleted: { $ref: '#/components/schemas/Count' }
         revision: { $ref: '#/components/schemas/Revision' }
+    Undo:
+      type: object
+      required: [revisions]
+      additionalProperties: false
+      properties:
+        revisions:
+          type: array
+          minItems: 1
+          maxItems: 1000
+          items: { type: integer, format: int64, minimum: 2, maximum: 9007199254740991 }
+        dryRun: { type: boolean, default: false, description: 'Changes nothing, and names the keys.' }
+        cluster:
+          type: string
+          pattern: '^([0-9a-fA-F]{16}){1,2}$'
+          description: The id of the cluster that has these revisions, or its first 16 digits. Any other cluster refuses.
+    WriteOrigin:
+      type: object
+      required: [revision]
+      additionalProperties: false
+      properties:
+        key: { type: string, description: Only in a conflict. }
+        revision: { type: integer, format: int64, minimum: 1 }
+        time: { type: string, format: date-time }
+        by: { type: string, description: The name of the writer's token. }
     Reverted:
       type: object
       required: [revision, restored, deleted, skipped]
@@ -2185,6 +2251,7 @@ components:
         skippedKeys: { type: array, items: { type: string }, description: The first 8 KiB of their names. }
         restoredKeys: { type: array, maxItems: 1000, items: { type: string }, description: Only in a dry run. }
         deletedKeys: { type: array, maxItems: 1000, items: { type: string }, description: Only in a dry run. }
+        undone: { type: array, maxItems: 10, items: { $ref: '#/components/schemas/WriteOrigin' }, description: The first revisions of an undo. }
     Written:
       type: object
       required: [key, revision, createdRevision, version]
@@ -2461,6 +2528,7 @@ components:
             url: { type: string }
             version: { type: string }
             uptimeSeconds: { $ref: '#/components/schemas/Count' }
+            time: { type: string, format: date-time, description: This node's clock. The leader's gives writes their times. }
             role: { type: string, enum: [leader, follower, candidate, learner, removed] }
             condition:
               type: string
@@ -2600,6 +2668,7 @@ components:
             - counter_overflow
             - lock_not_held
             - wrong_cluster
+            - changed_since
             # 410, 411, 412, 413, 414 and 431, 415, 417, 422, 429
             - compacted
             - length_required
@@ -2632,6 +2701,8 @@ components:
         blockers: { type: array, items: { type: integer, format: int64 }, description: The members that prevent a change of the members. }
         command: { type: string, description: The safe alternative to a refused change of the members. }
         lastLeader: { type: integer, format: int64, description: '`no_leader`: the last known leader.' }
+        conflicts: { type: array, maxItems: 10, items: { $ref: '#/components/schemas/WriteOrigin' }, description: '`changed_since`: the first such keys, each with its last write.' }
+        conflictCount: { type: integer, minimum: 1, description: '`changed_since`: the number of such keys.' }
         oldest: { type: integer, format: int64, description: '`compacted`: the oldest valid `since` or `at`.' }
         count:
           type: integer

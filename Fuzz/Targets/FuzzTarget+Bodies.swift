@@ -28,6 +28,11 @@ extension FuzzTarget {
                 try expect(store.apply(command.span, index: index + 1) != .malformed, "a malformed import")
                 store.history.checkInvariants()
             }
+            if let request = try? UndoRequest(reading: body.span) {
+                var (store, command) = (one, [UInt8]())
+                Command.append(Undo(request.revisions), at: .zero, to: &command)
+                try expect(store.apply(command.span, index: index + 1) != .malformed, "a malformed undo")
+            }
             let lock = try Self.checkedLock(body)
             guard let request = (try? Transaction(reading: body.span, valueBytesMax: 1_024)) ?? lock else {
                 continue

@@ -31,7 +31,11 @@ extension FuzzTarget {
     private func require(
         _ text: [UInt8], _ format: TextFormat, gives entries: [FileEntry]
     ) throws(Contradiction) {
-        func pairs(_ entries: [FileEntry]) -> Set<[[UInt8]]> { Set(entries.map { [$0.key, $0.value] }) }
+        // A typed scalar may need another notation, such as `false` for `False`.
+        let typed = Set(entries.filter { format != .env && $0.contentType != nil }.map(\.key))
+        func pairs(_ entries: [FileEntry]) -> Set<[[UInt8]]> {
+            Set(entries.map { [$0.key, typed.contains($0.key) ? [] : $0.value] })
+        }
         let read = try? SourceText(text, name: "f").contents(as: format).entries
         try expect(
             read.map(pairs) == pairs(entries),

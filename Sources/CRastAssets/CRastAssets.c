@@ -42,8 +42,8 @@ static const unsigned char openapi[] = {
 // `Tests/Acceptance/check-page --policy` updates the hashes of the page's script and style.
 static const char policy[] =
     "default-src 'none'; connect-src 'self'; img-src data:; "
-    "script-src 'sha256-zug4U81VIwLWIlwdEIRi2q6CRBS/39NzwsVRPC0EmT4='; "
-    "style-src 'sha256-rgWa7ITwzYDjszbx2BY5FXrLqg55w+EHU2fLqDwPlfo='; "
+    "script-src 'sha256-xQ7cGY7+OWdeOi6UQC8OhxFW+HEAhXduGFndf2b8asg='; "
+    "style-src 'sha256-wvcSTx/+wdIA78LTnvZ9AB7k8tOakeskaF73nMNPMdQ='; "
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
 const unsigned char *rast_asset_dashboard(size_t *count) {

@@ -9,6 +9,7 @@
 #include <netinet/in.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +20,7 @@
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -200,6 +202,14 @@ static int prepare_child(int group, int input, uint64_t ignored, uint64_t blocke
     return sigprocmask(SIG_SETMASK, &set, NULL);
 }
 
+/// Writes the id of this process over the digits at the end of a variable. Async-signal-safe.
+static void write_own_id(char *variable) {
+    char *digit = strchr(variable, '=') + 1;
+    int id = getpid();
+    for (int rest = id; rest > 0; rest /= 10) digit++;
+    for (*digit = 0; id > 0; id /= 10) *--digit = '0' + id % 10;
+}
+
 int rast_spawn(const char *program, char *const *arguments, char *const *environment, int group, int input,
                uint64_t ignored_signals, uint64_t blocked_signals) {
     // A successful exec closes this pipe. A failed one sends its errno.
@@ -207,6 +217,10 @@ int rast_spawn(const char *program, char *const *arguments, char *const *environ
     if (pipe2(report, O_CLOEXEC) < 0) return -errno;
     int child = or_errno(fork()), error = 0;
     if (child == 0) {
+        for (char *const *variable = environment; *variable; variable++) {
+            const char *value = strchr(*variable, '=');
+            if (value && strcmp(value + 1, rast_own_id_mark) == 0) write_own_id(*variable);
+        }
         if (prepare_child(group, input, ignored_signals, blocked_signals) == 0) {
             execvpe(program, arguments, environment);
         }
@@ -218,6 +232,60 @@ int rast_spawn(const char *program, char *const *arguments, char *const *environ
     close(report[0]);
     if (error) waitpid(child, NULL, 0);
     return error ? -error : child;
+}
+
+union notification_control {
+    struct cmsghdr alignment;
+    char bytes[CMSG_SPACE(sizeof(struct ucred)) + CMSG_SPACE(sizeof(int) * rast_passed_descriptors_max)];
+};
+
+int rast_receive_datagram(int socket, void *bytes, int capacity, int *descriptors, struct rast_datagram *datagram) {
+    union notification_control control;
+    struct iovec part = {bytes, capacity};
+    struct msghdr message = {.msg_iov = &part, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof control};
+    int count = recvmsg(socket, &message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
+    if (count < 0) return -errno;
+    *datagram = (struct rast_datagram){.user = -1};
+    for (struct cmsghdr *item = CMSG_FIRSTHDR(&message); item; item = CMSG_NXTHDR(&message, item)) {
+        if (item->cmsg_type == SCM_RIGHTS) {
+            int passed = (item->cmsg_len - CMSG_LEN(0)) / sizeof(int);
+            datagram->descriptor_count = passed < rast_passed_descriptors_max ? passed : rast_passed_descriptors_max;
+            memcpy(descriptors, CMSG_DATA(item), datagram->descriptor_count * sizeof(int));
+        } else if (item->cmsg_type == SCM_CREDENTIALS) {
+            struct ucred sender;
+            memcpy(&sender, CMSG_DATA(item), sizeof sender);
+            datagram->process = sender.pid;
+            datagram->user = sender.uid;
+        }
+    }
+    return count;
+}
+
+int rast_send_datagram(const char *path, const void *bytes, int count, const int *descriptors, int descriptor_count) {
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    size_t length = strlen(path);
+    if (length >= sizeof address.sun_path) return -ENAMETOOLONG;
+    memcpy(address.sun_path, path, length);
+    if (path[0] == '@') address.sun_path[0] = 0;
+    union notification_control control = {0};
+    struct iovec part = {(void *)bytes, count};
+    struct msghdr message = {
+        .msg_name = &address, .msg_namelen = offsetof(struct sockaddr_un, sun_path) + length, .msg_iov = &part, .msg_iovlen = 1};
+    if (descriptor_count > 0) {
+        message.msg_control = &control;
+        message.msg_controllen = CMSG_SPACE(sizeof(int) * descriptor_count);
+        struct cmsghdr *item = CMSG_FIRSTHDR(&message);
+        *item = (struct cmsghdr){
+            .cmsg_len = CMSG_LEN(sizeof(int) * descriptor_count), .cmsg_level = SOL_SOCKET, .cmsg_type = SCM_RIGHTS};
+        memcpy(CMSG_DATA(item), descriptors, sizeof(int) * descriptor_count);
+    }
+    int sender = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (sender < 0) return -errno;
+    struct timeval limit = {.tv_sec = 1};
+    setsockopt(sender, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof limit);
+    int result = or_errno(sendmsg(sender, &message, MSG_NOSIGNAL));
+    close(sender);
+    return result;
 }
 
 /// Fills in the process with this id. Returns 0 if it is gone.

@@ -57,6 +57,8 @@ public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvert
     package static var pipelinedChunks: Self { Self(6) }
     /// Forwarded requests have numbers, and their entries name them.
     package static var writeOrigins: Self { Self(6) }
+    /// The command that takes back single revisions.
+    package static var undo: Self { Self(6) }
     /// The newest format that this program reads and writes.
     @inlinable public static var newest: Self { Self(6) }
 }

@@ -13,7 +13,7 @@ public enum PeerCall: String, CaseIterable, Sendable, Equatable {
 
 /// The route of a request, by its path.
 public enum Route: Sendable, Equatable {
-    case key, list, transaction, watch, leases, lease, keepalive, revert, importKeys, terraform
+    case key, list, transaction, watch, leases, lease, keepalive, revert, undo, importKeys, terraform
     case livez, healthz, readyz, status, metrics, openapi, dashboard, token
     case members, member, promote, demote, replace, leader, snapshot, backup, tokens, namedToken
     /// The paths of etcd's API. Its clients call those of `etcdLogin` before they have a token.
@@ -64,6 +64,7 @@ public enum Route: Sendable, Equatable {
         case .revert: ("/revert", .post, 31)
         case .importKeys: ("/import", .post, 32)
         case .terraform: ("/terraform/{key}", .locking, 33)
+        case .undo: ("/undo", .post, 34)
         }
     }
 
@@ -71,7 +72,7 @@ public enum Route: Sendable, Equatable {
     public var name: StaticString { definition.name }
     var number: Int { definition.number }
     /// Above the numbers of all routes.
-    static let numberLimit = 34
+    static let numberLimit = 35
 
     /// Whether its errors have etcd's form.
     public var isEtcd: Bool {
@@ -132,6 +133,7 @@ extension Route {
         if path.equals("/leases") { return .leases }
         if path.begins(with: "/terraform/") { return .terraform }
         if path.equals("/revert") { return .revert }
+        if path.equals("/undo") { return .undo }
         if path.equals("/import") { return .importKeys }
         if path.equals("/backup") { return .backup }
         if path.equals("/version") { return .version }

@@ -11,6 +11,8 @@ public struct ClusterClient: Sendable {
     public var timeoutNanoseconds: UInt64
     /// The longest pause in a streamed body. Nil means ``timeoutNanoseconds``.
     public var idleTimeoutNanoseconds: UInt64?
+    /// Whether reads of keys accept the state of any node.
+    package var readsLocally = false
     /// Whether the last response followed an attempt of the same write whose outcome is unknown.
     public private(set) var hasRepeatedWrite = false
     /// If it is set, requests go only to nodes of one cluster.
@@ -60,6 +62,10 @@ public struct ClusterClient: Sendable {
     public mutating func send(
         _ request: ClientRequest, to sink: (any BodySink)? = nil
     ) throws(ClientError) -> ClientResponse {
+        var request = request
+        if readsLocally, !request.isWrite, request.path.starts(with: "/kv".utf8) {
+            request.add("consistency", "local")
+        }
         var pending = HedgedRequest(
             request, to: sink, timeout: timeoutNanoseconds,
             idleTimeout: idleTimeoutNanoseconds ?? timeoutNanoseconds)

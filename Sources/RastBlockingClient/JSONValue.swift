@@ -110,3 +110,8 @@ public struct JSONValue: Sendable {
         return decoded.append(base64Decoding: encoded.span) ? decoded : nil
     }
 }
+
+extension JSONValue {
+    /// An array member. etcd omits an empty one.
+    package func list(_ name: String) -> [JSONValue] { self[name]?.elements ?? [] }
+}

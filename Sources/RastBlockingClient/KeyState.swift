@@ -8,6 +8,12 @@ package struct FollowedKey: Equatable, Sendable {
     package let revision: UInt64
     /// Whether it has a TTL or a lease.
     package let expires: Bool
+    /// Whether an import has stored it for a null in JSON or YAML, with a text such as `~`.
+    package var isNull = false
+
+    package init(key: [UInt8], value: [UInt8], revision: UInt64, expires: Bool) {
+        (self.key, self.value, self.revision, self.expires) = (key, value, revision, expires)
+    }
 }
 
 /// The keys of all ranges at one revision.
@@ -17,6 +23,10 @@ package struct KeyState: Sendable {
     package let revision: UInt64
     /// The id of the cluster that has them; nil if the nodes do not show it.
     package var cluster: String?
+
+    package init(ranges: [[FollowedKey]], revision: UInt64) {
+        (self.ranges, self.revision) = (ranges, revision)
+    }
 
     /// Reads the ranges. A reader that has read before waits for a change.
     package init(reading readers: inout [KeyReader], by client: inout ClusterClient) throws {

@@ -6,7 +6,8 @@ package enum ClientCommands {
 
     package static let keys: Group = [
         GetCommand.self, PutCommand.self, EditCommand.self, DeleteCommand.self, ListCommand.self,
-        WatchCommand.self, TxnCommand.self, HistoryCommand.self, DiffCommand.self, RevertCommand.self,
+        WatchCommand.self, TxnCommand.self, HistoryCommand.self, DiffCommand.self, UndoCommand.self,
+        RevertCommand.self,
     ]
     package static let programs: Group = [ExecCommand.self, RegisterCommand.self, LockCommand.self]
     package static let cluster: Group = [

@@ -34,6 +34,13 @@ struct ClientOptions: ParsableArguments {
         ClusterClient(try nodes(), timeoutNanoseconds: try Self.nanoseconds(timeout), comparesClusters: true)
     }
 
+    /// The client of a command that reads keys.
+    func client(_ read: ReadOptions) throws(UsageError) -> ClusterClient {
+        var client = try client()
+        client.readsLocally = read.consistency == .local
+        return client
+    }
+
     /// The endpoints for a command with connections of its own. Fails if they belong to different clusters.
     func checkedNodes() throws -> [Endpoint] {
         var client = try client()
@@ -85,6 +92,12 @@ package func isOn(_ text: String, for option: String) throws(UsageError) -> Bool
 /// Which state a read may return.
 enum ConsistencyOption: String, ExpressibleByArgument, CaseIterable {
     case linearizable, local
+}
+
+/// The options of the commands that read keys.
+struct ReadOptions: ParsableArguments {
+    @Option(help: "local: accept the state of any node, which may be stale. It needs no leader.")
+    var consistency = ConsistencyOption.linearizable
 }
 
 /// The format of a command's output.
@@ -195,12 +208,19 @@ func writeTable(_ rows: [[String]]) throws {
     }
 }
 
-/// All of a file. `-` is standard input.
-func fileContents(_ path: String) throws(StartFailure) -> [UInt8] {
+/// All of a file. `-` is standard input. It is not read beyond the `limit` of, say, "a value".
+func fileContents(_ path: String, limit: (mebibytes: Int, of: String)? = nil) throws(StartFailure) -> [UInt8]
+{
+    let bytesMax = limit.map { $0.mebibytes << 20 } ?? .max
     do throws(SystemError) {
-        if path == "-" { return try Descriptor.contents(of: STDIN_FILENO, named: path, bytesMax: .max) }
-        return try Descriptor.contents(ofFile: path, bytesMax: .max)
+        if path == "-" { return try Descriptor.contents(of: STDIN_FILENO, named: path, bytesMax: bytesMax) }
+        return try Descriptor.contents(ofFile: path, bytesMax: bytesMax)
     } catch {
+        if error.code == EFBIG, let limit {
+            throw StartFailure(
+                "\(path == "-" ? "Standard input" : path) is too large: no node takes \(limit.of) of over "
+                    + "\(limit.mebibytes) MiB. Nothing was changed.")
+        }
         throw StartFailure("\(path == "-" ? "Standard input" : "Cannot read \(path)"): \(error.reason).")
     }
 }

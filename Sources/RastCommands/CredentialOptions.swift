@@ -29,6 +29,8 @@ struct CredentialOptions: ParsableArguments {
     /// A command may create several clients, but a file such as `<(command)` can be read only once.
     private static let loaded = Mutex<Credentials?>(nil)
 
+    private static let hasWarned = Mutex(false)
+
     /// The contexts at the start of the command. It must not change its cluster when the user switches.
     private static let contexts = Result { () throws(UsageError) in try ContextFile.read() }
 
@@ -47,7 +49,13 @@ struct CredentialOptions: ParsableArguments {
         guard let given else { return context }
         let own = context.endpoints.compactMap { try? Endpoint(prefixed: $0) }
         let nodes = try? Endpoint.list(withSchemes(given, isSecure: own.contains(where: \.isSecure)))
-        return nodes?.allSatisfy(own.contains) == true ? context : nil
+        if nodes?.allSatisfy(own.contains) == true { return context }
+        if option == nil, variable != nil, !Self.hasWarned.withLock({ exchange(&$0, with: true) }) {
+            printError(
+                "warning: RAST_CONTEXT=\(name) is ignored, because RAST_ENDPOINTS names other nodes: "
+                    + "\(printable(Array(given.utf8))). --context \(shellWord(name)) takes precedence.")
+        }
+        return nil
     }
 
     /// Orders a value of the environment and one of the context. `--context` is an option, so it wins.

@@ -84,9 +84,6 @@ extension JSONValue {
 
     /// The revision in the header of a response.
     func revision() throws(ImportError) -> Int64 { try self["header"]?.counter("revision") ?? 0 }
-
-    /// An array member. etcd omits an empty one.
-    func list(_ name: String) -> [JSONValue] { self[name]?.elements ?? [] }
 }
 
 func base64String(_ bytes: [UInt8]) -> [UInt8] {

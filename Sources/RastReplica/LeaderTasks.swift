@@ -44,7 +44,7 @@ struct LeaderTasks: Sendable {
         case .none, .malformed: finishExpiry(through: index, in: store, now: now)
         case .written, .deleted, .conditionFailed, .transacted, .tooManyKeys, .answerTooLarge, .leaseExists,
             .leaseNotFound, .leaseFull, .replayed, .keyReused, .keysFull, .leaseForbidden, .tokenRefused,
-            .failed, .reverted:
+            .failed, .reverted, .undoRefused:
             return
         }
     }

@@ -146,7 +146,7 @@ extension Replay {
     /// which also needs the times of writes, or of a transaction that cannot reach its revision.
     fileprivate mutating func missesHistory(applying bytes: Span<UInt8>, _ line: EntryLine) -> Bool {
         switch apply(bytes, line) {
-        case .reverted: true
+        case .reverted, .undoRefused: true
         // A compaction fails in the same way, and changes no key.
         case .failed(.compacted, _): !Command.isCompaction(bytes.extracting(line.command))
         default: false

@@ -92,17 +92,22 @@ extension Service {
     }
 
     private mutating func administer(_ command: AdminCommand, for ticket: Ticket, until deadline: Instant) {
-        guard case .revert(let range, let point, let key) = command else {
+        func revert(_ command: AdminCommand, in format: FormatVersion, _ key: IdempotencyKey?) {
+            replica.administer(
+                in: format, growth: StoreGrowth(revertIn: replica.store, idempotencyKey: key),
+                idempotencyKey: key, for: ticket, until: deadline, command.append)
+        }
+        switch command {
+        case .revert(let range, let point, let key):
+            let named = replica.logFormat >= .folderVersions ? point : point.withoutFraction
+            revert(.revert(range, to: named, key), in: .versions, key)
+        case .undo(_, let key): revert(command, in: .undo, key)
+        case .compact, .createToken, .revokeToken, .forget, .importKeys:
             let growth: StoreGrowth? =
                 if case .importKeys(let keys) = command { StoreGrowth(keys) } else { nil }
-            return replica.administer(
+            replica.administer(
                 in: command.format, growth: growth, for: ticket, until: deadline, command.append)
         }
-        let named = replica.logFormat >= .folderVersions ? point : point.withoutFraction
-        replica.administer(
-            in: .versions, growth: StoreGrowth(revertIn: replica.store, idempotencyKey: key),
-            idempotencyKey: key, for: ticket, until: deadline,
-            AdminCommand.revert(range, to: named, key).append)
     }
 
     private mutating func put(_ put: PutOperation, for ticket: Ticket, until deadline: Instant) {

@@ -1,5 +1,6 @@
 // Decodes and verifies backups: gzip files with a snapshot's lines (http-api.md §8).
 internal import RastJSON
+internal import RastKeyValue
 public import RastWire
 
 /// Builds a store from the bytes of a backup, which may come in chunks of any size.
@@ -20,6 +21,12 @@ public struct BackupDecoder: ~Copyable {
     public init(keepsRecords: Bool = true, digest: (any StreamDigest)? = nil) {
         trailer = BackupTrailer(digest)
         decoder = SnapshotDecoder(keepsRecords: keepsRecords, hasBlocks: false)
+    }
+
+    /// Verifies the whole backup, and keeps only the keys with this prefix. Its store is only for reading.
+    public init(selecting prefix: [UInt8]) {
+        self.init(keepsRecords: false)
+        decoder.selection = KeyRange(prefix: prefix)
     }
 
     /// The header; nil until it is decoded.

@@ -31,6 +31,8 @@ public struct SnapshotDecoder: ~Copyable {
     private var blocks: UInt64 = 0
     private let keepsRecords: Bool
     private let hasBlocks: Bool
+    /// See ``Restoration/selection``.
+    var selection: KeyRange?
     /// The bytes of an incomplete line or block.
     private var pending: [UInt8] = []
     /// The length of the pending block; nil if a line is pending, which ends with a newline.
@@ -169,6 +171,7 @@ extension SnapshotDecoder {
         guard head.settings.isValid else { throw error(.row, at: 0) }
         self.head = head
         restoration = Restoration(head, keepsRecords: keepsRecords)
+        restoration.selection = selection
         sum = checksum(bytes, in: 0..<end + 1)
         phase = .body
         return end + 1

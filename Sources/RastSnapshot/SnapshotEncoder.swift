@@ -159,6 +159,7 @@ public struct SnapshotEncoder: Sendable {
             for mark in store.versions.gapMarks {
                 chunk.append { SnapshotRow.append("{\"gap\":", mark, to: &$0) }
             }
+            appendSizes(to: &chunk)
         }
         var (next, rest) = (count, EncodingPhase.end)
         store.versions.forEachList(in: range) { list in
@@ -176,6 +177,16 @@ public struct SnapshotEncoder: Sendable {
             return !chunk.isFull
         }
         phase = rest
+    }
+
+    private func appendSizes(to chunk: inout ChunkBuilder) {
+        var (rest, last) = (store.versions.sizes.all[...], store.versions.sizes.floor)
+        guard !rest.isEmpty || last > .empty else { return }
+        repeat {
+            let row = rest.prefix(256)
+            chunk.append { SnapshotRow.append(row, after: last, to: &$0) }
+            (rest, last) = (rest.dropFirst(row.count), row.last?.revision ?? last)
+        } while !rest.isEmpty
     }
 }
 

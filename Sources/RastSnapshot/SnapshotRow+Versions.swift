@@ -29,6 +29,21 @@ extension SnapshotRow {
         out.append(separated: numbers) { $1.append(decimal: $0) }
         out.append(literal: "]}\n")
     }
+
+    /// Appends a row of format 6 with some ``RevisionSizes``: `{"sizes":[7,2,10,1,3]}`.
+    ///
+    /// It begins with the floor, or with the last revision of the previous row. Each pair has the distance to
+    /// the next revision, and its number of keys.
+    static func append(_ sizes: ArraySlice<RevisionSizes.Size>, after: Revision, to out: inout [UInt8]) {
+        out.append("{\"sizes\":[", after.rawValue)
+        var last = after
+        for size in sizes {
+            out.append(",", size.revision.rawValue - last.rawValue)
+            out.append(",", UInt64(size.keyCount))
+            last = size.revision
+        }
+        out.append(literal: "]}\n")
+    }
 }
 
 extension SnapshotRowReader {
@@ -46,6 +61,8 @@ extension SnapshotRowReader {
             isAdded = try summary(bytes, isPerFolder: true, into: &restoration)
         } else if accept("{\"kept\":[", bytes) {
             isAdded = try summary(bytes, isPerFolder: true, isIncremental: true, into: &restoration)
+        } else if accept("{\"sizes\":[", bytes) {
+            isAdded = try sizes(bytes, into: &restoration)
         } else if accept("{\"older\":true}\n", bytes) {
             isAdded = restoration.markOlder()
         } else if accept("{\"condemned\":true}\n", bytes) {
@@ -88,6 +105,21 @@ extension SnapshotRowReader {
             floor: WriteMoment(Revision(numbers[5]), times[6]))
         return restoration.add(
             summary, repeatedTimes: isPerFolder ? repeated : nil, isIncremental: isIncremental)
+    }
+
+    private mutating func sizes(
+        _ bytes: Span<UInt8>, into restoration: inout Restoration
+    ) throws(WireError) -> Bool {
+        let after = Revision(try number(bytes))
+        var sizes: [RevisionSizes.Size] = []
+        while accept(",", bytes) {
+            let revision = (sizes.last?.revision ?? after).rawValue + (try number(bytes))
+            try expect(",", bytes)
+            guard revision <= Revision.largest.rawValue else { return false }
+            sizes.append((Revision(revision), Int(try number(bytes))))
+        }
+        try expect("]}\n", bytes)
+        return restoration.add(sizes: sizes, after: after)
     }
 
     private mutating func record(_ bytes: Span<UInt8>, _ add: (Record) -> Bool) throws(WireError) -> Bool {

@@ -1,4 +1,4 @@
-# Tests the dashboard's versions, reverts, previews, export and import, with grants and through a follower.
+# Tests the dashboard's versions, undos, reverts, previews, export and import, with grants and through a follower.
 import json
 import pathlib
 import re
@@ -52,10 +52,11 @@ def run(visitor: Visitor, rast: pathlib.Path, folder: pathlib.Path) -> None:
             page = visitor.visit(follower, width, height, scheme, is_open=False)
             page.on("response", lambda each: refused.append(each.url) if each.status == 403 else None)
             sign_in(page, token)
-            for step in [previews, invalid_json, transfer, versions, folders]:
+            for step in [previews, invalid_json, transfer, versions, folders, changes]:
                 step(page, store, f"app/{name}/{step.__name__}/", Camera(visitor, page, name))
             if name == "desktop":
                 large_import(page, store)
+                import_without_prefix(page, store)
                 page.context.close()
         limited_grants(page, store)
         check(not refused, f"the page sent forbidden requests: {refused}")
@@ -186,6 +187,45 @@ def large_import(page: Page, store: Store) -> None:
     page.click("#ask-yes")
     expect(page.locator("#done")).to_contain_text("Imported 1,001 keys.")
     check(store.values("app/large/") == values, "a large import is incomplete")
+    store.put({"app/large/other": "stays"})
+    undo(page, page.locator("#done button"), "0 restored, 1,001 deleted")
+    check(store.values("app/large/") == {"app/large/other": "stays"}, "an undo missed a part of an import")
+
+
+def undo(page: Page, control: Locator, result: str) -> None:
+    press(control)
+    expect(page.locator("#ask-text")).to_contain_text("No other key changes")
+    press(page.locator("#ask-yes"))
+    expect(page.locator("#done")).to_contain_text(result)
+
+
+def import_without_prefix(page: Page, store: Store) -> None:
+    """Its undo covers its own keys, and so needs no grant for the whole store."""
+    go(page, "#/kv")
+    upload(page, lines({"app/root/a": "1", "app/root/c": "1"}))
+    press(page.locator("#ask-yes"))
+    expect(page.locator("#done")).to_contain_text("Imported 2 keys.")
+    store.put({"billing/invoice": "paid", "app/root/b": "2"})
+    undo(page, page.locator("#done button"), "0 restored, 2 deleted")
+    left = store.values("billing/") | store.values("app/root/")
+    check(left == {"billing/invoice": "paid", "app/root/b": "2"}, f"the undo of an import has left {left}")
+
+
+def changes(page: Page, store: Store, at: str, camera: Camera) -> None:
+    """Recent changes show both values, but no secret. An undo refuses after a later write."""
+    store.put({f"{at}workers": "5", f"{at}password": "hunter2"})
+    store.put({f"{at}workers": "eight", f"{at}password": "hunter3", f"{at}name": MARKUP})
+    open_folder(page, at)
+    press(page.locator("#show-changes"))
+    rows = page.locator("#change-list li")
+    expect(rows.first.locator(".values")).to_have_text([f"absent → {MARKUP}", "•••••••• → ••••••••", "5 → eight"])
+    camera.take("values")
+    check("hunter" not in page.content(), "the page has a secret")
+    press(rows.last.get_by_role("button", name="Undo…"))
+    expect(page.locator("#done")).to_contain_text(re.compile("password. has changed since: revision \\d+ by "))
+    press(page.locator("#show-changes"))
+    undo(page, rows.first.get_by_role("button", name="Undo…"), "2 restored, 1 deleted")
+    check(store.values(at) == {f"{at}workers": "5", f"{at}password": "hunter2"}, "a change was not undone")
 
 
 def versions(page: Page, store: Store, at: str, camera: Camera) -> None:
@@ -238,17 +278,20 @@ def folders(page: Page, store: Store, at: str, camera: Camera) -> None:
     page.click("#ask-yes")
     expect(page.locator("#done")).to_contain_text("Deleted 2 keys")
     store.put({f"{at}old/lock": ""}, ttl="1h")
-    press(page.locator("#done button"))
-    named = page.locator("#ask-more pre")
-    expect(named).to_have_text(["\n".join(values), f"{at}old/lock"])
-    check(list(store.values(at)) == [f"{at}old/lock"], "a dry run changed keys")
+    undo(page, page.locator("#done button"), "2 restored, 0 deleted")
+    press(page.locator("#show-changes"))
+    press(page.locator("#change-list li").first.get_by_role("button", name="Revert folder"))
+    expect(page.locator("#ask-more pre")).to_have_text(["\n".join(values)])
+    check(len(store.values(at)) == 3, "a dry run changed keys")
     store.put({f"{at}old/late": ""})
     press(page.locator("#ask-yes"))
     expect(page.locator("#ask-text")).to_contain_text("changed meanwhile")
     camera.take("dry-run")
     press(page.locator("#ask-yes"))
-    expect(page.locator("#done")).to_contain_text(re.compile("2 restored, 1 deleted.*left alone.*old/lock"))
-    expect(page.locator("#list .preview")).to_have_text(["3 keys"])
+    expect(page.locator("#done")).to_contain_text("0 restored, 3 deleted")
+    undo(page, page.locator("#done button"), "3 restored, 0 deleted")
+    values[f"{at}old/late"] = ""
+    expect(page.locator("#list .preview")).to_have_text(["4 keys"])
     store.cluster.ask(1, f"/kv?prefix={at}old/", "DELETE")
     store.put({f"{at}neighbour": "stays"})
     expect(page.locator("#list .name")).to_have_text(["neighbour"])
@@ -256,12 +299,11 @@ def folders(page: Page, store: Store, at: str, camera: Camera) -> None:
     deletion = page.locator("#change-list li", has_text="deleted").first
     expect(deletion).to_be_visible()
     camera.take("changes")
-    press(deletion.get_by_role("button", name="Undo only in old/"))
-    press(page.locator("#ask-yes"))
-    expect(page.locator("#done")).to_contain_text("2 restored, 0 deleted")
+    undo(page, deletion.get_by_role("button", name="Undo…"), "3 restored, 0 deleted")
     check(store.values(at) == values | {f"{at}neighbour": "stays"}, "a deleted folder was not restored alone")
     page.route("**/revert?*", lambda route: route.fulfill(status=410, json={"code": "compacted"}), times=1)
-    press(page.locator("#done button"))
+    press(page.locator("#show-changes"))
+    press(deletion.get_by_role("button", name="Revert folder"))
     expect(page.locator("#done")).to_contain_text("no longer knows that state exactly")
 
 

@@ -46,8 +46,11 @@ extension CLI {
             try shell.run("rast revert --prefix a/ --to 3", 0, "reverting in the cluster \"Live 1\"")
             // The undo goes to the cluster of the change, not to that of the context in use.
             try shell.run("RAST_ENDPOINTS=\(two.url) rast delete --prefix k 2>undo")
-            try shell.run(#"eval "$(grep -o 'rast revert.*' undo)""#)
+            try shell.run(#"eval "$(grep -o 'rast undo.*' undo)""#)
             #expect(try shell.run("rast get k; rast get k --context two") == "onetwo")
+            try shell.run(
+                "RAST_CONTEXT=one RAST_ENDPOINTS=\(two.url) rast get k", 0, "RAST_CONTEXT=one is ignored",
+                "two")
             try shell.run("rast get k --context tow", 2, "one, two")
             try shell.run("rast --context two", 2, "command is missing")
             try shell.run("rast context add one --endpoints \(two.url)", 1, "--force")

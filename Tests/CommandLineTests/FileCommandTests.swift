@@ -210,6 +210,56 @@ extension CLI {
             try shell.run("rast import e --diff", 2, "--dry-run")
         }
 
+        @Test("types and names come back, and follow the next import")
+        func types() throws {
+            let text = "a:\\n  80: 0755\\n  b.c/d: ~\\n  e:\\n  - on: no\\nf: false\\ng: \"1\"\\n"
+            try shell.run("printf '\(text)' >v.yaml; rast put x/f false; rast import v.yaml --prefix x/")
+            try shell.run("rast export x/ --format yaml 2>&1 | cmp - v.yaml")
+            #expect(try shell.run("rast get x/a/80; rast get x/a/b.c/d; rast get x/f") == "0755~false")
+            try shell.run("rast export x/ --format json", 0, #""x/a/80" has a scalar"#, #""b.c/d": null"#)
+            try shell.run("rast exec x/a/b.c/ -- true", 0, "is a null")
+            try shell.run(
+                """
+                echo '{"f": "false", "g": 1}' | rast import - --prefix x/ --prune
+                rast export x/ --format json | jq -e '. == {f: "false", g: 1}'
+                """)
+        }
+
+        @Test("--document chooses a YAML document, and --select reads only its part of a source")
+        func parts() throws {
+            try shell.run("printf 'a: !x 1\\n---\\n---\\na: 3\\n' >d.yaml; rast import d.yaml --document 3")
+            #expect(try shell.run("rast get a") == "3")
+            try shell.run("rast import d.yaml --document 4", 1, "the file has 3")
+            try shell.run("mkdir f; echo 1 >f/one; truncate -s 1T f/large; rast import f", 1, "over 64 MiB")
+            try shell.run("rast import f --select one", 0, "1 added")
+            try shell.run("rast put a --file f/large", 1, "over 64 MiB")
+            try shell.run("rast txn f/large", 1, "over 4 MiB")
+            try shell.run("rast import /dev/zero", 1, "UTF-8")
+            let lines = #"for k in a b c s/1 d; do echo "{\"key\":\"$k\",\"value\":\"v\"}"; done >l"#
+            try shell.run("\(lines); rast import l --select s/", 0, "1 added, 0 changed")
+            try shell.run(#"echo '{"key":"e"}' >>l; rast import l --select s/"#, 1, "l, line 6")
+        }
+
+        @Test("a diff warns of secrets or masks them, and tells a difference from an error")
+        func review() throws {
+            try shell.run("rast put a/dbPass old; printf 'dbPass=new\\nurl=pg://u:hidden@h\\nport=80' >e")
+            let review = "rast import e --prefix a/ --dry-run --diff --detailed-exit-code"
+            try shell.run(review, 4, #"--mask-secrets hides: "a/dbPass", "a/url""#, "+new")
+            for output in ["text", "json"] {
+                let text = try shell.run("\(review) --mask-secrets -o \(output)", 4, "80", "<new secret>")
+                #expect(!text.contains("hidden"))
+            }
+            try shell.run("rast import missing --dry-run --detailed-exit-code", 1)
+            try shell.run("rast diff a/ --from 1 --detailed-exit-code --mask-secrets", 4, "<new secret>")
+            try shell.run("rast diff a/ --from 2 --detailed-exit-code")
+        }
+
+        @Test("an edit warns of invalid JSON, and of a key that looks like a folder")
+        func edits() throws {
+            try shell.run(#"EDITOR='echo {\"a\":1,} >' rast edit a.json </dev/null"#, 0, "JSON is not valid")
+            try shell.run("EDITOR=true rast edit shop/", 0, "not a folder")
+        }
+
         @Test("probable mistakes get a warning")
         func traps() throws {
             try shell.run("echo PORT=1 | rast import - --prefix shop", 0, "\"shopPORT\"", "\"shop/\"")

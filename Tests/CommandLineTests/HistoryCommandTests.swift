@@ -1,4 +1,4 @@
-// `rast history`, `rast revert`, `--at`, and the examples of history.md.
+// `rast history`, `undo`, `revert`, `--at`, and the examples of history.md.
 import Foundation
 import Testing
 
@@ -31,7 +31,8 @@ extension CLI {
             let output = try session().run("set -e; \(terminal)\n\(script)")
             func lines(_ text: String) -> [Substring] {
                 text.replacing(/\d{4}-\d\d-\d\dT[\d:]{8}Z/, with: "TIME")
-                    .replacing(/127.0.0.1:\d+/, with: "NODE").split(separator: "\n")
+                    .replacing(/127.0.0.1:\d+/, with: "NODE").replacing(/--cluster \w{16}/, with: "ID").split(
+                        separator: "\n")
             }
             #expect(lines(output) == lines(shown.joined(separator: "\n")))
         }
@@ -48,7 +49,7 @@ extension CLI {
                 r() { rast "$1" --endpoints $url --token-file 'my token' "${@:2}"; }
                 """
             try shell.run(#"r put -- "${p}k" $'\e[31mred' && r delete --prefix -- "$p" 2>undo"#)
-            let undo = try shell.run("cat undo", 0, "--to 2", "--token-file 'my token'")
+            let undo = try shell.run("cat undo", 0, "rast undo 3 --cluster ", "--token-file 'my token'")
             #expect(try !undo.contains(shell.run("printf $(cat 'my token')")))
             let output = try shell.run(
                 #"eval "$(sed 's/^rast: to undo[^:]*: //' undo)" && r history --all && r history -- "${p}k""#,
@@ -62,7 +63,7 @@ extension CLI {
             let shell = try session()
             try shell.run("curl -sf --noproxy '*' -Z -o /dev/null -X PUT -d x $RAST_ENDPOINTS/kv/a/[1-1001]")
             #expect(try shell.run("rast delete --prefix a/ --dry-run 2>/dev/null | wc -l") == "1001\n")
-            try shell.run("rast delete --prefix a/", 0, "1001\n", "--to 1002")
+            try shell.run("rast delete --prefix a/", 0, "1001\n", "rast undo 1003 ")
             try shell.run("rast revert --prefix a/ --to 1002 --dry-run", 0, "restore\t<1 more>")
             #expect(try shell.run("rast list a/ --at 1002 | wc -l; rast list a/") == "1001\n")
         }
@@ -71,7 +72,8 @@ extension CLI {
         func limits() throws {
             let shell = try session("--history-events 1")
             try shell.run("rast put a/b 1 && rast put a/b 2 && rast put a/lock x --ttl 1h")
-            try shell.run("rast revert --prefix a/ --to 2", 0, "restored 1 key", "lease: a/lock", "--to 4")
+            try shell.run(
+                "rast revert --prefix a/ --to 2", 0, "restored 1 key", "lease: a/lock", "rast undo 5 ")
             try shell.run("rast revert a/lock --to 2", 1, "TTL or lease")
             try shell.run("for value in {1..12}; do rast put hot $value; done")
             try shell.run("rast revert hot --to 6", 1, "nothing was changed", "rast history hot")
@@ -131,7 +133,8 @@ extension CLI {
         @Test(
             "a delete that no revert can undo says so, also beforehand",
             arguments: [
-                ("--versions-bytes 1000 --history-bytes 1000", "do not fit"), ("--hold-format 3", "format 4"),
+                ("--versions-bytes 1000 --history-bytes 1000", "do not fit"),
+                ("--hold-format 3", "needs format"),
             ])
         func noUndo(flags: String, cause: String) throws {
             let shell = try session(flags)
@@ -139,7 +142,7 @@ extension CLI {
             for option in ["--dry-run", ""] {
                 let text = try shell.run(
                     "rast delete --prefix cache/ \(option)", 0, "cannot be undone", cause)
-                #expect(!text.contains("rast revert"))
+                #expect(!text.contains("rast undo"))
             }
         }
 
@@ -168,8 +171,8 @@ extension CLI {
             shell.profile += "; export RAST_TOKEN=$(cat 'my token')"
             try shell.run("rast token create writer --grant a/:w --to writer && rast put a/b 1")
             let text = try shell.run(
-                "rast delete --prefix a/ --token-file writer", 0, "not known whether", "may not read",
-                "--dry-run --to"
+                "rast delete --prefix a/ --token-file writer", 0, "not known whether", "not read them",
+                "to try it: rast undo"
             )
             #expect(!text.contains("to undo this"))
         }
@@ -188,38 +191,61 @@ extension CLI {
             #expect(try shell.run("rast txn - <<<'\(one)'") == "2\n")
             let two =
                 #"{"then":[{"delete":{"prefix":"a/b/"}},{"add":{"key":"a/n","by":1}},{"get":{"key":"z"}}]}"#
-            try shell.run(
-                "rast txn - <<<'\(two)'", 0, "in 2 steps:", "revert --prefix a/b/ --to 2 ",
-                "revert a/n --to 2 ")
+            try shell.run("rast txn - <<<'\(two)'", 0, "to undo this: rast undo 3 ")
         }
 
         @Test(
-            "the undo of an import spares the keys of other writers",
+            "a printed undo takes back its change, and spares the writes of others",
             arguments: [
-                ("name db/{host,port}", "", "db/other", 3), ("name t/{a,b}/{1..11}", "", "t/other", 3),
-                ("{1..11}", "--prefix t/app.", "t/other", 1),
-            ])
-        func narrowUndo(files: String, option: String, other: String, steps: Int) throws {
-            let shell = try session()
-            try shell.run("for f in \(files); do install -D tokens new/$f; done; rast put \(other) 1")
-            try shell.run("rast import new \(option) 2>undo; rast put \(other) 2")
-            #expect(try shell.run("grep -c 'rast revert' undo") == "\(steps)\n")
-            try shell.run(#"set -e; eval "$(grep -o 'rast revert.*' undo)""#)
-            #expect(try shell.run("rast list") == "\(other)\t4\t2\n")
-        }
-
-        @Test(
-            "a change without a common folder prints no revert that a shell would run",
-            arguments: [
-                "rast delete --all", "rast revert --all --to 1",
-                "printf 'k%s=1\\n' {1..11} | rast import -",
+                "rast delete --all", "rast revert --all --to 1", "printf 'k%s=1\\n' {1..11} | rast import -",
                 #"rast txn - <<<'{"then":[{"add":{"key":"a\u0000","by":1}},{"delete":{"key":"b"}}]}'"#,
             ])
-        func noCommonFolder(change: String) throws {
+        func narrowUndo(change: String) throws {
+            let shell = try session("--history-events 1")
+            try shell.run("rast put a 1; rast put b 1; rast export >before; \(change) 2>undo; rast put z 1")
+            try shell.run(#"eval "$(grep -o 'rast undo.*' undo)" && rast get z && rast delete z"#)
+            try shell.run("rast export | cmp - before")
+        }
+
+        @Test("the undo of a large import has all its transactions, and no write between them")
+        func largeImportUndo() throws {
             let shell = try session()
-            try shell.run("rast put a 1; rast put b 1; \(change) 2>undo")
-            #expect(try !shell.run("cat undo", 0, "no common folder", "--to 3").contains("--all"))
-            try shell.run("grep -o 'rast revert.*' undo | bash", 2, "syntax error")
+            try shell.run(
+                #"""
+                seq -f 'k%g=1' 3001 >e
+                count() { curl -s --noproxy '*' -X POST "$RAST_ENDPOINTS/kv/n?add=1" >/dev/null; }
+                until [ -e undo ]; do count; done &
+                rast import e 2>log; mv log undo; wait
+                """#)
+            let count = try shell.run("rast get n")
+            try shell.run(#"eval "$(grep -o 'rast undo.*' undo)""#, 0, "deleted 3001")
+            #expect(try shell.run("rast list --keys; rast get n") == "n\n" + count)
+        }
+
+        @Test("an undo names the writers, refuses after a later write, and on another cluster")
+        func refusals() throws {
+            let shell = try session("--tokens tokens")
+            shell.profile += "; export RAST_TOKEN=$(cat 'my token')"
+            try shell.run("rast put a good; rast put a bad; rast put t x --ttl 1h")
+            try shell.run("rast undo 3 --cluster 0123456789abcdef", 1, "another cluster")
+            try shell.run("rast undo 3 --dry-run", 0, "restore\ta\n", "would take back revision 3 by root")
+            try shell.run("rast undo 3", 0, "taking back revision 3 by root")
+            try shell.run("rast undo 3", 1, #""a" has changed since: revision 5 by root"#)
+            try shell.run("rast undo 4", 1, "TTL or lease: t")
+            try shell.run("rast undo 9", 1, "future")
+            try shell.run(
+                "rast revert a --dry-run", 0, "is revision 5 by root", "itself taken back revision 3")
+            try shell.run("rast undo 2-3 5 && rast list --keys", 0, "deleted 1")
+        }
+
+        @Test("a duration counts by the cluster's clock")
+        func clusterClock() throws {
+            let status = #"{"node":{"id":1,"time":"2001-01-04T09:30:00.000Z"},"cluster":{"leader":{"id":1}}}"#
+            let node = try CannedServer([(200, status), (404, #"{"code":"key_not_found"}"#)])
+            defer { node.end() }
+            try ShellSession().run(
+                "rast get a --at 10m --endpoints \(node.url)", 1, "behind this machine's",
+                "at 2001-01-04T09:20:")
         }
 
         @Test("an import prints the command that undoes it, and an export has a past state")
@@ -227,7 +253,7 @@ extension CLI {
             let shell = try session()
             try shell.run("rast put app/old 1; mkdir new; echo 2 >new/b")
             #expect(try !shell.run("rast import new --prefix app/ --prune --dry-run").contains("undo"))
-            try shell.run("rast import new --prefix app/ --prune", 0, "rast revert --prefix app/ --to 2")
+            try shell.run("rast import new --prefix app/ --prune", 0, "rast undo 3 ")
             #expect(try shell.run("rast export app/ --at 2 --format env") == "old='1'\n")
             try shell.run("rast export app/ --at 2001-01-01", 1, "earliest state that works is revision 1")
         }
@@ -253,6 +279,7 @@ extension CLI {
                 "revert a --to 0", "revert a --to -5m", "revert a --to 1.5", "get a --at 2027-02-30",
                 "get a --at 1w2",
                 "get a --at 2 --wait 1s", "history --purge --prefix ''", "delete a --dry-run",
+                "undo", "undo 1", "undo a/b", "undo 5-3", "undo 2-9999999999", "undo 2 --cluster prod",
             ] {
                 try shell.run("rast \(command)", 2)
             }

@@ -96,6 +96,101 @@ extension CLI {
             }
         }
 
+        @Test("a late failure ends the rollout, also for a restarted instance, and a revert brings all back")
+        func lateFailure() throws {
+            try withProgramShell { shell, _ in
+                let states = try shell.run(
+                    #"""
+                    put e/A 1
+                    echo 'echo $A >$1.state; [ $A = bad ] || exec sleep 99
+                    until [ -e fail ]; do sleep 0.03; done; echo down >$1.state; exit 1' >server
+                    are() { [ "$(sort *.state | xargs)" = "$1" ]; }
+                    has() { [ $(cat *.log | grep -c "$2") = $1 ]; }
+                    start() {
+                        rast exec e/ --restart --one-at-a-time --settle 0s --min-uptime $2 -- sh server $1 \
+                            >>$1.log 2>&1 &
+                        echo $! >$1.pid
+                    }
+                    start a 100ms; await are 1; start b 100ms; start c 100ms; await are '1 1 1'
+                    # Only a and b can take their turns before the failure.
+                    kill -STOP $(pgrep -P $(cat c.pid) exec-runner)
+                    put e/A bad; await are '1 bad bad'; await eval '! rast get lock/restart/e'
+                    touch fail; await rast get lock-queue/restart/e/failed; await are '1 down down'
+                    kill -CONT $(pgrep -P $(cat c.pid) exec-runner); await has 1 'keeps its old'
+                    kill $(cat a.pid b.pid); wait $(cat a.pid b.pid) || true
+                    start a 2s; await has 3 'has ended'; await rast get lock/restart/e
+                    put e/B 1; await has 2 'keeps its old'; cat c.state
+                    rast revert --prefix e/ --to 2 &>/dev/null; await are '1 1 down'
+                    await eval '[ -z "$(rast list lock-queue/)" ]'; cat a.state
+                    """#)
+                #expect(states == "1\n1\n")
+            }
+        }
+
+        @Test("a command starts from its fallback in an outage, and then follows the cluster")
+        func fallback() throws {
+            try withProgramShell { shell, cluster in
+                let exec = "rast exec e/ --fallback kept --timeout 500ms"
+                try shell.run("put e/A 1; rast exec e/ --fallback kept -- true; put e/A 2; \(Self.server)")
+                #expect(try shell.run("stat -c %a kept") == "600\n")
+                let refusing = try CannedServer([(401, #"{"code":"unauthorized"}"#)])
+                defer { refusing.end() }
+                try shell.run("\(exec) --endpoints \(refusing.url) -- touch ran", 1, "token")
+                cluster.kill(1)
+                try shell.run(
+                    "rast exec f/ --fallback kept --timeout 500ms -- touch ran", 3, "other prefixes")
+                try shell.run("test ! -e ran; \(exec) -- printenv A", 0, "starts with the fallback", "\n1\n")
+                try shell.start("\(exec) --restart --settle 0s -- sh server", until: "ready")
+                try cluster.start(1)
+                #expect(try shell.run("await grep 2 starts; cat starts") == "1\n2\n")
+            }
+        }
+
+        @Test("commands read from a node without a leader")
+        func withoutQuorum() throws {
+            try withProgramShell(nodes: 3) { shell, cluster in
+                try shell.run(
+                    "put e/A 7; await rast get e/A --consistency local --endpoints \(cluster[1].url)")
+                cluster.kill(2)
+                cluster.kill(3)
+                for command in [
+                    "exec e/ OPTIONS -- printenv A",
+                    "exec e/ --restart --one-at-a-time OPTIONS -- printenv A",
+                    "watch e/ --count 1 OPTIONS -- cat", "watch e/ --initial --count 1 OPTIONS",
+                    "export e/ OPTIONS", "history e/A OPTIONS", "diff e/ --from 1 OPTIONS",
+                ] {
+                    let options = "--consistency local --timeout 2s --endpoints \(cluster[1].url)"
+                    try shell.run("rast " + command.replacing("OPTIONS", with: options), 0, "7")
+                }
+            }
+        }
+
+        @Test("a restart waits for the drain of an inner register, or says that it kills the service")
+        func nestedDrain() throws {
+            try withProgramShell { shell, _ in
+                try shell.run(
+                    #"put e/A 1; echo 'trap "echo TERM; exit" TERM; echo ready $A; sleep 99 & wait' >server"#)
+                let inner = "-- rast register svc/$RANDOM x --drain 10500ms -- sh server"
+                try shell.start("rast exec e/ --restart --settle 0s \(inner)", until: "ready")
+                try shell.start(
+                    "rast exec e/ --restart --settle 0s --stop-timeout 1s \(inner)", until: "ready")
+                try shell.run("put e/A 2; await grep 'ready 2' output-0; grep -x TERM output-0")
+                try shell.run("cat output-1", 0, "Raise --stop-timeout", "they get SIGKILL")
+            }
+        }
+
+        @Test("a held lock goes with a command that cannot run, and an overdue job gets a warning")
+        func heldJobs() throws {
+            try withProgramShell { shell, _ in
+                let job = "rast lock j --hold 1h --quiet-if-held --"
+                try shell.run("\(job) ./missing", 127)
+                try shell.run("\(job) sh -c ./missing", 127)
+                #expect(try shell.run("\(job) echo one; \(job) echo two") == "one\n")
+                try shell.start("rast lock k --hold 1s -- sh -c 'echo ready; exec sleep 99'", until: "ready")
+                try shell.run("await eval 'rast lock k --hold 1s --quiet-if-held -- false 2>&1 | grep hang'")
+            }
+        }
+
         @Test("instances restart in turn, and bad values stop only one, even if that one is killed")
         func turns() throws {
             try withProgramShell { shell, _ in

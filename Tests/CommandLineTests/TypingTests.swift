@@ -148,11 +148,11 @@ extension CLI {
                 let folder = try shell("rast delete flags", cluster)
                 #expect(folder.output.contains("start with flags/: rast delete --prefix flags/"), "\(folder)")
                 // The command undoes all steps.
-                let undo = "rast: to undo this and later changes there: rast revert --prefix flags/"
+                let undo = "rast: to undo this: rast undo"
                 let many = try shell("rast delete --prefix flags/", cluster)
-                #expect(many.output.hasPrefix("10100\n\(undo) --to 10102 --endpoints "), "\(many)")
+                #expect(many.output.hasPrefix("10100\n\(undo) 10103 10104 --cluster "), "\(many)")
                 let single = try shell("rast put flags/a 1 >/dev/null; rast delete --prefix=flags/", cluster)
-                #expect(single.output.hasPrefix("1\n\(undo) --to 10105 --endpoints "), "\(single)")
+                #expect(single.output.hasPrefix("1\n\(undo) 10106 --cluster "), "\(single)")
                 let none = try shell("rast delete flags/ --prefix --output json", cluster)
                 #expect(none.end == 0 && none.output.hasPrefix("{\"deleted\":0,\"revision\":"), "\(none)")
                 expect(try shell("rast delete --all 2>/dev/null && rast list", cluster), 0, "1\n")

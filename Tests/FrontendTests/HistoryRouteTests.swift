@@ -35,6 +35,29 @@ struct HistoryRouteTests {
         #expect(try node.ask("GET /kv/app/a", as: admin).text == "2")
     }
 
+    @Test("an undo needs only the grants for its keys, takes effect once, and names a later writer")
+    func undo() throws {
+        let grant = #"{"prefix":"app/a","exact":true,"write":true}"#
+        let writer = try node.createToken(#"{"name":"w","grants":[\#(grant)]}"#, as: admin)
+        for body in [#"{"revisions":[4,5]}"#, #"{"revisions":[4],"dryRun":true}"#] {
+            let response = try node.ask("POST /undo", body, as: writer)
+            #expect(response.status == 403)
+            #expect(!response.text.contains("app/"))
+        }
+        let texts = try (0..<2).map { _ in
+            try node.ask("POST /undo", #"{"revisions":[4]}"#, as: writer + "Idempotency-Key: k\r\n").text
+        }
+        #expect(texts[0] == texts[1])
+        #expect(texts[0].hasPrefix(#"{"revision":8,"restored":1,"#))
+        #expect(texts[0].hasSuffix(#""by":"root"}]}"# + "\n"))
+        let again = try node.ask("POST /undo", #"{"revisions":[4]}"#, as: admin)
+        #expect(again.status == 409)
+        #expect(again.text.contains(#""conflicts":[{"key":"app/a","revision":8,"#))
+        for members in ["[]", "[1]", "[99]", "4", #"["4"]"#, #"[4],"cluster":"x""#, #"[4],"to":2"#] {
+            #expect(try node.ask("POST /undo", #"{"revisions":\#(members)}"#, as: admin).status == 400)
+        }
+    }
+
     @Test("a deleted key has versions with times, until an admin purges them")
     func versions() throws {
         let text = try node.ask("GET /kv/app/b?history", as: admin).text

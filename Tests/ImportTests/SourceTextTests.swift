@@ -117,6 +117,10 @@ private let samples: [(text: String, pairs: [String])] = [
         """#,
         ["a=x"]
     ),
+    (
+        "// \"settings\"\n{\"url\": \"http://a/*\\\"\", /* a\n} */ \"b\": [null,], // c\n\"d\": null,}",
+        [#"url=http://a/*""#, "b=[null]", "d=null"]
+    ),
     (#"{"count": 2, "entries": [], "kvs": 1}"#, ["count=2", "entries=[]", "kvs=1"]),
 ]
 
@@ -143,7 +147,7 @@ struct SourceTextTests {
             ("A=1\nB=${A:?}", "only ${NAME}"), ("A=\nB=${A:-x}", "readers differ"),
             ("A=1\nB: 1", "NAME=value"),
             ("\nB = #fff", "comment"), ("\nB=\"\\'\"", "readers differ"), ("\nB\0=\0", "UTF-8"),
-            ("a: 1\na: 2", "twice, first in line 1"), ("a: 1\n---\nb: 2", "second YAML document"),
+            ("a: 1\na: 2", "twice, first in line 1"), ("a: 1\n---\nb: 2", "--document 2"),
             ("a:\n\tb: 1", "tabs"), ("a: 1\nb: *c", "no complete anchor"), ("a: &a 1\nb: &a [*a]", "anchor"),
             ("a:\n\u{A0} b: 1", "no-break"), ("a:\n  b:\u{A0}1", "no-break"),
             ("a: 'x\u{A0}'\n}", "Line 1 has a no-break"),
@@ -153,9 +157,9 @@ struct SourceTextTests {
             ("\n```yaml\na: 1\n```", "Markdown"),
             ("\nError: context deadline exceeded", "a program's message"),
             ("\n404: Not Found", "a program's message"), ("\nfatal: bad revision", "a program's message"),
-            ("{\n// c\n\"a\":1}", "no comments"), ("{\"a\":[1,\n]}", "no trailing comma"),
+            ("{\n/* c\n\"a\":1}", "not closed"), ("{\"a\":[1,\n]}", "no trailing comma"),
             ("{\"a\":{\"b\":1},\n\"a/b\":2}", "twice"), ("{\"a\":{\"b\":1},\n\"a\":{\"c\":1}}", "twice"),
-            ("{\n\"a\":null}", "is null"), ("{\n\"\":1}", "empty"), ("{\"a\":1,\n}", "column 1"),
+            ("{\n\"\":1}", "empty"), ("{\"a\":1,\n}", "column 1"),
             ("\n" + entry, "--format"), ("\n[\(entry)]", "--format"), (entry + entry, "twice"),
             (entry + #"{"key":"b","valu"#, "column"), (entry + #"{"key":"b"}"#, "is missing"),
             (entry + #"{"key":"","value":""}"#, "0 bytes"), (entry + #"{"key":"b","Value":""}"#, "no member"),
@@ -192,6 +196,27 @@ struct SourceTextTests {
             let error = #expect(throws: EntryError.self) { try pairs(text.utf8, name: name) }
             #expect(error?.description.contains(words) == true, "\(text)")
         }
+    }
+
+    @Test(
+        "YAML comes back with the meaning that each reader gives it",
+        arguments: [
+            ("a: False\nb: ~\nc:\nd: 1e3\ne: 22:22\nf: 2001-12-14\ng: :symbol\nh: \"no\"\n", nil),
+            ("/: 1\na:\n  b: 2\na/b:\n  c: 3\non:\n  \"80\": x\n", nil),
+            ("a: [False, ~, 0x1F, .5, 1e3, {80: y}]", "a:\n- false\n- null\n- 31\n- 0.5\n- 1e3\n- 80: y\n"),
+            (#"{"a": 1e3, "b": "Prix\u00a0:\u00a010"}"#, "a: 1.0e+3\nb: \"Prix\u{A0}:\u{A0}10\"\n"),
+        ] as [(String, String?)])
+    func meaning(text: String, exported: String?) throws {
+        let document = try SettingsDocument(try entries(Array(text.utf8), name: "f.yaml"), without: [])
+        #expect(String(decoding: try document.yaml(), as: UTF8.self) == exported ?? text)
+    }
+
+    @Test(
+        "a meaning that cannot be kept has a warning with its key",
+        arguments: ["!!set {x}", "!!float 1", "!!binary eA==", "[\(String(repeating: "no, ", count: 99))]"])
+    func lostMeaning(value: String) throws {
+        let warnings = try SourceText(Array("a:\n  b: \(value)".utf8), name: "f").contents(as: nil).warnings
+        #expect(warnings.map { $0.hasPrefix(#"f, line 2: "a/b" "#) } == [true])
     }
 
     @Test("expansion and depth are refused at their limits")

@@ -97,6 +97,10 @@ struct CommandGenerator: RandomNumberGenerator {
                 Command.appendRevert(
                     range, to: .revision(past), idempotencyKey: idempotencyKey, at: at, to: &out)
             }
+        case .undo:
+            let past = (0...below(3)).map { _ in max(1, Int(store.revision.rawValue) - below(8)) }
+            let undo = Undo(past.map { Revision(UInt64($0)) })
+            Command.append(undo, idempotencyKey: idempotencyKey, at: at, to: &out)
         case .importKeys: Command.append(keyImport(store), at: at, to: &out)
         case .settings:
             let limits = Store.HistoryLimits(historyEvents: 1 + below(300), historyBytes: 1 + below(200_000))
@@ -113,7 +117,7 @@ struct CommandGenerator: RandomNumberGenerator {
             out += command + "}".utf8
         }
         switch kind {
-        case .put, .delete, .deleteRange, .transaction, .grant, .revoke, .revokeWithin, .revert:
+        case .put, .delete, .deleteRange, .transaction, .grant, .revoke, .revokeWithin, .revert, .undo:
             if idempotencyKey != nil { named.append(out) }
         case .none, .members, .expire, .settings, .compact, .expireReplies, .createToken, .revokeToken,
             .forget, .importKeys:

@@ -33,7 +33,7 @@ import Testing
     private static let routes: [Route] = [
         .key, .list, .transaction, .watch, .leases, .lease, .keepalive, .livez, .healthz, .readyz, .status,
         .metrics, .openapi, .dashboard, .members, .member, .promote, .demote, .replace, .leader, .snapshot,
-        .backup, .revert, .importKeys, .terraform, .tokens, .namedToken,
+        .backup, .revert, .undo, .importKeys, .terraform, .tokens, .namedToken,
         .token, .peer(.propose), .etcd, .version, .health,
     ]
 

@@ -96,6 +96,8 @@ import Testing
         for name in ["dryRun", "folder"] {
             try play.ask("revert", with: .example("application/json", name), gives: 200, like: name)
         }
+        try play.ask("undo", with: .example("application/json", "change"), gives: 200, like: "change")
+        try play.ask("undo", with: .example("application/json", "change"), gives: 409)
         try play.ask("deleteKey", at: ["key": "app/a", "history": ""], gives: 200)
         try play.ask("revert", with: .example("application/json", "folder"), gives: 410)
     }

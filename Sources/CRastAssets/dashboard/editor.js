@@ -109,7 +109,7 @@ function showAbout() {
   if (exists) $('raw').href = `${pathOf(key)}?consistency=local`;
   const facts = [];
   if (exists) {
-    facts.push(['revision', revision], ['version', number(version)], ['created at', createdRevision]);
+    facts.push(['revision', revision], ['version', number(version)], ['created at revision', createdRevision]);
     facts.push(['size', size(open.bytes.length)]);
   }
   const left = secondsLeft(open);

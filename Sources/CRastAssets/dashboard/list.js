@@ -156,14 +156,15 @@ async function deleteFolder() {
 }
 /** Deletes all keys with a prefix. The API deletes at most 10,000 at once, so more are deleted in steps. */
 async function deletePrefix(prefix) {
-  let deleted = 0, end = {}, first = 0;
+  const revisions = [];
+  let deleted = 0, end = {};
   for (;;) {
     const query = new URLSearchParams({ prefix, redirect: 'no', ...end });
     const answer = await request(`kv?${query}`, { method: 'DELETE' });
     noteChange(answer);
     if (answer.status === 200) {
       deleted += answer.body.deleted;
-      if (deleted) first ||= answer.body.revision;
+      if (answer.body.deleted) revisions.push(answer.body.revision);
       if (!end.end) break;
       end = {};
       announce('', `Deleted ${count(deleted, 'key')} so far.`);
@@ -173,7 +174,8 @@ async function deletePrefix(prefix) {
       if (page.status !== 200) { announce('bad', explain(page)); return; }
       end = page.body.next ? { end: page.body.entries.at(-1).key } : {};
     } else {
-      announce('bad', deleted ? `Deleted ${count(deleted, 'key')}, and then: ` : '', explain(answer));
+      announce('bad', deleted ? `Deleted ${count(deleted, 'key')}, and then: ` : '', explain(answer), ' ',
+        undoButton(revisions));
       return;
     }
   }
@@ -182,6 +184,6 @@ async function deletePrefix(prefix) {
   if (isInside) history.replaceState(null, '', folderAddress(folderOf(prefix)));
   arrive();
   const text = `Deleted ${count(deleted, 'key')} that began with “${prefix}”. `;
-  conclude('good', text, undoButton({ prefix }, first));
+  conclude('good', text, undoButton(revisions));
 }
 $('delete-folder').addEventListener('click', deleteFolder);

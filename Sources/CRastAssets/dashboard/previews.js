@@ -28,21 +28,23 @@ async function keepPreviews() {
   }
   previewers--;
 }
-/** The text beside a name; null after an error. */
-async function previewOf({ key, isFolder }) {
+/** The text beside a name; null after an error. `past` may have the parameter `at`. */
+async function previewOf({ key, isFolder }, past = {}) {
   if (isFolder) {
     const { status, body } = await readKeys({ prefix: key, count: true });
     return status === 200 ? count(body.count, 'key') : null;
   }
   if (!hasPath(key)) return '';
   // Lists do not have the sizes of values, so HEAD finds the large ones.
-  const head = await readKeys({}, pathOf(key), { method: 'HEAD', isRaw: true });
+  const head = await readKeys(past, pathOf(key), { method: 'HEAD', isRaw: true });
+  if (head.status === 404 && past.at) return make('i', null, 'absent');
   if (head.status !== 200) return null;
   const length = Number(head.headers.get('Content-Length'));
   if (length > previewBytesMax) return size(length);
-  const { status, text } = await readKeys({}, pathOf(key), { isRaw: true });
+  const { status, text } = await readKeys(past, pathOf(key), { isRaw: true });
   if (status !== 200) return null;
   if (/[\0-\x08\x0e-\x1f\uFFFD]/.test(text)) return `binary, ${size(length)}`;
+  if (!text && past.at) return make('i', null, 'empty');
   const value = make('span', { class: 'is-value' }, text.replace(/\s+/g, ' ').slice(0, 300));
   if (!text || (!isSecretName(key) && !hasSecret(text))) return value;
   // A link cannot contain a button. With a keyboard, the editor shows the value.

@@ -1,6 +1,7 @@
-// Lists the recent changes of a folder, and reverts a key or a folder after a dry run.
+// Lists the recent changes of a folder, and undoes one, or reverts a key or a folder, after a dry run.
 const namedMax = 100, changesMax = 50;
 const keepsVersions = () => status?.cluster.format?.active >= 4;
+const hasUndo = () => status?.cluster.format?.active >= 6;
 const mayRevert = prefix => keepsVersions() && mayAll('read', prefix) && mayAll('write', prefix);
 const scopeText = ({ key, prefix }) => key || prefix ? `“${key || prefix}”` : 'all keys';
 
@@ -29,24 +30,46 @@ function namedKeys(what, keys = [], total = keys.length) {
 const skippedKeys = body =>
   namedKeys('left alone, because of a lock, TTL or lease', body.skippedKeys, body.skipped);
 
-/** `scope` has a `key` or a `prefix`. Returns the response's body; null after an error. */
-async function sendRevert(scope, to, dryRun) {
-  const body = JSON.stringify({ ...scope, ...(scope.prefix === '' ? { all: true } : {}), to, dryRun });
-  const answer = await request('revert?redirect=no&timeout=30s', {
-    method: 'POST', body, headers: { 'Content-Type': 'application/json' }, patience: 35000,
+/** Sends a revert or an undo. Returns the response's body; null after an error. */
+async function sendChange(path, fields) {
+  const answer = await request(`${path}?redirect=no&timeout=30s`, {
+    method: 'POST', body: JSON.stringify(fields), headers: { 'Content-Type': 'application/json' }, patience: 35000,
   });
   noteChange(answer);
   if (answer.status === 200) return answer.body;
-  conclude('bad', explainHistory(answer));
+  conclude('bad', path === 'undo' ? explain(answer) : explainHistory(answer));
   return null;
+}
+/** `scope` has a `key`, or a `prefix` that is not empty. */
+const sendRevert = (scope, to, dryRun) => sendChange('revert', { ...scope, to, dryRun });
+const plannedKeys = plan => [namedKeys('to restore', plan.restoredKeys, plan.restored),
+  namedKeys('to delete', plan.deletedKeys, plan.deleted), skippedKeys(plan)];
+/** Shows the result of a revert or an undo. */
+function showChanged(head, body) {
+  const { restored, deleted, revision } = body;
+  if (restored || deleted) {
+    conclude('good', `${head}: ${number(restored)} restored, ${number(deleted)} deleted. `,
+      undoButton([revision]), skippedKeys(body));
+  } else { conclude('', 'Nothing was changed.', skippedKeys(body)); }
+  showWritten();
+}
+/** Shows a dry run, and takes the revisions back if the user agrees. The node refuses after a later write. */
+async function askToUndo(revisions, cluster) {
+  const plan = await sendChange('undo', { revisions, cluster, dryRun: true });
+  if (!plan) return;
+  if (!plan.restored && !plan.deleted) { conclude('', 'There is nothing to undo.', skippedKeys(plan)); return; }
+  const [first] = plan.undone, more = revisions.length > 1 ? ` and ${number(revisions.length - 1)} more` : '';
+  const name = `revision ${first.revision}${more}${first.by === undefined ? '' : ` by ${first.by}`}`;
+  if (!await confirmed(`Undo ${name}? No other key changes.`, 'Undo', plan.deleted > 0, ...plannedKeys(plan))) return;
+  const body = await sendChange('undo', { revisions, cluster });
+  if (body) showChanged(`Took back ${name}`, body);
 }
 /** Shows a dry run, and reverts if the user agrees. */
 async function askToRevert(scope, to) {
   const keysOf = plan => JSON.stringify([plan.restored, plan.deleted, plan.restoredKeys, plan.deletedKeys]);
   const ask = (plan, text) => confirmed(
     `${text}Revert ${scopeText(scope)} to revision ${to}? This undoes all later changes there.`,
-    'Revert', plan.deleted > 0, namedKeys('to restore', plan.restoredKeys, plan.restored),
-    namedKeys('to delete', plan.deletedKeys, plan.deleted), skippedKeys(plan));
+    'Revert', plan.deleted > 0, ...plannedKeys(plan));
   const plan = await sendRevert(scope, to, true);
   if (!plan) return;
   if (!plan.restored && !plan.deleted) {
@@ -62,14 +85,7 @@ async function askToRevert(scope, to) {
 }
 async function revert(scope, to) {
   const body = await sendRevert(scope, to, false);
-  if (!body) return;
-  const { restored, deleted, revision } = body;
-  if (restored || deleted) {
-    const text = `${number(restored)} restored, ${number(deleted)} deleted`;
-    conclude('good', `Reverted ${scopeText(scope)} to revision ${to}: ${text}. `,
-      undoButton(scope, revision), skippedKeys(body));
-  } else { conclude('', 'Nothing was changed.', skippedKeys(body)); }
-  showWritten();
+  if (body) showChanged(`Reverted ${scopeText(scope)} to revision ${to}`, body);
 }
 /** Shows the list and the open key after a change of many keys. */
 async function showWritten() {
@@ -77,10 +93,10 @@ async function showWritten() {
   await recheck();
   keepVersions();
 }
-/** A button that undoes a revision, and all later ones in the scope. */
-function undoButton(scope, revision, text = 'Undo…') {
-  if (!revision || !(scope.key ? may('write', scope.key) : mayRevert(scope.prefix))) return '';
-  return button(text, 'small', () => alone(() => askToRevert(scope, revision - 1)));
+/** A button that takes back these revisions of this cluster, and no others. */
+function undoButton(revisions) {
+  const cluster = status?.cluster.id;
+  return revisions.length && hasUndo() ? button('Undo…', 'small', () => alone(() => askToUndo(revisions, cluster))) : '';
 }
 let isWorking = false;
 /** Ignores further clicks while an action runs, because all of them share one dialog. */
@@ -94,6 +110,7 @@ async function showChanges() {
   const prefix = listed.folder;
   const answer = await readKeys({ prefix, history: true, limit: changesMax }, 'kv', { patience: 30000 });
   if (answer.status !== 200) { conclude('bad', explainHistory(answer)); return; }
+  changesInSight.disconnect();
   const rows = answer.body.changes.map(change => changeRow(prefix, change));
   setText($('changes-title'), `Recent changes of ${scopeText({ prefix })}`);
   $('change-list').replaceChildren(...(rows.length ? rows : [make('li', null, 'No change is known.')]));
@@ -104,16 +121,31 @@ function changeRow(prefix, change) {
   const parts = [`revision ${revision}`];
   if (put) parts.push(`${number(put)} written`);
   if (deleted) parts.push(`${number(deleted)} deleted`);
-  const links = keys.map(key => make('a', { href: addressOf(key) }, key.slice(prefix.length) || key));
-  // A deleted folder is in no list, so this row offers to restore it without its neighbours.
-  let inner = folderOf(keys[0] || '');
-  while (inner.length > 1 && !keys.every(key => key.startsWith(inner))) inner = folderOf(inner);
-  const only = inner.length > prefix.length && keys.every(key => key.startsWith(inner))
-    ? undoButton({ prefix: inner }, revision, `Undo only in ${inner.slice(prefix.length)}…`) : '';
+  const lines = keys.map(key => make('p', { class: 'keys' },
+    make('a', { href: addressOf(key) }, key.slice(prefix.length) || key), ' ', valueChange(key, revision)));
+  // One click must never revert the whole store.
+  const revertButton = prefix && mayRevert(prefix)
+    ? button('Revert folder to before…', 'small', () => alone(() => askToRevert({ prefix }, revision - 1))) : '';
   return make('li', null,
     make('p', null, timeOf(change), ' ', make('span', { class: 'quiet' }, parts.join(' · ') + writerOf(change))),
-    make('p', { class: 'keys row' }, ...links, more > 0 ? `and ${number(more)} more` : ''),
-    make('div', { class: 'row' }, undoButton({ prefix }, revision), only));
+    ...lines, more > 0 ? make('p', { class: 'keys' }, `and ${number(more)} more`) : '',
+    make('div', { class: 'row' }, keys.every(key => may('write', key)) ? undoButton([revision]) : '', revertButton));
+}
+/** Only changes in sight cause requests, one after the other. */
+let valuesRead = Promise.resolve();
+const changesInSight = new IntersectionObserver(changes => {
+  for (const { target } of changes.filter(each => each.isIntersecting)) {
+    changesInSight.unobserve(target);
+    valuesRead = valuesRead.then(() => $('changes').open && target.isConnected && target.read());
+  }
+});
+/** An element that gets the key's values before and after a revision. */
+function valueChange(key, revision) {
+  const element = make('span', { class: 'values' }, '…');
+  const valueAt = async at => await previewOf({ key }, { at }) ?? make('i', null, 'unknown');
+  element.read = async () => element.replaceChildren(await valueAt(revision - 1), ' → ', await valueAt(revision));
+  if (hasPath(key)) changesInSight.observe(element);
+  return element;
 }
 $('show-changes').addEventListener('click', () => alone(showChanges));
 $('changes').addEventListener('click', ({ target }) => {

@@ -129,10 +129,11 @@ async function importFile(file) {
   const isAgreed = await confirmed(`Import “${file.name}” in ${how}? ${same}`,
     `Import ${count(changed.length, 'key')}`, false, named('to add', entry => entry.revision === 0),
     named('to change', entry => entry.revision && !entry.isSame), left);
-  if (isAgreed) await writeBatches(batches, changed.length, prefix);
+  if (isAgreed) await writeBatches(batches, changed.length);
 }
-async function writeBatches(batches, total, prefix) {
-  let written = 0, first = 0, error = '';
+async function writeBatches(batches, total) {
+  const revisions = [];
+  let written = 0, error = '';
   for (const batch of batches) {
     announce('', `Imported ${number(written)} of ${count(total, 'key')} so far.`);
     const answer = await transact(batch, 30);
@@ -140,12 +141,11 @@ async function writeBatches(batches, total, prefix) {
       error = answer.status === 200 ? 'A key has changed since the preview.' : explain(answer);
       break;
     }
-    first ||= answer.body.revision;
+    revisions.push(answer.body.revision);
     written += batch.then.length;
   }
   const rest = error && ` of ${number(total)}. ${error} Import the file again to continue`;
-  conclude(error ? 'bad' : 'good', `Imported ${count(written, 'key')}${rest}. `,
-    undoButton({ prefix }, first));
+  conclude(error ? 'bad' : 'good', `Imported ${count(written, 'key')}${rest}. `, undoButton(revisions));
   showWritten();
 }
 $('export').addEventListener('click', () => alone(exportFolder));

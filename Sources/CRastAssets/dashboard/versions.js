@@ -39,9 +39,14 @@ async function keepVersions() {
   for (const [each, row] of own.rows) row.classList.toggle('is-current', each === revision);
   setChildren($('version-list'), [...own.rows.values()]);
 }
+/** A short text itself; the size of any other value, and of a secret. */
+function shortValue(key, version) {
+  const { value, encoding } = version, isShort = encoding !== 'base64' && /^[^\0-\x1f]{1,24}$/.test(value);
+  return isShort && !isSecretName(key) && !hasSecret(value) ? `“${value}”` : size(bytesOf(version).length);
+}
 function versionRow(key, version, earlier) {
   const isPut = version.event === 'put', name = `revision ${version.revision}`;
-  const what = isPut ? size(bytesOf(version).length) : `${version.event}d`;
+  const what = isPut ? shortValue(key, version) : `${version.event}d`;
   const details = make('details', null, make('summary', null, timeOf(version), ' ',
     make('span', { class: 'quiet' }, `${name} · ${what}${writerOf(version)}`), ' ', make('span', { class: 'pill' }, 'current')));
   details.addEventListener('toggle', () => {

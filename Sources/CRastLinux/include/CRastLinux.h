@@ -78,6 +78,20 @@ uint64_t rast_blocked_signals(void);
 /// make it ignore a signal, nor run a script without `#!`.) A negative `group` or `input` is inherited.
 int rast_spawn(const char *program, char *const *arguments, char *const *environment, int group, int input,
                uint64_t ignored_signals, uint64_t blocked_signals);
+/// A variable of `rast_spawn` with this value gets the id of the new process instead.
+#define rast_own_id_mark "<the id of this process>"
+/// SCM_MAX_FD.
+enum { rast_passed_descriptors_max = 253 };
+struct rast_datagram {
+    /// The sender, if the socket has SO_PASSCRED.
+    int process;
+    unsigned user;
+    int descriptor_count;
+};
+/// Reads a datagram of a Unix socket with its descriptors, without waiting. Returns its size or the negated errno.
+int rast_receive_datagram(int socket, void *bytes, int capacity, int *descriptors, struct rast_datagram *datagram);
+/// Sends one within a second. A `path` that begins with `@` is an abstract name.
+int rast_send_datagram(const char *path, const void *bytes, int count, const int *descriptors, int descriptor_count);
 /// A line of /proc/PID/stat.
 struct rast_process {
     int id;

@@ -35,6 +35,7 @@ public enum ErrorCode: String, Sendable, CaseIterable {
     case tooStale = "too_stale"
     case wrongCluster = "wrong_cluster"
     case compacted
+    case changedSince = "changed_since"
     case futureRevision = "future_revision"
     case notANumber = "not_a_number"
     case counterOverflow = "counter_overflow"

@@ -83,6 +83,8 @@ public struct Status: Sendable, Equatable {
     public var clusterID: String?
     /// The value of this node's `--cluster-name`.
     public var clusterName: String?
+    /// This node's wall clock, in the form of RFC 3339.
+    public var time: String?
     public var leader: NodeAddress?
     public var term: UInt64 = 0
 

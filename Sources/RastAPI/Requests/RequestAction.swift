@@ -11,7 +11,7 @@ public enum RequestAction: Sendable, Equatable {
     case transaction
     /// DELETE of a range of keys.
     case deleteRange
-    /// `/revert`: makes keys what they were.
+    /// `/revert` and `/undo`: makes keys what they were.
     case revert
     /// `/import`: stores keys with the revisions of another store.
     case importKeys
@@ -63,7 +63,7 @@ extension RequestAction {
             case .peer(let call): .peer(call)
             case .list: method == .delete ? .deleteRange : .list
             case .transaction: .transaction
-            case .revert: .revert
+            case .revert, .undo: .revert
             case .importKeys: .importKeys
             case .terraform: method == .get || method == .head ? .read : .terraform
             case .metrics: .metrics

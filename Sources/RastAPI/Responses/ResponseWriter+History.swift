@@ -83,6 +83,11 @@ extension ResponseWriter {
         body.append(",\"deleted\":", UInt64(reply.deletedCount))
         body.append(",\"skipped\":", UInt64(reply.skippedCount))
         body.append("skippedKeys", keys: reply.skippedKeys)
+        if !reply.undone.isEmpty {
+            body.append(literal: ",\"undone\":[")
+            body.append(separated: reply.undone) { $1 += JSONWriter.object($0.write) }
+            body.append(literal: "]")
+        }
         if let plan {
             body.append("restoredKeys", keys: plan.restored.prefix(Self.plannedKeysMax).map(\.key))
             body.append("deletedKeys", keys: plan.deleted.prefix(Self.plannedKeysMax).map(\.key))

@@ -53,6 +53,7 @@ extension Status {
             node.write(to: &$0)
             $0.field("version", version)
             $0.field("uptimeSeconds", uptimeSeconds)
+            $0.field("time", time)
             $0.field("role", role)
             $0.field("condition", condition.rawValue)
         }

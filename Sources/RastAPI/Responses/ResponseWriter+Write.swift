@@ -37,6 +37,7 @@ extension ResponseWriter {
         case .transacted(let transaction) where isTransaction: return append(transaction, to: &out)
         case .transacted(let transaction): return append(single: transaction, key: key, to: &out)
         case .reverted(let reply): return append(reply, to: &out)
+        case .undoRefused(let refusal): return append(refusal, storeRevision: revision, to: &out)
         case .failed(let failure, _) where route == .revert:
             return append(Refusal(revertFailure: failure), storeRevision: revision, to: &out)
         case .tooManyKeys(let count, _) where route == .revert:

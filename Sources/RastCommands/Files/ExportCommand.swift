@@ -41,6 +41,7 @@ struct ExportCommand: ParsableCommand {
     var to: String?
     @Option(help: PastMoment.help("Export a past state"))
     var at: String?
+    @OptionGroup var read: ReadOptions
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
     func run() throws {
@@ -50,9 +51,10 @@ struct ExportCommand: ParsableCommand {
             throw UsageError("--upper and --allow go with --format env.")
         }
         let prefix = try argumentBytes(prefix ?? "", "PREFIX")
-        let moment = try at.map { try PastMoment($0, option: "--at") }
-        try moment?.requireKnown(below: prefix, options)
-        var store = EntryStore(try options.client())
+        let moment = try at.map { try PastMoment($0, option: "--at", options) }
+        var client = try options.client(read)
+        try moment?.requireKnown(below: prefix, with: &client)
+        var store = EntryStore(client)
         let entries = try store.entries(below: prefix, at: moment?.parameter)
         if entries.isEmpty {
             let problem = "no key begins with \(quoted(prefix))."
@@ -70,9 +72,14 @@ struct ExportCommand: ParsableCommand {
         }
         switch format ?? .jsonl {
         case .env: try writeVariables(entries.filter { !$0.isFolderMarker }, without: prefix)
-        case .yaml: try writeOutput(try SettingsDocument(entries, without: prefix).yaml())
+        case .yaml:
+            let document = try SettingsDocument(entries, without: prefix)
+            printWarnings(document.warnings(inJSON: false))
+            try writeOutput(try document.yaml())
         case .json:
-            let text = try SettingsDocument(entries, without: prefix).json()
+            let document = try SettingsDocument(entries, without: prefix)
+            let text = try document.json()
+            printWarnings(document.warnings(inJSON: true))
             if (try? SourceText(text, name: "").contents(as: nil))?.hasWholeKeys != false {
                 printError("these names look like those of a saved response: import them with --format json.")
             }

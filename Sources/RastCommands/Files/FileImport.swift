@@ -6,7 +6,6 @@ internal import RastImport
 internal import RastJSON
 internal import RastKeyValue
 internal import RastProgram
-internal import RastSnapshot
 
 /// The options and the work of an import from files.
 struct FileImport: ParsableArguments {
@@ -37,8 +36,9 @@ struct FileImport: ParsableArguments {
     var dryRun = false
     @Flag(help: "With --dry-run: print a unified diff of the values.")
     var diff = false
-    @Flag(help: "With --dry-run: exit with 1 if there are changes.")
-    var exitCode = false
+    @OptionGroup var differences: DifferenceOptions
+    @Option(help: .value("number", "Which of the documents in a YAML file, from 1."))
+    var document: Int?
     @Option(help: "The format of SOURCE, if its content is ambiguous.")
     var format: SourceFormat?
     @Option(help: .value("yes|no", "Whether to take a folder's hidden files, and the backups of editors."))
@@ -47,8 +47,8 @@ struct FileImport: ParsableArguments {
     var output = OutputFormat.text
 
     var isGiven: Bool {
-        prefix != nil || select != nil || prune || dryRun || diff || exitCode || format != nil
-            || hidden != nil
+        prefix != nil || select != nil || prune || dryRun || diff || differences.isGiven || format != nil
+            || hidden != nil || document != nil
             || output != .text
     }
 
@@ -57,7 +57,7 @@ struct FileImport: ParsableArguments {
         if source.contains("://"), access(source, F_OK) != 0 {
             throw UsageError("SOURCE is no URL: name etcd with --from-etcd, and rast with --endpoints.")
         }
-        if diff || exitCode, !dryRun { throw UsageError("--diff and --exit-code go with --dry-run.") }
+        try checkOptions()
         let selected = try argumentBytes(select ?? "", "--select")
         let target = try prefix.map { try argumentBytes($0, "--prefix") } ?? selected
         if prune { try checkPruning(below: target) }
@@ -68,10 +68,7 @@ struct FileImport: ParsableArguments {
             var contents = try read(source, named: name, below: selected)
             contents.entries.removeAll { !$0.key.starts(with: selected) }
             try checkSelection(contents, of: name, target: target, options)
-            contents.warnings.prefix(Self.warningsMax).forEach(printError)
-            if contents.warnings.count > Self.warningsMax {
-                printError("there are \(contents.warnings.count - Self.warningsMax) more warnings.")
-            }
+            printWarnings(contents.warnings)
             func moved(_ name: [UInt8]) -> [UInt8] { target + name.dropFirst(selected.count) }
             var entries = contents.entries
             for index in entries.indices { entries[index].key = moved(entries[index].key) }
@@ -93,27 +90,29 @@ struct FileImport: ParsableArguments {
             options.nameCluster(before: "pruning")
         }
         defer {
-            if let first = store.firstRevision, prune || plan.changes.count > 1,
-                var client = try? options.client()
-            {
-                let keys = plan.changes.map(\.entry.key)
-                // With --prune the whole folder belongs to the source, so one atomic revert is better.
-                let exact = prune ? nil : KeySelection.cover(of: keys.map { .key($0) }, below: target)
-                let changed = exact ?? [KeySelection(folderOf: keys, below: target)]
-                KeySelection.printUndo(of: changed, from: first, options, with: &client)
+            if prune || plan.changes.count > 1, var client = try? options.client() {
+                UndoLine.print(for: store.revisions, options, with: &client)
             }
         }
         try carryOut(plan, in: &store)
         if dryRun, !plan.changes.isEmpty, prune || plan.changes.count > 1 {
             var client = try options.client()
             KeySelection(folderOf: plan.changes.map(\.entry.key), below: target).warnOfChange(
-                of: plan.changes.count, replacesValues: plan.changes.contains { $0.kind != .add },
-                with: &client)
+                replacesValues: plan.changes.contains { $0.kind != .add }, with: &client)
         }
-        if exitCode, !plan.changes.isEmpty { throw ExitCode(1) }
+        try differences.exit(isDifferent: !plan.changes.isEmpty)
     }
 
-    private static let warningsMax = 20
+    private func checkOptions() throws(UsageError) {
+        if diff || differences.isGiven, !dryRun {
+            throw UsageError(
+                "--diff, --exit-code, --detailed-exit-code and --mask-secrets go with --dry-run.")
+        }
+        try differences.check()
+        guard let document else { return }
+        if document < 1 { throw UsageError("--document expects a number from 1 on, not \(document).") }
+        if format ?? .yaml != .yaml { throw UsageError("--document goes with YAML.") }
+    }
 
     /// A script can have an unset variable, and `app` also begins the keys of `apple/`.
     private func checkPruning(below target: [UInt8]) throws(UsageError) {
@@ -163,44 +162,21 @@ struct FileImport: ParsableArguments {
     {
         var status = stat()
         if source != "-", stat(source, &status) == 0, status.st_mode & S_IFMT == S_IFDIR {
-            if format != nil { throw UsageError("--format goes with a file, and \(source) is a folder.") }
-            return try KeyFolder(path: source).contents(
-                hidden: try hidden.map { try isOn($0, for: "--hidden") })
+            if format != nil || document != nil {
+                throw UsageError("--format and --document go with a file, and \(source) is a folder.")
+            }
+            var folder = KeyFolder(path: source)
+            folder.selection = selected
+            return try folder.contents(hidden: try hidden.map { try isOn($0, for: "--hidden") })
         }
         if hidden != nil { throw UsageError("--hidden goes with a folder, and \(name) is none.") }
-        let bytes = try fileContents(source)
-        if format == .backup || format == nil && bytes.starts(with: [0x1F, 0x8B]) {
-            let entries = try Self.entries(ofBackup: bytes, named: name, below: selected)
-            return SourceContents(entries, hasWholeKeys: true)
+        let file = try SourceFile(source, named: name)
+        if format == .backup || format == nil && document == nil && file.isCompressed {
+            return SourceContents(try file.backupEntries(below: selected), hasWholeKeys: true)
         }
-        return try SourceText(bytes, name: name).contents(as: format?.text)
-    }
-
-    private static func entries(
-        ofBackup bytes: [UInt8], named name: String, below selected: [UInt8]
-    ) throws(EntryError) -> [FileEntry] {
-        let backup: SnapshotDecoder.Decoded
-        do throws(BackupError) {
-            var decoder = BackupDecoder()
-            try decoder.feed(bytes.span)
-            backup = try decoder.finish()
-        } catch {
-            throw EntryError("\(name) is not a complete backup: it is \(error).")
-        }
-        let now = backup.store.clusterTime
-        var entries: [FileEntry] = []
-        backup.store.forEach(in: KeyRange(prefix: selected)) { record in
-            var type: [UInt8] = []
-            record.withContentType { type.append(bytes: $0) }
-            var entry = FileEntry(key: record.key, value: record.value)
-            entry.contentType =
-                type.isEmpty ? MediaType.unspecified.description : String(decoding: type, as: UTF8.self)
-            entry.ttl = record.expiry.end?.seconds(from: now)
-            entry.lease = record.lease == 0 ? nil : "\(record.lease)"
-            entries.append(entry)
-            return true
-        }
-        return entries
+        var text = try file.text(selecting: format ?? .jsonl == .jsonl && document == nil ? selected : [])
+        text.document = document
+        return try text.contents(as: format?.text)
     }
 
     private func carryOut(_ plan: ImportPlan, in store: inout EntryStore) throws {
@@ -212,6 +188,7 @@ struct FileImport: ParsableArguments {
         func keys(_ kind: EntryChange.ChangeKind) -> [[UInt8]] {
             plan.changes.filter { $0.kind == kind }.map(\.entry.key)
         }
+        if diff { differences.warn(of: plan.changes.compactMap(\.difference)) }
         if output == .json {
             let report = JSONWriter.line { json in
                 func add(_ name: StaticString, _ keys: [[UInt8]]) {
@@ -222,7 +199,8 @@ struct FileImport: ParsableArguments {
                 add("deleted", keys(.delete))
                 add("leased", plan.leasedKeys)
                 if diff {
-                    json.objects("differences", plan.changes.compactMap(\.difference)) { $1.write(to: &$0) }
+                    let shown = plan.changes.compactMap(\.difference).map(differences.shown)
+                    json.objects("differences", shown) { $1.write(to: &$0) }
                 }
                 json.field("unchanged", plan.unchangedCount)
                 json.field("dryRun", dryRun)
@@ -248,7 +226,7 @@ struct FileImport: ParsableArguments {
         let diff = UnifiedDiff(oldLabel: "cluster", newLabel: "source")
         for change in changes.sorted(by: { compareBytes($0.entry.key.span, $1.entry.key.span) < 0 }) {
             if let difference = change.difference {
-                try writeOutput(Array(diff.text(of: difference).utf8))
+                try writeOutput(Array(diff.text(of: differences.shown(difference)).utf8))
             } else {
                 try writeLine("Only the content type or the TTL of \(quoted(change.entry.key)) differs")
             }
@@ -284,4 +262,11 @@ extension EntryChange {
     fileprivate var difference: ValueDifference? {
         ValueDifference(of: entry.key, from: oldValue, to: kind == .delete ? nil : entry.value)
     }
+}
+
+/// Prints the first warnings about a file, and the number of the others.
+func printWarnings(_ warnings: [String]) {
+    let countMax = 100
+    warnings.prefix(countMax).forEach(printError)
+    if warnings.count > countMax { printError("there are \(warnings.count - countMax) more warnings.") }
 }

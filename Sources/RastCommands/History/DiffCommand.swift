@@ -19,7 +19,7 @@ struct DiffCommand: ParsableCommand {
               rast diff --key config/app --from '2027-01-04 09:30'
 
             EXIT STATUS: 0 done, 1 a state is not known, the node refuses, or with --exit-code the states \
-            differ, 2 usage, 3 no leader or unreachable.
+            differ, 2 usage, 3 no leader or unreachable, 4 they differ, with --detailed-exit-code.
             """)
 
     @Argument(help: .value("prefix", "The beginning of the keys; '' compares all."))
@@ -30,14 +30,15 @@ struct DiffCommand: ParsableCommand {
     var from: String
     @Option(help: PastMoment.help("The newer state (default: now)"))
     var to: String?
-    @Flag(help: "Exit with 1 if the states differ.")
-    var exitCode = false
+    @OptionGroup var report: DifferenceOptions
+    @OptionGroup var read: ReadOptions
     @Option(help: "text: a unified diff; json: an object for each key, with its old and new value.")
     var output = OutputFormat.text
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
     func run() throws {
         try refuse("PREFIX", with: "--key", if: prefix != nil && key != nil)
+        try report.check()
         let keys: KeySelection
         if let key {
             keys = .key(try keyBytes(key))
@@ -46,19 +47,20 @@ struct DiffCommand: ParsableCommand {
         } else {
             throw UsageError("PREFIX is missing: give the beginning of keys, or --key KEY.")
         }
-        let older = try PastMoment(from, option: "--from")
-        let newer = try to.map { try PastMoment($0, option: "--to") }
-        var client = try options.client()
+        let older = try PastMoment(from, option: "--from", options)
+        let newer = try to.map { try PastMoment($0, option: "--to", options) }
+        var client = try options.client(read)
         let old = try Self.values(of: keys, at: older, with: &client)
         let new = try Self.values(of: keys, at: newer, with: &client)
         let differences = ValueDifference.all(from: old, to: new)
         let diff = UnifiedDiff(oldLabel: older.text, newLabel: newer?.text ?? "now")
-        for difference in differences {
+        report.warn(of: differences)
+        for difference in differences.map(report.shown) {
             try writeOutput(
                 output == .json ? JSONWriter.line(difference.write) : Array(diff.text(of: difference).utf8))
         }
         if old.isEmpty, new.isEmpty { printError("neither state has \(keys.text).") }
-        if exitCode, !differences.isEmpty { throw ExitCode(1) }
+        try report.exit(isDifferent: !differences.isEmpty)
     }
 
     /// The values of one state; the present one without a moment.

@@ -12,8 +12,8 @@ struct HistoryCommand: ParsableCommand {
             one. The table has the newest first, with the first 60 characters of each value. Times are those \
             of the leader's clock, in UTC. BY is the name of the token that made the change.
 
-            With --prefix, each line is a revision that changed such keys. To undo it and all later ones, \
-            revert to the revision before it.
+            With --prefix, each line is a revision that changed such keys. `rast undo REVISION` takes it \
+            back.
 
             --purge drops the past values for good, and prints their number. It needs an admin. The current \
             value stays, so replace or delete a secret first. The nodes' files have the values until \
@@ -41,6 +41,7 @@ struct HistoryCommand: ParsableCommand {
     var purge = false
     @Option(help: "text: a table, or the number of purged values; json: the node's response.")
     var output = OutputFormat.text
+    @OptionGroup var read: ReadOptions
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
     func run() throws {
@@ -50,12 +51,12 @@ struct HistoryCommand: ParsableCommand {
             guard prefix || all else { throw UsageError("--limit goes with --prefix or --all.") }
             guard limit > 0 else { throw UsageError("--limit expects a positive number, not \(limit).") }
         }
-        var client = try options.client()
+        var client = try options.client(read)
         var request = keys.historyRequest(purges: purge)
         if let limit { request.add("limit", "\(limit)") }
         let response = try client.send(request)
         if case .key(let key) = keys, response.problem?.code == "key_not_found" {
-            let hint = FolderHint(at: key, options).map {
+            let hint = FolderHint(at: key, client).map {
                 ", but \($0.text): rast history --prefix \($0.prefix)"
             }
             throw failed("no version of \(keys.text) is known\(hint ?? ".")")

@@ -3,7 +3,7 @@ internal import RastBlockingClient
 internal import RastProgram
 
 /// One key, or all keys with a prefix.
-enum KeySelection: Hashable {
+enum KeySelection {
     case key([UInt8])
     /// An empty prefix selects all keys.
     case prefix([UInt8])
@@ -33,7 +33,7 @@ enum KeySelection: Hashable {
     }
 
     /// The beginning of a key that a command line can have: UTF-8 without NUL.
-    static func typable(_ key: [UInt8]) -> [UInt8] {
+    private static func typable(_ key: [UInt8]) -> [UInt8] {
         let text = String(decoding: key, as: UTF8.self).utf8
         let valid = text.elementsEqual(key) ? key[...] : key.prefix { $0 < 0x80 }
         return Array(valid.prefix { $0 != 0 })

@@ -17,7 +17,7 @@ enum PastMoment {
     }
 
     /// A time without a zone is a local one. Standard error then says what it means.
-    init(_ argument: String, option: String) throws(UsageError) {
+    init(_ argument: String, option: String, _ cluster: ClientOptions) throws {
         let text = CommandLineWords.unmarked(argument)
         if let revision = UInt64(text), (1...Revision.largest.rawValue).contains(revision) {
             self = .revision(revision)
@@ -27,7 +27,15 @@ enum PastMoment {
                 printError("\(option) \(text) in the local zone, \(zone), is \(typed.utc).")
             }
         } else if let milliseconds = TypedTime.milliseconds(ago: text) {
-            let now = wallClockMilliseconds()
+            var client = try cluster.client()
+            let now = try client.leaderMilliseconds()
+            if case let lead = (Int(now) - Int(wallClockMilliseconds())) / 1_000, abs(lead) >= 5 {
+                printError(
+                    "the cluster's clock is \(abs(lead)) s \(lead > 0 ? "ahead of" : "behind") this "
+                        + "machine's. \(option) \(text) counts back from its time, "
+                        + "\(Timestamp.text(milliseconds: now))."
+                )
+            }
             self = .time(Timestamp.text(milliseconds: now - min(now, milliseconds)))
         } else {
             throw UsageError(
@@ -78,8 +86,8 @@ enum PastMoment {
     }
 
     /// Explains a refusal to read a prefix in this state, before a command begins with its output.
-    func requireKnown(below prefix: [UInt8], _ options: ClientOptions) throws {
-        var (client, request) = (try options.client(), ClientRequest.keys(prefix: prefix))
+    func requireKnown(below prefix: [UInt8], with client: inout ClusterClient) throws {
+        var request = ClientRequest.keys(prefix: prefix)
         request.add("limit", "1")
         let response = try send(request, revision: nil, with: &client)
         if !response.isSuccess { throw refusal(response, of: .prefix(prefix), with: &client) }

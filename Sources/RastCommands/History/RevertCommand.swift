@@ -6,19 +6,20 @@ internal import RastProgram
 struct RevertCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "revert",
-        abstract: "Undo changes of a key or a folder, and print the new revision.",
+        abstract: "Give a key or a folder a past state, and print the new revision.",
         discussion: """
             Changed and deleted keys get their past values, and keys that were created since are deleted, \
             all at one new revision. Locks, and keys that have or had a TTL or lease, are left alone. \
             Standard error names them, and has the command that undoes the revert. If the cluster does not \
-            know the past state exactly, nothing changes. A time without a zone is a local one.
+            know the past state exactly, nothing changes. A time without a zone is a local one. \
+            `rast undo` takes back one change, and leaves later ones alone.
 
             The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
             "Outcome unknown" (exit status 3) means that no response arrived in time: the keys may have been \
             reverted, or may still be.
 
             EXAMPLES:
-              rast revert config/app                    undo its last change
+              rast revert config/app                    the value before its last change
               rast revert config/app --to 41
               rast revert --prefix config/ --to 10m --dry-run
               rast revert --prefix config/ --to 2027-01-04T09:30:00Z
@@ -44,7 +45,7 @@ struct RevertCommand: ParsableCommand {
     func run() throws {
         if prefix || all, !dryRun { options.nameCluster(before: "reverting") }
         let keys = try KeySelection(name, isPrefix: prefix, isAll: all)
-        let named = try to.map { try PastMoment($0, option: "--to") }
+        let named = try to.map { try PastMoment($0, option: "--to", options) }
         if named == nil, case .prefix = keys {
             throw UsageError("--to is missing. See the changes: \(keys.command("history"))")
         }
@@ -55,53 +56,41 @@ struct RevertCommand: ParsableCommand {
         guard response.isSuccess else {
             throw moment.refusal(response, of: keys, isRevert: true, with: &client)
         }
-        guard let result = JSONValue(response.body), let revision = result["revision"]?.number,
-            let restored = result["restored"]?.number, let deleted = result["deleted"]?.number
-        else { throw failed("\(response.endpoint): its response is not the result of a revert.") }
-        let skipped = result["skipped"]?.number ?? 0
+        let result = try RevertResult(response)
         if output == .json { try writeOutput(response.body) }
-        if case .key = keys, skipped > 0 {
+        if case .key = keys, result.skipped > 0 {
             throw failed("nothing was changed: \(keys.text) is or was a lock, or had a TTL or lease.")
         }
-        if output == .text { try dryRun ? showPlan(result) : writeLine("\(revision)") }
-        let isChange = restored > 0 || deleted > 0
-        if !isChange {
-            printError("nothing to revert: no \(skipped > 0 ? "other " : "")key differs from \(moment.text).")
-        } else if dryRun {
-            printError("would restore \(keyCount(restored)) and delete \(deleted). Nothing was changed.")
-        } else {
-            printError("restored \(keyCount(restored)) and deleted \(deleted).")
-        }
-        if skipped > 0 {
-            let names = Self.names(result["skippedKeys"], of: skipped).joined(separator: ", ")
-            printError("left alone because of a lock, TTL or lease: \(names)")
-        }
-        if isChange, dryRun, case .prefix = keys { keys.warnOfRevert(with: &client) }
-        if isChange && !dryRun { KeySelection.printUndo(of: [keys], from: revision, options, with: &client) }
+        if output == .text { try result.writeText(isDryRun: dryRun) }
+        let other = result.skipped > 0 ? "other " : ""
+        result.explain(
+            isDryRun: dryRun, unchanged: "nothing to revert: no \(other)key differs from \(moment.text).")
+        guard result.isChange else { return }
+        if !dryRun { return UndoLine.print(for: [result.revision], options, with: &client) }
+        if case .prefix = keys { keys.warnOfRevert(with: &client) }
     }
 
+    /// Says whose change that is, because another user may just have reverted the key.
     private static func beforeLastChange(
         of key: KeySelection, with client: inout ClusterClient
     ) throws -> PastMoment {
         let response = try client.send(key.historyRequest())
         if response.problem?.code == "key_not_found" { throw failed("no version of \(key.text) is known.") }
         guard response.isSuccess else { throw refused(response) }
-        guard let last = JSONValue(response.body)?["versions"]?.elements?.first?["revision"]?.number, last > 1
-        else { throw failed("\(response.endpoint): its response is not a history.") }
-        return .revision(last - 1)
-    }
-
-    private func showPlan(_ result: JSONValue) throws {
-        for (action, member) in [("restore", "restored"), ("delete", "deleted")] {
-            for name in Self.names(result["\(member)Keys"], of: result[member]?.number ?? 0) {
-                try writeLine("\(action)\t\(name)")
-            }
+        let versions = JSONValue(response.body)?.list("versions") ?? []
+        guard let last = versions.first, let revision = last["revision"]?.number, revision > 1 else {
+            throw failed("\(response.endpoint): its response is not a history.")
         }
-    }
-
-    /// The keys that a response names, and the number of the others.
-    private static func names(_ keys: JSONValue?, of count: UInt64) -> [String] {
-        let names = (keys?.elements ?? []).map { printable($0.bytes ?? []) }
-        return names + (count > names.count ? ["<\(count - UInt64(names.count)) more>"] : [])
+        printError("the last change of \(key.text) is \(origin(of: last)).")
+        // Before its first version, a key is absent.
+        let isFirstBefore = versions.count == 2 && versions[1]["version"]?.number == 1
+        if versions.count > 2 || isFirstBefore,
+            last["value"]?.bytes == versions.dropFirst(2).first?["value"]?.bytes
+        {
+            printError(
+                "warning: that change had itself taken back \(origin(of: versions[1])), whose result this "
+                    + "revert brings back. `rast undo REVISION` takes a change back only once.")
+        }
+        return .revision(revision - 1)
     }
 }

@@ -68,7 +68,7 @@ struct DeleteCommand: ParsableCommand {
         if output == .json {
             try writeOutput(response.body)
         } else if JSONValue(response.body)?["deleted"]?.number == 0 {
-            let hint = FolderHint(at: key, options).map {
+            let hint = FolderHint(at: key, client).map {
                 " \($0.text): \($0.keys.command("delete", options.words))"
             }
             printError("there is no key \(quoted(key)): nothing was deleted.\(hint ?? "")")
@@ -95,11 +95,7 @@ struct DeleteCommand: ParsableCommand {
         var client = try options.client()
         if dryRun { return try showKeys(prefix, with: &client) }
         var deleted = DeletedKeys()
-        defer {
-            if let first = deleted.firstRevision {
-                KeySelection.printUndo(of: [.prefix(prefix)], from: first, options, with: &client)
-            }
-        }
+        defer { UndoLine.print(for: deleted.revisions, options, with: &client) }
         do {
             try deleteAll(prefix, counting: &deleted, with: &client)
         } catch {
@@ -111,8 +107,8 @@ struct DeleteCommand: ParsableCommand {
     /// The sum of the steps of a deletion.
     private struct DeletedKeys {
         var count: UInt64 = 0
-        /// Of the first step that has deleted a key.
-        var firstRevision: UInt64?
+        /// Of the steps that have deleted keys.
+        var revisions: [UInt64] = []
 
         mutating func add(_ response: ClientResponse) {
             guard let step = JSONValue(response.body), let deleted = step["deleted"]?.number, deleted > 0
@@ -120,7 +116,7 @@ struct DeleteCommand: ParsableCommand {
                 return
             }
             count += deleted
-            firstRevision = firstRevision ?? step["revision"]?.number
+            if let revision = step["revision"]?.number { revisions.append(revision) }
         }
     }
 
@@ -142,7 +138,7 @@ struct DeleteCommand: ParsableCommand {
             expiring += entries.count { $0["ttl"] != nil || $0["lease"] != nil }
             cursor = page?["next"]?.bytes
         } while cursor != nil
-        let warning = expiring > 0 ? ", \(expiring) with a TTL or lease, which no revert restores" : ""
+        let warning = expiring > 0 ? ", \(expiring) with a TTL or lease, which no undo restores" : ""
         printError("would delete \(keyCount(count))\(warning). Nothing was changed.")
         if count > expiring { KeySelection.prefix(prefix).warnOfDelete(with: &client) }
     }

@@ -14,7 +14,8 @@ struct EditCommand: ParsableCommand {
             meanwhile. Otherwise your text stays in a file, which the error names. An absent key is created. \
             The key keeps its media type, and its lease or the rest of its TTL.
 
-            Editors end a file with a line feed. It is dropped, unless the value had one.
+            Editors end a file with a line feed. It is dropped, unless the value had one. Invalid JSON in \
+            a key of that type gets a warning, and on a terminal the offer to edit it again.
 
             EXAMPLES:
               rast edit config/app.json
@@ -44,12 +45,15 @@ struct EditCommand: ParsableCommand {
         let old =
             (entry?["encoding"]?.string == "base64" ? entry?["value"]?.base64 : entry?["value"]?.bytes) ?? []
 
+        if entry == nil { warnOfFolder(key) }
         let draft = try EditorDraft(old, named: key)
-        let edited = try draft.edit()
-        var new = edited
-        if old.last != 0x0A, new.last == 0x0A {
-            new.removeLast(new.dropLast().last == 0x0D && old.last != 0x0D ? 2 : 1)
-        }
+        var new: [UInt8]
+        repeat {
+            new = try draft.edit()
+            if old.last != 0x0A, new.last == 0x0A {
+                new.removeLast(new.dropLast().last == 0x0D && old.last != 0x0D ? 2 : 1)
+            }
+        } while new != old && wantsCorrection(of: new, as: mediaType(of: new, replacing: entry))
         guard new != old else {
             draft.remove()
             return printError("the value is unchanged, so nothing was stored.")
@@ -70,6 +74,19 @@ struct EditCommand: ParsableCommand {
         }
     }
 
+    private func mediaType(of value: [UInt8], replacing entry: JSONValue?) -> MediaType? {
+        guard let entry else { return MediaType(ofFile: name, content: value) }
+        return entry["contentType"]?.string.map(MediaType.init)
+    }
+
+    /// Warns of invalid JSON. Returns whether the user at a terminal wants to edit it again.
+    private func wantsCorrection(of value: [UInt8], as type: MediaType?) -> Bool {
+        guard warnOfInvalidJSON(value, as: type), isatty(STDIN_FILENO) == 1, isatty(STDERR_FILENO) == 1
+        else { return false }
+        writeText("Edit it again? Otherwise it is stored. [Y/n] ", to: STDERR_FILENO)
+        return readLine().map { !$0.lowercased().hasPrefix("n") } ?? false
+    }
+
     /// The write that replaces the entry, `seconds` after it was read.
     private func write(
         _ value: [UInt8], to key: [UInt8], replacing entry: JSONValue?, after seconds: UInt64
@@ -77,10 +94,9 @@ struct EditCommand: ParsableCommand {
         var request = ClientRequest.write(.put, keyPath(key))
         request.body = value
         (entry?["revision"]?.number.map(WriteCondition.revision) ?? .absent).apply(to: &request)
-        let type =
-            entry == nil
-            ? MediaType(ofFile: name, content: value)?.description : entry?["contentType"]?.string
-        if let type, MediaType(type) != .unspecified { request.addField("Content-Type", type.utf8) }
+        if let type = mediaType(of: value, replacing: entry), type != .unspecified {
+            request.addField("Content-Type", type.description.utf8)
+        }
         if let lease = entry?["lease"]?.string {
             request.add("lease", lease)
         } else if let ttl = entry?["ttl"]?.number {
@@ -145,4 +161,26 @@ private struct EditorDraft {
         for name in (try? descriptor.names()) ?? [] { _ = unlink("\(folder)/\(name)") }
         _ = rmdir(folder)
     }
+}
+
+/// Warns of a new key such as `shop/`.
+private func warnOfFolder(_ key: [UInt8]) {
+    guard key.last == UInt8(ascii: "/") else { return }
+    printError(
+        "warning: \(quoted(key)) ends with a slash. It becomes a key of its own, not a folder, and an export "
+            + "of that folder as YAML or JSON refuses it. To change a folder, use `rast export` and "
+            + "`rast import`."
+    )
+}
+
+/// Returns whether the value has a JSON type, and is no JSON.
+private func warnOfInvalidJSON(_ value: [UInt8], as type: MediaType?) -> Bool {
+    guard let type, type.isForm(of: MediaType("application/json")),
+        let error = JSONFile(value, name: "the value").syntaxError
+    else { return false }
+    printError(
+        "warning: the key has the type \(printable(Array(type.description.utf8))), but its JSON is "
+            + "not valid: \(error)"
+    )
+    return true
 }

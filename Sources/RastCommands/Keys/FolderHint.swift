@@ -12,12 +12,10 @@ struct FolderHint {
     private static let nanosecondsMax: UInt64 = 1_000_000_000
 
     /// Nil if there are no such keys, or if the cluster does not answer soon.
-    init?(at key: [UInt8], _ options: ClientOptions, _ consistency: ConsistencyOption = .linearizable) {
-        var request = ClientRequest.keys(prefix: key)
-        if consistency == .local { request.add("consistency", "local") }
-        guard var client = try? options.client() else { return nil }
+    init?(at key: [UInt8], _ client: ClusterClient) {
+        var client = client
         client.timeoutNanoseconds = min(client.timeoutNanoseconds, Self.nanosecondsMax)
-        guard let response = try? client.send(request), response.isSuccess,
+        guard let response = try? client.send(.keys(prefix: key)), response.isSuccess,
             let page = JSONValue(response.body), let entries = page["entries"]?.elements, !entries.isEmpty
         else { return nil }
         let folder = key + [UInt8(ascii: "/")]

@@ -26,8 +26,7 @@ struct GetCommand: ParsableCommand {
 
     @Argument(help: .value("key", "The key."))
     var name: String
-    @Option(help: "local: accept the state of any node, which may be stale.")
-    var consistency = ConsistencyOption.linearizable
+    @OptionGroup var read: ReadOptions
     @Option(
         help: .time(
             "Wait for the next change of the key, at most this long (up to 10m), then print the value."))
@@ -46,11 +45,10 @@ struct GetCommand: ParsableCommand {
         let key = try keyBytes(name)
         var request = ClientRequest.read(keyPath(key))
         if output == .json { request.add("format", "json") }
-        if consistency == .local { request.add("consistency", "local") }
         try refuse("--at", with: "--wait", if: at != nil && wait != nil)
-        let moment = try at.map { try PastMoment($0, option: "--at") }
+        let moment = try at.map { try PastMoment($0, option: "--at", options) }
         if let moment { request.add("at", moment.parameter) }
-        var client = try options.client()
+        var client = try options.client(read)
         if let wait {
             guard let time = interval(wait), time.nanoseconds <= Self.waitNanosecondsMax else {
                 throw UsageError("--wait expects a time up to 10m, such as 30s, not \"\(wait)\".")
@@ -64,7 +62,7 @@ struct GetCommand: ParsableCommand {
         let response = try client.send(request)
         if response.status == 404, response.problem?.code == "key_not_found" {
             if let moment { throw failed("there was no key \(quoted(key)) at \(moment.text).") }
-            let hint = FolderHint(at: key, options, consistency).map {
+            let hint = FolderHint(at: key, client).map {
                 ", but \($0.text): rast list \($0.prefix)"
             }
             throw failed("there is no key \(quoted(key))\(hint ?? ".")")

@@ -31,8 +31,7 @@ struct ListCommand: ParsableCommand {
     var limit: Int?
     @Option(help: PastMoment.help("Read a past state"))
     var at: String?
-    @Option(help: "local: accept the state of any node, which may be stale.")
-    var consistency = ConsistencyOption.linearizable
+    @OptionGroup var read: ReadOptions
     @Option(help: "text: a line for each key; json: an object for each key.")
     var output = OutputFormat.text
     @OptionGroup(title: "Cluster") var options: ClientOptions
@@ -41,15 +40,14 @@ struct ListCommand: ParsableCommand {
 
     func run() throws {
         if let limit, limit < 1 { throw UsageError("--limit expects a positive number, not \(limit).") }
-        let moment = try at.map { try PastMoment($0, option: "--at") }
+        let moment = try at.map { try PastMoment($0, option: "--at", options) }
         let prefix = try prefix.map { try argumentBytes($0, "PREFIX") }
-        var client = try options.client()
+        var client = try options.client(read)
         // A cursor is valid only with the same parameters, so each page has the same limit.
         var first = ClientRequest.read("/kv".utf8)
         if let prefix { first.add("prefix", prefix) }
         if let limit, limit < Self.pageMax { first.add("limit", "\(limit)") }
         if keys { first.add("keys") }
-        if consistency == .local { first.add("consistency", "local") }
         var remaining = limit ?? .max
         var cursor: [UInt8]?
         var firstRevision: UInt64?

@@ -1,6 +1,7 @@
 // The value of `rast put`: from the command line, a file, or standard input.
 internal import Glibc
 internal import RastBlockingClient
+internal import RastImport
 internal import RastProgram
 
 /// A value, and its media type if the name of its file has one.
@@ -8,12 +9,14 @@ struct PutInput {
     let bytes: [UInt8]
     let type: MediaType?
 
+    private static let limit = (mebibytes: ImportPlan.valueBytesMax >> 20, of: "a value")
+
     /// Reads the value.
     ///
     /// - Throws: `UsageError` if no value was given: see ``StandardInput/isDeliberate``.
     init(value: String?, file: String?, key: [UInt8]) throws {
         if let file {
-            bytes = try fileContents(file)
+            bytes = try fileContents(file, limit: Self.limit)
             type = MediaType(ofFile: file, content: bytes)
             return
         }
@@ -25,7 +28,7 @@ struct PutInput {
         if value == nil, isatty(0) == 1 {
             printError("VALUE is not given: it is read from this terminal, until Ctrl-D.")
         }
-        bytes = value == nil && !StandardInput.isOpen ? [] : try fileContents("-")
+        bytes = value == nil && !StandardInput.isOpen ? [] : try fileContents("-", limit: Self.limit)
         guard value == nil, bytes.isEmpty, !StandardInput.isDeliberate else { return }
         throw UsageError(
             "VALUE is not given, and standard input is empty: nothing was stored. For an empty value, write "

@@ -10,7 +10,7 @@ struct TxnCommand: ParsableCommand {
         discussion: """
             FILE has the JSON for POST /txn: {"if":[...],"then":[...],"else":[...]}. If a condition is \
             false, the operations in "else" run, and the exit status is 1. Errors name the line and the \
-            column in FILE. If it changes several keys, standard error has the commands that undo that.
+            column in FILE. If it changes several keys, standard error has the command that undoes that.
 
             The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
             If the response would exceed 64 KiB, it is sent without such a key, and not retried. "Outcome \
@@ -35,7 +35,8 @@ struct TxnCommand: ParsableCommand {
         var request = ClientRequest(.post, path: "/txn")
         request.sendsTimeout = true
         var client = try options.client()
-        let text = JSONFile(try fileContents(file), name: file == "-" ? "standard input" : file)
+        let bytes = try fileContents(file, limit: (4, "a transaction"))
+        let text = JSONFile(bytes, name: file == "-" ? "standard input" : file)
         if let error = text.syntaxError { throw failed(error) }
         request.attach(json: text.text)
         var keyed = request
@@ -49,26 +50,10 @@ struct TxnCommand: ParsableCommand {
         try output.write(text: "\(revision)", json: response.body)
         let result = JSONValue(response.body)
         let isElse = result?["succeeded"]?.boolean == false
-        let operations = JSONValue(text.text)?[isElse ? "else" : "then"]?.elements ?? []
-        if let changed = Self.undoKeys(of: operations, result?["results"]?.elements ?? []) {
-            KeySelection.printUndo(of: changed, from: revision, options, with: &client)
+        let changes = (result?.list("results") ?? []).map {
+            $0["delete"]?["deleted"]?.number ?? ($0["put"] ?? $0["add"]).map { _ in 1 } ?? 0
         }
+        if changes.reduce(0, +) > 1 { UndoLine.print(for: [revision], options, with: &client) }
         if isElse { throw failed("a condition is false: the \"else\" operations were applied.") }
-    }
-
-    /// The keys that the operations have changed; nil for fewer than two.
-    private static func undoKeys(of operations: [JSONValue], _ results: [JSONValue]) -> [KeySelection]? {
-        var (keys, count) = ([KeySelection](), UInt64(0))
-        for (operation, result) in zip(operations, results) {
-            let changed = result["delete"]?["deleted"]?.number ?? 1
-            guard changed > 0, let write = operation["put"] ?? operation["add"] ?? operation["delete"] else {
-                continue
-            }
-            func bytes(_ name: String) -> [UInt8]? { write[name]?.bytes ?? write[name]?["base64"]?.base64 }
-            let key = write["keyBase64"]?.base64 ?? bytes("key")
-            keys.append(key.map { .key($0) } ?? .prefix(bytes("prefix") ?? []))
-            count += changed
-        }
-        return count > 1 ? keys : nil
     }
 }

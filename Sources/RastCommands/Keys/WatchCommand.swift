@@ -54,6 +54,7 @@ struct WatchCommand: ParsableCommand {
     var allowEmpty = false
     @Option(help: "text: a line for each event; json: an object for each event.")
     var output = OutputFormat.text
+    @OptionGroup var read: ReadOptions
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
     func run() throws {
@@ -82,9 +83,13 @@ struct WatchCommand: ParsableCommand {
                 "--settle, --allow-empty, --stop-signal and --stop-timeout need a COMMAND after --.")
         }
         appendParameter(key == nil ? "prefix" : "key", selector, to: &query)
+        var (start, left) = (since, count ?? .max)
+        // A stream's current keys are linearizable, so a list stands in for them.
+        let initial = self.initial && read.consistency != .local
+        if self.initial, !initial { start = try showLocalKeys(selector, left: &left) }
+        if left == 0 { return }
         var watch = ReconnectingWatch(
-            try options.nodes(), query: query,
-            after: since.map { Array($0.utf8) },
+            try options.nodes(), query: query, after: start.map { Array($0.utf8) },
             timeoutNanoseconds: try ClientOptions.nanoseconds(options.timeout))
         watch.sendsCurrentKeys = initial
         watch.comparesClusters = true
@@ -94,11 +99,10 @@ struct WatchCommand: ParsableCommand {
             guard let error else { return outage.succeeded("the watch continues.") }
             outage.failed("the watch has no node, and turns to other members: \(error)")
         }
-        var left = count ?? .max
         var errorText: (any Error)?
         let refusal = try watch.run { event in
             do {
-                try show(event)
+                try show(event.document, text: event.text)
             } catch {
                 errorText = error
                 return false
@@ -130,13 +134,33 @@ struct WatchCommand: ParsableCommand {
         return parts.count == 1 || UInt32(parts[1]).map { $0 < .max } == true
     }
 
-    private func show(_ event: WatchEvent) throws {
-        if output == .json {
-            try writeOutput(event.text + [0x0A])
-            return
-        }
-        var line = "\(event.document["id"]?.string ?? "")\t\(event.kind)\t\(printable(event.key))"
-        if event.kind == "put" { line += "\t\(preview(of: event.document))" }
+    /// Prints the keys of any node as events, and returns their revision.
+    private func showLocalKeys(_ selector: [UInt8], left: inout Int) throws -> String {
+        var first = ClientRequest.read("/kv".utf8)
+        first.add(key == nil ? "prefix" : "start", selector)
+        if key != nil { first.add("end", selector + [0]) }
+        var client = try options.client(read)
+        var (cursor, revision): ([UInt8]?, String?) = (nil, nil)
+        repeat {
+            var request = first
+            if let cursor { request.add("cursor", cursor) }
+            let body = try client.expectSuccess(request).body
+            let page = JSONValue(body)
+            for entry in page?.list("entries").prefix(left) ?? [] {
+                let text = Array(#"{"event":"put","id":"0","#.utf8) + entry.line(in: body).dropFirst()
+                if let event = JSONValue(text) { try show(event, text: text) }
+                left -= 1
+            }
+            (cursor, revision) = (page?["next"]?.bytes, revision ?? page?["revision"]?.digits)
+        } while cursor != nil && left > 0
+        return revision ?? "1"
+    }
+
+    private func show(_ event: JSONValue, text: [UInt8]) throws {
+        if output == .json { return try writeOutput(text + [0x0A]) }
+        let kind = event["event"]?.string ?? ""
+        var line = "\(event["id"]?.string ?? "")\t\(kind)\t\(printable(event["key"]?.bytes ?? []))"
+        if kind == "put" { line += "\t\(preview(of: event))" }
         try writeLine(line)
     }
 }

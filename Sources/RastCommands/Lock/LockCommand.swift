@@ -26,7 +26,9 @@ struct LockCommand: ParsableCommand {
             time that the machine was suspended counts. A waiting client outlasts outages.
 
             With --hold, the lock stays for at least that time after it was taken, even if the command or \
-            the machine has ended. So a cron job runs on only one of several machines.
+            the machine has ended. So a cron job runs on only one of several machines. A command that \
+            cannot run (status 126 or 127) gives the lock up at once. --quiet-if-held still warns of a job \
+            that has outlasted --hold.
 
             EXAMPLES:
               rast lock nightly -- ./report.sh --all
@@ -84,7 +86,10 @@ struct LockCommand: ParsableCommand {
             if let revision = try holder.acquire(within: timeout, check: runner.checkStop) {
                 return try holder.run(runner, revision: revision)
             }
-            if quietIfHeld { return .exited(0) }
+            if quietIfHeld {
+                if let warning = holder.describeOverrun() { printError("warning: \(warning)") }
+                return .exited(0)
+            }
             let other = holder.describeHolder().map { ": \($0)" } ?? ""
             throw StartFailure("the lock \(quoted(key)) is held by somebody else\(other).")
         }

@@ -11,9 +11,18 @@ extension LockHolder {
         setenv("RAST_LOCK_REVISION", "\(revision)", 1)
         let watchdog = try LeaseWatchdog(until: leaseValidUntil)
         defer { watchdog.disarm() }
-        try runner.start()
+        do {
+            try runner.start()
+        } catch {
+            dropHold()
+            throw error
+        }
         while true {
-            if let end = runner.end { return end }
+            if let end = runner.end {
+                // A shell reports in this way that it could not run a program.
+                if end == .exited(126) || end == .exited(127) { dropHold() }
+                return end
+            }
             if let loss = renew() {
                 // The command may have ended in time, while no node answered.
                 if let end = runner.end, !watchdog.hasExpired { return end }

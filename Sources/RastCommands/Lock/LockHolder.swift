@@ -1,6 +1,7 @@
 // Acquires and keeps a lock with a lease and a queue (http-api.md §4).
 internal import Glibc
 internal import RastBlockingClient
+internal import RastKeyValue
 internal import RastNetwork
 internal import RastProgram
 
@@ -131,6 +132,26 @@ struct LockHolder {
         // The first client of the queue may be about to create the key.
         guard let obstacle, obstacle != key else { return nil }
         return LockKey.holder(of: obstacle, by: &client)
+    }
+
+    /// A sentence if the holder's command has run for longer than this client's --hold.
+    mutating func describeOverrun() -> String? {
+        var request = ClientRequest.read(keyPath(key))
+        request.add("history")
+        // The key gets its lease once that outlasts the time of --hold.
+        guard hold > 0, let response = try? client.send(request),
+            let current = JSONValue(response.body)?.list("versions").first, current["lease"] != nil,
+            let written = current["time"]?.string.flatMap({ Timestamp($0) }),
+            let now = try? client.leaderMilliseconds(),
+            Int(now) > (written.seconds + 1) * 1_000 + Int(min(hold, term.ttl) / 1_000_000)
+        else { return nil }
+        return "the command is skipped, because \(describeHolder() ?? "another client") has held the lock "
+            + "\(quoted(key)) for longer than --hold. Its job may hang."
+    }
+
+    /// Lets another machine run the job, which this one could not.
+    mutating func dropHold() {
+        held = held.map { LockKey(key: key, created: $0.created, heldUntil: 0, expiry: $0.expiry) }
     }
 
     mutating func refreshMembers() { members.runIfDue(&client, beside: term) }

@@ -23,7 +23,7 @@ final class CommandRunner: Sendable {
     ///
     /// - Parameters:
     ///   - options: the command, and how it ends.
-    ///   - name: the name of the new process.
+    ///   - name: the name of the new process. Further words appear only among its arguments.
     ///   - grace: limits the nanoseconds that the command gets to end if that process is killed.
     ///   - body: starts the command, and returns or throws a ``CommandEnd``.
     /// - Throws: `SystemError` if a process or thread cannot be started.
@@ -32,10 +32,12 @@ final class CommandRunner: Sendable {
         _ body: @escaping (CommandRunner) throws -> CommandEnd
     ) throws {
         let inherited = InheritedSignals()
-        let signals = try Supervisor.startRunner(named: name, grace: min(grace, options.stopTimeout))
-        try Thread.replaceForked(named: name) {
+        let manager = try ServiceManager(isRepeated: options.isRepeated)
+        let signals = try Supervisor.startRunner(
+            named: name, grace: min(grace, options.stopTimeout), manager: manager)
+        try Thread.replaceForked(named: String(name.prefix { $0 != " " })) {
             do {
-                let job = Job(options, inherited: inherited, signals: signals)
+                let job = Job(options, inherited: inherited, manager: manager, signals: signals)
                 exit(try CommandRunner(job, options.name).run(body).exitStatus)
             } catch {
                 exitIfFailure(error)

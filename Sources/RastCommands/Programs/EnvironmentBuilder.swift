@@ -63,6 +63,11 @@ struct EnvironmentBuilder {
                     continue
                 }
                 problems += Self.warnings(for: entry.key, prefix: prefix, name: name, value: value)
+                if entry.isNull {
+                    problems.append(
+                        "the key \(quoted(entry.key)) is a null of YAML or JSON, and the command gets "
+                            + "its text, \(quoted(value)).")
+                }
                 variables[name] = name + "=".utf8 + value
                 set.insert(name)
             }

@@ -19,15 +19,19 @@ struct ExecCommand: ParsableCommand {
             its processes have ended. It keeps running while no node answers, if all keys of a prefix \
             vanish, and if another cluster answers.
 
-            With --one-at-a-time, the instances restart in turn. If one exits within --min-uptime, it waits \
-            for other values, and the others keep their old ones. For the prefix app/, a token also needs \
-            the grant --lock restart/app.
+            With --fallback, the command starts with its last values if no node or no leader answers. A \
+            refused token is no outage. With --restart, it then follows the cluster once that is back.
+
+            With --one-at-a-time, the instances restart in turn. If one fails with new values, however late, \
+            it waits for other ones, and no further instance gets a turn. For the prefix app/, a token \
+            also needs the grant --lock restart/app.
 
             EXAMPLES:
               rast exec app/ -- printenv PORT         the value of the key app/PORT
               rast exec all/ app/ --upper -- env      app/db/host becomes DB_HOST
               rast exec app/ --restart -- ./server    restart it after changes
               rast exec app/ --restart --one-at-a-time -- ./server
+              rast exec app/ --fallback /var/lib/app/values -- ./server
               rast exec app/ --allow NODE_OPTIONS -- node server.js
 
             EXIT STATUS: that of the command (128 plus the signal number if a signal ended it), 1 the node \
@@ -59,6 +63,9 @@ struct ExecCommand: ParsableCommand {
     var minUptime: String?
     @Option(help: .value("name", "The lock for the turns. (default: restart/PREFIX)"))
     var lock: String?
+    @Option(help: .file("Keep the last values there, and start from them in an outage."), completion: .file())
+    var fallback: String?
+    @OptionGroup var read: ReadOptions
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
     func run() throws {
@@ -66,43 +73,48 @@ struct ExecCommand: ParsableCommand {
         let given = Array(words.dropLast(command.count))
         try checkUsage(prefixes: given, hasCommand: !command.isEmpty)
         var job = try JobOptions(command, stop)
-        job.endsDescendants = restart
+        (job.endsDescendants, job.isRepeated) = (restart, restart)
         let prefixes = try given.map { try argumentBytes($0, "PREFIX") }
         var builder = EnvironmentBuilder(prefixes: prefixes, keepsToken: keepToken)
         builder.allowed = allow.flatMap { Notation.list($0) }
         (builder.isUpper, builder.trimsNewlines) = (upper, trimNewline)
         let settle = try timeOption("--settle", settle ?? "1s")
-        var client = try options.client()
+        var client = try options.client(read)
+        let file = fallback.map { FallbackFile(path: $0, prefixes: prefixes) }
         var turns: RestartTurns?
         if oneAtATime {
             let uptime = try timeOption("--min-uptime", minUptime ?? "5s")
-            turns = try RestartTurns(client, lock: lock, prefixes: prefixes, minUptime: uptime)
+            turns = try RestartTurns(try options.client(), lock: lock, prefixes: prefixes, minUptime: uptime)
         }
         try CommandRunner.run(job, as: "exec-runner") { runner in
             var readers = prefixes.map { KeyReader(prefix: $0) }
+            var isFallback = false
+            func saved(after error: any Error) throws -> KeyState {
+                guard let file else { throw error }
+                isFallback = true
+                return try file.keys(after: error)
+            }
             let follower =
-                restart ? try KeyFollower(readers, client: client, settle: settle, waker: runner.waker) : nil
-            let keys = try follower?.first ?? KeyState(reading: &readers, by: &client)
+                restart
+                ? try KeyFollower(
+                    readers, client: client, settle: settle, waker: runner.waker, fallback: saved) : nil
+            let keys: KeyState
+            do {
+                keys = try follower?.first ?? KeyState(reading: &readers, by: &client)
+            } catch {
+                keys = try saved(after: error)
+            }
             for (prefix, range) in zip(prefixes, keys.ranges) where range.isEmpty {
                 printError("no key begins with \(quoted(prefix)): the command gets no values from it.")
             }
             let variables = try builder.variables(from: keys.ranges)
-            try turns?.checkGrant()
+            if !isFallback { try turns?.begin(mayLackLeader: file != nil || read.consistency == .local) }
+            if !isFallback, turns?.isRollingOut != true { file?.save(keys) }
             try runner.start(environment: variables.environment)
             guard let follower else { return runner.waitForEnd() }
-            let service = RestartedCommand(runner, follower, builder, variables, allowsEmpty: allowEmpty)
-            while runner.commandEnd == nil {
-                if service.takeChange() == nil {
-                    runner.wait(until: follower.settlesAt)
-                } else if let turns {
-                    try turns.restart(service)
-                } else if service.stop() {
-                    _ = runner.waitForEnd()
-                    // The keys may have changed again meanwhile.
-                    _ = service.takeKeys()
-                    if !runner.isStopping { try service.start() }
-                }
-            }
+            let service = RestartedCommand(
+                runner, follower, builder, variables, allowsEmpty: allowEmpty, fallback: file)
+            if let turns { try turns.follow(service) } else { try service.follow() }
             return runner.waitForEnd()
         }
     }
@@ -116,6 +128,7 @@ struct ExecCommand: ParsableCommand {
             let line = (words.prefix(count) + ["--"] + command).joined(separator: " ")
             throw UsageError("Write -- before the command: rast exec \(line)")
         }
+        if fallback == "" || fallback == "-" { throw UsageError("--fallback expects the name of a file.") }
         let needs = [
             ("--settle", settle != nil, "--restart", restart),
             ("--allow-empty", allowEmpty, "--restart", restart),

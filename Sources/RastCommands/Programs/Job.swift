@@ -29,6 +29,7 @@ enum CommandEnd: Error, Equatable, CustomStringConvertible {
 struct Job: Sendable {
     private let options: JobOptions
     private let inherited: InheritedSignals
+    private let manager: ServiceManager
     private(set) var signals: SignalCollector
     private var processes = ProcessTree()
     /// The command's process, until it is reaped.
@@ -51,7 +52,10 @@ struct Job: Sendable {
     /// Before the first command, a stop waits this long for a request to the cluster.
     private static let abortNanoseconds: UInt64 = 3_000_000_000
 
-    init(_ options: JobOptions, inherited: InheritedSignals, signals: SignalCollector) {
+    init(
+        _ options: JobOptions, inherited: InheritedSignals, manager: ServiceManager, signals: SignalCollector
+    ) {
+        self.manager = manager
         self.options = options
         self.inherited = inherited
         self.signals = signals
@@ -89,8 +93,8 @@ struct Job: Sendable {
     mutating func start(input: [UInt8]?, environment: [[UInt8]]) throws(SystemError) {
         processes = ProcessTree()
         command = try spawn(
-            options.words[0], options.words, inGroup: signals.group, input: input, environment: environment,
-            signals: inherited)
+            options.words[0], options.words, inGroup: signals.group, input: input,
+            environment: manager.adapted(environment), signals: inherited)
         commandEnd = nil
         // A signal that the group has got until now has missed the command.
         for var arrival in signals.take() {
@@ -118,6 +122,10 @@ struct Job: Sendable {
         if !isUrgent, let command, stop() { processes.terminated.insert(command) }
         isUrgent = true
         ending?.killAt = min(timeoutAt, limit)
+        let leaseNotice =
+            "processes of \(options.name) get SIGKILL, because the lock's lease is about to end."
+        let notice = limit < timeoutAt ? leaseNotice : timeoutNotice
+        if ending?.killNotice != nil { ending?.killNotice = notice }
     }
 
     /// Ends every descendant, also those that earlier commands have left.
@@ -132,8 +140,21 @@ struct Job: Sendable {
 
     private mutating func beginEnding(_ scope: ProcessTree.ProcessScope) {
         guard ending == nil else { return }
-        timeoutAt = bootNanoseconds() + options.stopTimeout
+        let drain = command == nil ? 0 : DrainTitle.longest(among: processes.processes(in: scope) ?? [])
+        let timeout = options.stopTimeout + (options.isStopTimeoutGiven ? 0 : drain)
+        if drain >= timeout, drain > 0 {
+            printError(
+                "warning: `rast register --drain` holds the stop signal back for \(drain / 1_000_000) ms, so "
+                    + "its command gets SIGKILL without it. Raise --stop-timeout, or leave that out.")
+        }
+        timeoutAt = bootNanoseconds() + timeout
         ending = JobEnding(scope, killAt: timeoutAt)
+        let notice = timeoutNotice
+        ending?.killNotice = notice
+    }
+
+    private var timeoutNotice: String {
+        "processes of \(options.name) have not ended within --stop-timeout: they get SIGKILL."
     }
 
     // Events ----------------------------------------------------------------------------------------------
@@ -246,7 +267,7 @@ struct Job: Sendable {
     }
 
     private mutating func send(_ signal: Int32, to command: pid_t) {
-        kill(command, signal)
+        Signals.send(signal, to: command)
         if signal == SIGTERM { processes.terminated.insert(command) }
     }
 }

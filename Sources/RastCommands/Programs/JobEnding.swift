@@ -14,7 +14,10 @@ struct JobEnding: Sendable {
     var scope: ProcessTree.ProcessScope
     /// The time of ``bootNanoseconds()`` for SIGKILL.
     var killAt: UInt64
+    /// Printed before the first SIGKILL.
+    var killNotice: String?
     private var hasTerminated = false
+    private var hasReportedDenial = false
     private var killedAt: UInt64?
     private(set) var isStuck = false
 
@@ -49,8 +52,9 @@ struct JobEnding: Sendable {
             terminate(processes, in: &tree)
             return .underWay
         }
+        if !processes.isEmpty, let notice = killNotice.take() { printError(notice) }
         // In each step, because a process may start another one just then.
-        for process in processes { kill(process.id, SIGKILL) }
+        for process in processes { send(SIGKILL, to: process.id) }
         let first = killedAt ?? now
         killedAt = first
         guard now - first >= Self.killWaitNanoseconds else { return .underWay }
@@ -63,12 +67,17 @@ struct JobEnding: Sendable {
         return .stuck
     }
 
+    private mutating func send(_ signal: Int32, to process: pid_t) {
+        guard !Signals.send(signal, to: process, reportsDenial: !hasReportedDenial) else { return }
+        hasReportedDenial = true
+    }
+
     /// Parents come first, because a shell would start its next command when the current one ends.
     private mutating func terminate(_ processes: [rast_process], in tree: inout ProcessTree) {
         // A later process may do the cleanup of its parent, so it is left alone until that has ended.
         for process in processes where !hasTerminated || process.parent == getpid() {
             guard tree.terminated.insert(process.id).inserted else { continue }
-            kill(process.id, SIGTERM)
+            send(SIGTERM, to: process.id)
             if process.is_stopped { kill(process.id, SIGCONT) }
         }
         hasTerminated = true

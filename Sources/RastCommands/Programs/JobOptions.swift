@@ -14,7 +14,8 @@ struct CommandArguments: ParsableArguments {
 struct StopOptions: ParsableArguments {
     @Option(help: .value("name", "The signal that asks the command to end, such as QUIT. (default: TERM)"))
     var stopSignal: String?
-    @Option(help: .time("How long its processes get to end, before SIGKILL. (default: 10s)"))
+    @Option(
+        help: .time("How long its processes get to end, before SIGKILL. (default: 10s, plus a nested drain)"))
     var stopTimeout: String?
 }
 
@@ -27,6 +28,10 @@ struct JobOptions: Sendable {
     let stopSignal: Int32
     /// Nanoseconds from the first request to end until SIGKILL.
     let stopTimeout: UInt64
+    /// Otherwise the drain of a nested `rast register` extends it.
+    let isStopTimeoutGiven: Bool
+    /// Whether `rast` goes on after the command has ended, and starts it again.
+    var isRepeated = false
     /// Whether all descendants end with the command. Otherwise it may leave some behind, as it does alone.
     var endsDescendants = false
     /// The signals that ask `rast` to end, besides SIGTERM, SIGINT, SIGQUIT and ``stopSignal``.
@@ -45,6 +50,7 @@ struct JobOptions: Sendable {
         }
         stopSignal = signal
         stopTimeout = try timeOption("--stop-timeout", stop.stopTimeout ?? "10s")
+        isStopTimeoutGiven = stop.stopTimeout != nil
         let places = (0..<Int(CommandLine.argc)).suffix(command.count)
         words = places.compactMap { CommandLine.unsafeArgv[$0] }.map { bytes(ofCString: $0) }
         for place in places { CommandLine.unsafeArgv[place] = nil }

@@ -35,10 +35,20 @@ final class KeyFollower: Sendable {
     ///   - client: the cluster.
     ///   - settle: nanoseconds without a change, after which the keys count as settled.
     ///   - waker: is notified of new keys.
+    ///   - fallback: gives the first keys after this error, or throws.
     /// - Throws: the error of the first read.
-    init(_ readers: [KeyReader], client: ClusterClient, settle: UInt64, waker: LoopWaker) throws {
+    init(
+        _ readers: [KeyReader], client: ClusterClient, settle: UInt64, waker: LoopWaker,
+        fallback: (any Error) throws -> KeyState = { throw $0 }
+    ) throws {
         var (source, used) = (client, readers)
-        first = try source.read(&used)
+        do {
+            first = try source.read(&used)
+        } catch {
+            (first, used) = (try fallback(error), readers)
+        }
+        // Only the start may be stale. A node without a leader serves no long polls.
+        if exchange(&source.readsLocally, with: false) { used = readers }
         self.readers = readers
         self.source = Locked(source)
         state = Locked(FollowerState(latest: first))

@@ -46,7 +46,7 @@ struct RegisterCommand: ParsableCommand {
         let client = try options.client()
         // A cluster that does not answer delays the signal by the time of one request.
         job.stopDelayMax = drain.map { $0 + client.timeoutNanoseconds }
-        try CommandRunner.run(job, as: "register-runner") { runner in
+        try CommandRunner.run(job, as: DrainTitle.title(drain: drain)) { runner in
             let registration = Locked(KeyRegistration(client, key: key, value: value, term))
             defer { registration.withLock { $0.end() } }
             try registration.withLock { state in Result { try state.begin() } }.get()

@@ -1,15 +1,15 @@
-// The key in which an instance of `rast exec --one-at-a-time` records that it tries new values.
+// The record of an instance of `rast exec --one-at-a-time` that tries values, or has failed with them.
 internal import Glibc
 internal import RastBlockingClient
 
-/// A start with new values, which has not yet stayed up for long enough.
-///
-/// The key is written before the start, and has no lease. So values that take a whole machine down count as
-/// failed, too.
+/// A start of the command with certain keys.
 struct RestartTrial {
     /// The instance, in words.
     let instance: String
+    /// Whether it has failed with values that were being rolled out.
     var hasFailed = false
+    /// How long it had run by then.
+    var uptimeMilliseconds: UInt64 = 0
     /// For each prefix, a text that identifies the state of its keys and reveals no value.
     private let states: [String: String]
     /// The revision of the key that this was read from.
@@ -35,6 +35,7 @@ struct RestartTrial {
         else { return nil }
         self.instance = printable(instance, charactersMax: 300)
         hasFailed = document["failed"]?.boolean == true
+        uptimeMilliseconds = document["uptimeMs"]?.number ?? 0
         let pairs = entries.map { ($0["prefix"]?.string ?? "", $0["state"]?.string ?? "") }
         states = Dictionary(pairs) { first, _ in first }
         revision = response.keyRevision
@@ -47,8 +48,11 @@ struct RestartTrial {
         let list: [UInt8] = Array("[".utf8) + Array(entries.joined(separator: ",".utf8)) + Array("]".utf8)
         return jsonObject([
             "instance": jsonString(instance), "failed": Array("\(hasFailed)".utf8), "prefixes": list,
+            "uptimeMs": Array("\(uptimeMilliseconds)".utf8),
         ])
     }
+
+    func sharesPrefix(with other: RestartTrial) -> Bool { states.keys.contains { other.states[$0] != nil } }
 
     /// Whether both have the same keys in the prefixes that they share.
     func hasKeys(of other: RestartTrial) -> Bool {

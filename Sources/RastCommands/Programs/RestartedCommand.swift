@@ -1,5 +1,6 @@
 // Decides which changes of the keys restart the command of `rast exec --restart`.
 internal import RastBlockingClient
+internal import RastNetwork
 
 /// A command that follows its keys, except through changes that look like a mistake.
 final class RestartedCommand {
@@ -7,8 +8,13 @@ final class RestartedCommand {
     let follower: KeyFollower
     private var builder: EnvironmentBuilder
     private let allowsEmpty: Bool
+    private let fallback: FallbackFile?
     /// The variables of the last start.
     private var applied: CommandVariables
+    /// The latest keys that give these variables.
+    private(set) var appliedKeys: KeyState
+    /// The time of ``bootNanoseconds()`` of the last start.
+    private(set) var startedAt = bootNanoseconds()
     /// The cluster that they came from.
     private var cluster: String?
     /// The last keys that had settled and were accepted, with their variables.
@@ -19,8 +25,10 @@ final class RestartedCommand {
     /// Takes over a command that has started with `variables`, from the follower's first keys.
     init(
         _ runner: CommandRunner, _ follower: KeyFollower, _ builder: EnvironmentBuilder,
-        _ variables: CommandVariables, allowsEmpty: Bool
+        _ variables: CommandVariables, allowsEmpty: Bool, fallback: FallbackFile?
     ) {
+        self.fallback = fallback
+        appliedKeys = follower.first
         self.runner = runner
         self.follower = follower
         self.builder = builder
@@ -74,7 +82,7 @@ final class RestartedCommand {
                     + "keys back, and --allow-empty permits such a restart.",
                 exitStatus: 1)
         }
-        if variables.environment == applied.environment { applied = variables }
+        if variables.environment == applied.environment { (applied, appliedKeys) = (variables, keys) }
         return variables
     }
 
@@ -87,7 +95,26 @@ final class RestartedCommand {
 
     /// Starts the command with the last keys that were accepted.
     func start() throws {
-        applied = wanted.variables
+        (applied, appliedKeys, startedAt) = (wanted.variables, wanted.keys, bootNanoseconds())
         try runner.start(environment: applied.environment)
+    }
+
+    /// Keeps the values of the last start for an outage.
+    func saveFallback() { fallback?.save(appliedKeys) }
+
+    /// Restarts the command after each change, until it ends by itself.
+    func follow() throws {
+        while runner.commandEnd == nil {
+            if takeChange() == nil {
+                runner.wait(until: follower.settlesAt)
+            } else if stop() {
+                _ = runner.waitForEnd()
+                // The keys may have changed again meanwhile.
+                _ = takeKeys()
+                if runner.isStopping { return }
+                fallback?.save(wanted.keys)
+                try start()
+            }
+        }
     }
 }

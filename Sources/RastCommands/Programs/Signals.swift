@@ -25,6 +25,19 @@ enum Signals {
         names.first { $0.value == signal }.map { "SIG\($0.key)" } ?? "signal \(signal)"
     }
 
+    /// Returns false if the process belongs to a user whom this one may not signal.
+    @discardableResult
+    static func send(_ signal: Int32, to process: pid_t, reportsDenial: Bool = true) -> Bool {
+        guard kill(process, signal) != 0, errno == EPERM else { return true }
+        if reportsDenial {
+            printError(
+                "rast cannot end or signal process \(process), which keeps running: it belongs to another "
+                    + "user, so \(name(of: signal)) is not permitted. Run rast as that user, or with "
+                    + "CAP_KILL.")
+        }
+        return false
+    }
+
     /// Whether the default action ends a process.
     static func terminates(_ signal: Int32) -> Bool {
         !(suspending + [SIGSTOP, SIGCONT, SIGCHLD, SIGURG, SIGWINCH]).contains(signal)

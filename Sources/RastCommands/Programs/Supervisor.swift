@@ -14,6 +14,7 @@ struct Supervisor {
     private let runner: pid_t
     private let witness: pid_t
     private let signals: SignalQueue
+    private let manager: ServiceManager
     private var link: RunnerLink
     private var processes: ProcessTree
 
@@ -22,9 +23,12 @@ struct Supervisor {
     /// - Parameters:
     ///   - name: the name of the runner's process.
     ///   - grace: nanoseconds that the command's processes get to end if the runner is killed.
+    ///   - manager: gets the notifications of the command.
     /// - Returns: only in the runner, with the source of its signals.
     /// - Throws: `SystemError` if a process cannot be started.
-    static func startRunner(named name: String, grace: UInt64) throws(SystemError) -> SignalCollector {
+    static func startRunner(
+        named name: String, grace: UInt64, manager: ServiceManager
+    ) throws(SystemError) -> SignalCollector {
         let (signals, supervisor) = (try SignalQueue(), getpid())
         var witness = try SignalWitness()
         var (ownEnd, toSupervisor) = try RunnerLink.pair()
@@ -37,7 +41,8 @@ struct Supervisor {
         toSupervisor.close()
         witness.close()
         var this = Supervisor(
-            runner: runner, witness: witness.id, signals: signals, link: ownEnd, processes: processes)
+            runner: runner, witness: witness.id, signals: signals, manager: manager, link: ownEnd,
+            processes: processes)
         this.run(grace: grace)
     }
 
@@ -46,7 +51,7 @@ struct Supervisor {
         let child = rast_fork()
         if child < 0 { throw SystemError("fork", code: -child) }
         guard child == 0 else { return child }
-        rast_name_thread(name)
+        rast_name_thread(String(name.prefix { $0 != " " }))
         // ps(1) shows the memory of the arguments, where one follows the other.
         guard let start = CommandLine.unsafeArgv[0] else { return 0 }
         var length = 0
@@ -60,7 +65,8 @@ struct Supervisor {
 
     /// Waits for a signal or a message, and reports the signals. Returns the messages.
     private mutating func report() -> [RunnerLink.LinkMessage] {
-        waitForInput(on: [signals.descriptor, link.descriptor])
+        waitForInput(on: [signals.descriptor, link.descriptor, manager.descriptor])
+        manager.relayNotifications()
         let messages = link.receive()
         for signal in signals.take(exceptFrom: runner) { link.send(.received(signal), waits: true) }
         for message in messages where message == .flush { link.send(.flush, waits: true) }
@@ -109,6 +115,7 @@ struct Supervisor {
     /// Ends the processes that the killed runner has left to this one.
     private mutating func endJob(within grace: UInt64) -> Never {
         var ending = JobEnding(.all, killAt: bootNanoseconds() + grace)
+        ending.killNotice = "processes of the command have not ended in time: they get SIGKILL."
         while ending.step(&processes, terminates: true) == .underWay {
             waitForInput(on: [signals.descriptor], until: bootNanoseconds() + JobEnding.stepNanoseconds)
             _ = signals.take()

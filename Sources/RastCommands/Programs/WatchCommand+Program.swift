@@ -12,8 +12,11 @@ extension WatchCommand {
         try refuse("COMMAND", with: "--output", if: output != .text)
         var job = options
         job.furtherStopSignals = [SIGHUP]
+        job.isRepeated = true
         let settle = try timeOption("--settle", settle ?? "0s")
-        let (reader, client) = (KeyReader(prefix: selector, isExact: key != nil), try self.options.client())
+        let (reader, client) = (
+            KeyReader(prefix: selector, isExact: key != nil), try self.options.client(read)
+        )
         try CommandRunner.run(job, as: "watch-runner") { runner in
             let follower = try KeyFollower([reader], client: client, settle: settle, waker: runner.waker)
             var state = follower.first

@@ -23,13 +23,14 @@ struct ImportCommand: ParsableCommand {
             EXAMPLES:
               rast import .env --prefix app/env/
               rast import values.yaml --prefix app/
+              rast import application.yaml --document 2 --prefix prod/
               rast import config --prefix app/ --prune --dry-run --diff
               rast import backup.gz --select app/
               rast import --from-etcd http://10.0.0.9:2379
               rast import --from-etcd http://10.0.0.9:2379 --finish
 
             EXIT STATUS: 0 done, 1 invalid source, refused, or changes with --exit-code, 2 usage, \
-            3 no leader or unreachable.
+            3 no leader or unreachable, 4 changes with --detailed-exit-code.
             """)
 
     @Argument(help: .value("source", "A file, a folder, or - for standard input."), completion: .file())

@@ -1,4 +1,4 @@
-// Lists the versions of keys, reverts keys, and purges versions (http-api.md §2).
+// Lists the versions of keys, reverts keys, undoes revisions, and purges versions (http-api.md §2).
 internal import RastAPI
 internal import RastAccess
 internal import RastKeyValue
@@ -7,7 +7,7 @@ internal import RastWire
 
 extension RestAPI {
     /// Parses a revert, and checks its keys against the grants.
-    static func revertRequest(_ call: borrowing CallContext) throws(Refusal) -> RevertRequest {
+    private static func revertRequest(_ call: borrowing CallContext) throws(Refusal) -> RevertRequest {
         let text = call.body.copied
         let request = try RevertRequest(reading: text.span)
         guard !call.isFromPeer, let caller = call.caller else { return request }
@@ -17,10 +17,37 @@ extension RestAPI {
         return request
     }
 
+    /// Parses an undo. Only the store knows its keys, so the command has the grants.
+    private static func undo(_ call: borrowing CallContext) throws(Refusal) -> Undo {
+        let text = call.body.copied
+        let request = try UndoRequest(reading: text.span)
+        // A node without an id has no leader either, which is the better answer.
+        if let meant = request.cluster, call.service.cluster != 0, meant != call.service.cluster {
+            throw .wrongCluster("These revisions are those of another cluster. Nothing was changed.")
+        }
+        let token = call.caller?.token
+        if let token, token.writable.isEmpty {
+            throw .forbidden("The token \"\(token.name)\" may write no key. GET /token shows its grants.")
+        }
+        return Undo(request.revisions, by: token, isDryRun: request.isDryRun)
+    }
+
+    /// Of a revert or an undo.
+    static func isDryRun(_ call: borrowing CallContext) throws(Refusal) -> Bool {
+        guard call.request.route == .undo else { return try revertRequest(call).isDryRun }
+        let text = call.body.copied
+        return try UndoRequest(reading: text.span).isDryRun
+    }
+
     static func revert(_ call: borrowing CallContext) throws(Refusal) {
-        let request = try revertRequest(call)
-        if request.isDryRun { return call.ask(.read(.store, .current)) }
-        let command = AdminCommand.revert(request.range, to: request.point, call.idempotencyKey(call.body))
+        let command: AdminCommand
+        if call.request.route == .undo {
+            command = .undo(try undo(call), call.idempotencyKey(call.body))
+        } else {
+            let request = try revertRequest(call)
+            command = .revert(request.range, to: request.point, call.idempotencyKey(call.body))
+        }
+        if try isDryRun(call) { return call.ask(.read(.store, .current)) }
         call.write(.administer(command))
     }
 
@@ -32,10 +59,16 @@ extension RestAPI {
     /// Answers a dry run, or a request for versions. Each reads many records, so another thread does it.
     static func respondHistory(_ store: Store, _ staleness: Staleness?, _ call: borrowing CallContext) {
         let (key, listing) = (call.key.copied, call.request.listing)
-        let isRevert = call.request.action == .revert
-        let revert = isRevert ? try? revertRequest(call) : nil
+        let (revert, undo): (RevertRequest?, Undo?)
+        do throws(Refusal) {
+            revert = call.request.route == .revert ? try revertRequest(call) : nil
+            undo = call.request.route == .undo ? try Self.undo(call) : nil
+        } catch {
+            return call.refuse(error)
+        }
         let seconds = Int(call.host.clocks.wallClockMilliseconds / 1_000)
         call.respondInParts(.read, bytes: PartedText.partBytes) { writer in
+            if let undo { return .http(writer.parts(dryRunOf: undo, in: store)) }
             if let revert {
                 return .http(writer.parts(dryRunOf: revert, in: store, wallClockSeconds: seconds))
             }

@@ -51,6 +51,7 @@ extension RestAPI {
         case .leaseNotFound(let revision): respondLeaseNotFound(revision, call)
         case .status(var status):
             status.watchers = UInt64(call.currentCounts().watchers)
+            status.time = Timestamp.text(milliseconds: call.host.clocks.wallClockMilliseconds)
             call.respond { $0.append(status, to: &$1) }
         case .readiness(let checks):
             let probe = call.request.probe

@@ -35,6 +35,7 @@ enum RestAPI {
         if call.service.format < .pastRevisions, let format = requiredFormat(call) {
             return call.ask(.requireFormat(format))
         }
+        if call.service.format < .undo, call.request.route == .undo { return call.ask(.requireFormat(.undo)) }
         if call.service.format < .tokens,
             action == .changeTokens || action == .revert || action == .importKeys || action == .terraform
                 || call.request.isHistory && action.traits.contains(.forLeader)
@@ -80,9 +81,7 @@ enum RestAPI {
                 if inspector(call) != nil { throw error }
             }
         }
-        if call.request.action == .revert, try revertRequest(call).isDryRun {
-            return try revert(call)
-        }
+        if call.request.action == .revert, try isDryRun(call) { return try revert(call) }
         if call.request.action == .terraform { return try beginTerraform(call) }
         call.forward(to: leader, call.body, forwardingKind(of: call.request))
     }

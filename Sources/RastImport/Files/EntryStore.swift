@@ -5,12 +5,14 @@ internal import RastJSON
 /// The keys of a cluster. Its methods throw `ClientError` or ``EntryError``.
 public struct EntryStore {
     private var client: ClusterClient
-    /// The revision of the first transaction that ``apply(_:progress:)`` has written.
-    public private(set) var firstRevision: UInt64?
+    /// The revisions that ``apply(_:progress:)`` has written.
+    public private(set) var revisions: [UInt64] = []
 
     /// The limits of `POST /txn`, with space for the text around the operations.
     static let operationsMax = 1_000
     static let bytesMax = (4 << 20) - 16
+    /// Nodes store the response for an idempotency key up to this size.
+    private static let storedAnswerBytesMax = 64 << 10
 
     public init(_ client: ClusterClient) { self.client = client }
 
@@ -77,23 +79,33 @@ public struct EntryStore {
                 bytes += operation.count + 1
             }
             let batch = Array(rest.prefix(max(1, operations.count)))
-            let response = try client.send(operations.isEmpty ? first.put : Self.transaction(operations))
+            let isKeyed = batch.reduce(0) { $0 + $1.resultBytes } < Self.storedAnswerBytesMax
+            let request = operations.isEmpty ? first.put : Self.transaction(operations, isKeyed: isKeyed)
+            var response = try client.send(request)
+            // The node could not store the response, and has applied nothing.
+            if ["answer_too_large", "idempotency_full"].contains(response.problem?.code), !operations.isEmpty
+            {
+                response = try client.send(Self.transaction(operations))
+            }
             guard response.isSuccess else { throw Self.refusal(response, of: batch) }
-            guard let reached = JSONValue(response.body)?["revision"]?.number else {
+            guard let result = JSONValue(response.body), let reached = result["revision"]?.number else {
                 throw Self.malformed(response)
             }
             (rest, revision) = (rest.dropFirst(batch.count), reached)
-            firstRevision = firstRevision ?? reached
+            // If others have deleted the keys meanwhile, the revision is that of their last write.
+            let deletions = result.list("results").map { $0["delete"]?["deleted"]?.number }
+            if deletions.isEmpty || deletions.contains(where: { $0 != 0 }) { revisions.append(reached) }
             written += UInt64(batch.reduce(0) { $0 + $1.entry.value.count })
             progress(changes.count - rest.count, written)
         }
         return revision
     }
 
-    /// It has no idempotency key, which would limit the response to 64 KiB. A repetition stores the same
-    /// values.
-    private static func transaction(_ operations: [[UInt8]]) -> ClientRequest {
+    /// Without an idempotency key, a repetition stores the same values. But an undo then misses the first
+    /// attempt's revision.
+    private static func transaction(_ operations: [[UInt8]], isKeyed: Bool = false) -> ClientRequest {
         var request = ClientRequest(.post, path: "/txn")
+        if isKeyed { request.addIdempotencyKey() }
         request.attach(json: jsonObject(["then": jsonArray(operations)]))
         (request.isRepeatable, request.sendsTimeout) = (true, true)
         return request

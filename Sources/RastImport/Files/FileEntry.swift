@@ -4,12 +4,19 @@ internal import RastJSON
 
 /// A key with its value, from a file or from a cluster.
 public struct FileEntry: Equatable, Sendable {
+    enum TypeOrigin {
+        case source
+        /// The type follows from a file's name. Then it is no reason to write a key.
+        case fileName
+        /// It is a ``SettingType``. Nil then stands for a string.
+        case setting
+    }
+
     public var key: [UInt8]
     public var value: [UInt8]
     /// Nil if the source says nothing. An existing key then keeps its type.
     public var contentType: String?
-    /// Whether the type follows from a file's name. Then it is no reason to write a key.
-    public var isTypeInferred = false
+    var typeOrigin = TypeOrigin.source
     /// The remaining seconds.
     public var ttl: UInt64?
     public var lease: String?

@@ -28,6 +28,9 @@ public struct EntryChange: Sendable {
         return jsonObject(["put": put])
     }
 
+    /// About the size of its result in a response.
+    var resultBytes: Int { kind == .delete ? 32 : 80 + entry.key.count }
+
     /// The request for a value that fits into no transaction.
     var put: ClientRequest {
         var request = ClientRequest.write(.put, keyPath(entry.key))
@@ -46,6 +49,8 @@ public struct ImportPlan {
     /// Keys that are neither written nor pruned, because they belong to the holder of a lease.
     public private(set) var leasedKeys: [[UInt8]] = []
 
+    /// The highest --max-value-size.
+    package static let valueBytesMax = 64 << 20
     private static let keyBytesMax = 1_024
     /// An export can have such keys, which only etcd's clients can write.
     static let exportedKeyBytesMax = 4_096
@@ -57,6 +62,12 @@ public struct ImportPlan {
             guard (1...exportedKeyBytesMax).contains(entry.key.count) else {
                 throw EntryError(
                     "the key \(quoted(entry.key)) has \(entry.key.count) bytes, not 1 to \(keyBytesMax)",
+                    in: file, line: entry.line)
+            }
+            guard entry.value.count <= valueBytesMax else {
+                throw EntryError(
+                    "\(quoted(entry.key)) has \(entry.value.count) bytes, and no node takes a value of "
+                        + "over 64 MiB",
                     in: file, line: entry.line)
             }
             if let first = lines.updateValue(entry.line, forKey: entry.key) {
@@ -81,7 +92,14 @@ public struct ImportPlan {
         readsPruned: Bool = false, in store: inout EntryStore
     ) throws {
         leasedKeys = entries.filter { $0.lease != nil }.map(\.key)
-        let wanted = entries.filter { $0.lease == nil }.sorted { $0.key.lexicographicallyPrecedes($1.key) }
+        var wanted = entries.filter { $0.lease == nil }
+        // A new long key ends the import, so the other keys need not be read.
+        if let long = wanted.first(where: { $0.key.count > Self.keyBytesMax }),
+            try store.entries(of: [long.key]).isEmpty
+        {
+            wanted = [long]
+        }
+        wanted.sort { $0.key.lexicographicallyPrecedes($1.key) }
         let found = try store.entries(of: wanted.map(\.key)[...])
         let present = Dictionary(found.map { ($0.key, $0) }) { first, _ in first }
         for entry in wanted { try compare(entry, with: present[entry.key]) }
@@ -109,7 +127,8 @@ public struct ImportPlan {
     private mutating func compare(_ entry: FileEntry, with old: FileEntry?) throws(EntryError) {
         guard let old else { return changes.append(EntryChange(kind: .add, entry: entry)) }
         var new = entry
-        if new.isTypeInferred, let inferred = new.contentType, let present = old.contentType,
+        if new.typeOrigin == .setting { new.contentType = SettingType.contentType(for: new, replacing: old) }
+        if new.typeOrigin == .fileName, let inferred = new.contentType, let present = old.contentType,
             new.value == old.value || MediaType(present).isForm(of: MediaType(inferred))
         {
             new.contentType = nil

@@ -10,17 +10,19 @@ struct JSONEntryReader {
     }
 
     private let source: SourceText
+    private let text: [UInt8]
     private var documents: [Document] = []
     /// The offsets of all line feeds.
     private var lineEnds: [Int] = []
 
     init(_ source: SourceText) throws(EntryError) {
         self.source = source
+        text = try source.withoutComments()
         var start = 0
         var depth = 0
         var isInString = false
         var isEscaped = false
-        for (offset, byte) in source.bytes.enumerated() {
+        for (offset, byte) in text.enumerated() {
             if byte == 0x0A { lineEnds.append(offset) }
             if isInString {
                 isInString = isEscaped || byte != UInt8(ascii: "\"")
@@ -38,14 +40,14 @@ struct JSONEntryReader {
             default: continue
             }
         }
-        if source.bytes[start...].contains(where: { $0 > 0x20 }) { try parse(start..<source.bytes.count) }
+        if text[start...].contains(where: { $0 > 0x20 }) { try parse(start..<text.count) }
     }
 
     private mutating func parse(_ range: Range<Int>) throws(EntryError) {
-        let text = Array(source.bytes[range])
+        let text = Array(self.text[range])
         guard let value = JSONValue(text) else {
             // Blanks in the place of earlier documents keep the line and column of the error.
-            let blanks = source.bytes[..<range.lowerBound].map { $0 == 0x0A ? $0 : 0x20 }
+            let blanks = self.text[..<range.lowerBound].map { $0 == 0x0A ? $0 : 0x20 }
             let problem = JSONFile(blanks + text, name: source.name).syntaxError
             throw problem.map { EntryError($0) }
                 ?? source.error("this is not JSON", line: line(at: range.lowerBound))
@@ -78,7 +80,9 @@ struct JSONEntryReader {
             let wrong = documents.dropFirst().first ?? document
             throw source.error("one JSON object was expected", line: line(of: wrong.value, in: wrong))
         }
-        return SourceContents(try SettingsNode.entries(of: settings, in: source, refusesNull: true))
+        var contents = SourceContents([])
+        try SettingsNode.addEntries(of: settings, in: source, to: &contents)
+        return contents
     }
 
     private func format() throws(EntryError) -> TextFormat {

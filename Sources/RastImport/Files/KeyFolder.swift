@@ -7,6 +7,9 @@ internal import RastNetwork
 package struct KeyFolder {
     private let path: String
 
+    /// Only the files whose names begin with it are read.
+    package var selection: [UInt8] = []
+
     package init(path: String) { self.path = path }
 
     private static let slash = UInt8(ascii: "/")
@@ -112,6 +115,9 @@ package struct KeyFolder {
         below folder: [UInt8], ancestors: [[UInt8]], hidden: Bool?, into contents: inout SourceContents
     ) throws(EntryError) {
         for name in try names(in: folder).map({ folder + $0 }) {
+            guard name.starts(with: selection) || selection.starts(with: name + [Self.slash]) else {
+                continue
+            }
             let last = name.dropFirst(folder.count)
             if hidden != true && Self.isLeftover(last) || hidden == false && Self.isHidden(last) {
                 let isFolder = access(Self.terminated(location(of: name) + [Self.slash]), F_OK) == 0
@@ -134,6 +140,10 @@ package struct KeyFolder {
                 continue
             }
             guard status.st_mode & S_IFMT == S_IFREG else { throw failure(name, "this is no file or folder") }
+            guard status.st_size <= ImportPlan.valueBytesMax else {
+                throw failure(
+                    name, "it has \(status.st_size) bytes, and no node takes a value of over 64 MiB")
+            }
             let raw = open(file, O_RDONLY | O_CLOEXEC)
             guard raw >= 0 else { throw failure(name, code: errno) }
             defer { close(raw) }
@@ -144,7 +154,7 @@ package struct KeyFolder {
                 throw failure(name, error.reason)
             }
             let type = MediaType(ofFile: String(decoding: name, as: UTF8.self), content: entry.value)
-            (entry.contentType, entry.isTypeInferred) = (type?.description, true)
+            (entry.contentType, entry.typeOrigin) = (type?.description, .fileName)
             contents.entries.append(entry)
         }
     }

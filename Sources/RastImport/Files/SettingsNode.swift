@@ -1,4 +1,4 @@
-// Nested settings, as JSON and YAML have them, and their mapping to keys and back (files.md).
+// Nested settings, as JSON and YAML have them, and their mapping to keys (files.md).
 internal import RastBlockingClient
 internal import RastJSON
 
@@ -8,18 +8,20 @@ enum SettingsNode {
         let name: [UInt8]
         let value: SettingsNode
         var line = 0
+        /// Whether the name is a ``BareScalar``, such as `80` or `on`.
+        var isBare = false
     }
 
     case text([UInt8])
     /// A number, `true`, `false` or `null` in JSON's notation.
     case literal([UInt8])
+    case bare(BareScalar)
     case array([SettingsNode])
     case object([Setting])
 
     /// The limit of JSON's scanner. It applies to YAML too.
     static let depthMax = 64
-    private static let jsonType = "application/json"
-    private static let slash = UInt8(ascii: "/")
+    static let slash = UInt8(ascii: "/")
 
     /// `line` finds the line of an offset in the JSON text.
     init(_ value: JSONValue, line: (Int) -> Int = { _ in 0 }) {
@@ -53,6 +55,9 @@ enum SettingsNode {
         switch self {
         case .text(let bytes): return textString(bytes)
         case .literal(let bytes): return bytes
+        case .bare(let scalar):
+            return scalar.agreedValue
+                ?? (JSONValue(scalar.bytes) == nil ? textString(scalar.bytes) : scalar.bytes)
         case .array(let elements): return enclosed(elements.map { $0.json(indent: deeper) }, "[", "]")
         case .object(let settings):
             let colon = Array((indent == nil ? ":" : ": ").utf8)
@@ -61,16 +66,60 @@ enum SettingsNode {
         }
     }
 
-    // MARK: From settings to keys
+    /// The value of a node that is no list or object, as it was written.
+    var scalar: [UInt8]? {
+        switch self {
+        case .text(let bytes), .literal(let bytes): bytes
+        case .bare(let scalar): scalar.bytes
+        case .array, .object: nil
+        }
+    }
 
-    /// An entry for each value that is no object with members.
-    static func entries(
-        of settings: [Setting], below path: [UInt8] = [], in source: SourceText, refusesNull: Bool
-    ) throws(EntryError) -> [FileEntry] {
-        var entries: [FileEntry] = []
+    /// Nil for a node that becomes one key.
+    private var members: [Setting]? {
+        if case .object(let settings) = self, !settings.isEmpty { settings } else { nil }
+    }
+
+    var isString: Bool { if case .text = self { true } else { false } }
+
+    /// A scalar without quotes in YAML.
+    init(bare bytes: [UInt8]) {
+        self = BareScalar(bytes).map { $0.agreedValue == bytes ? .literal(bytes) : .bare($0) } ?? .text(bytes)
+    }
+
+    /// The positions of the names and scalars whose meaning JSON cannot hold, in their order, from 1.
+    var bareItems: [Int] {
+        var (found, count) = ([Int](), 0)
+        func add(isBare: Bool) {
+            count += 1
+            if isBare { found.append(count) }
+        }
+        func visit(_ node: SettingsNode) {
+            switch node {
+            case .text, .literal: add(isBare: false)
+            case .bare(let scalar): add(isBare: scalar.agreedValue == nil)
+            case .array(let elements): elements.forEach(visit)
+            case .object(let settings):
+                for setting in settings {
+                    add(isBare: setting.isBare)
+                    visit(setting.value)
+                }
+            }
+        }
+        visit(self)
+        return found
+    }
+
+    /// Adds an entry for each value that is no object with members. `path` has the settings around them.
+    static func addEntries(
+        of settings: [Setting], below path: [Setting] = [], in source: SourceText,
+        to contents: inout SourceContents
+    ) throws(EntryError) {
+        let folder = path.flatMap { $0.name + [slash] }
+        let leaves = Set(settings.filter { $0.value.members == nil }.map(\.name))
         var lines: [[UInt8]: Int] = [:]
         for setting in settings {
-            var entry = FileEntry(key: path + setting.name, value: [], line: setting.line)
+            var entry = FileEntry(key: folder + setting.name, value: [], line: setting.line)
             func refusal(_ problem: String) -> EntryError {
                 source.error("\(quoted(entry.key)) \(problem)", line: setting.line)
             }
@@ -79,77 +128,51 @@ enum SettingsNode {
             if let first = lines.updateValue(setting.line, forKey: setting.name) {
                 throw refusal("is given twice, first in line \(first)")
             }
-            switch setting.value {
-            case .object(let inner) where !inner.isEmpty:
-                entries += try self.entries(
-                    of: inner, below: entry.key + [slash], in: source, refusesNull: refusesNull)
-                continue
-            case .literal(let bytes) where refusesNull && bytes.elementsEqual("null".utf8):
-                throw refusal("is null: remove it, or write \"\"")
-            case .text(let bytes), .literal(let bytes): entry.value = bytes
-            case .array, .object:
-                (entry.value, entry.contentType, entry.isTypeInferred) = (
-                    setting.value.json(), jsonType, true
-                )
-            }
-            entries.append(entry)
-        }
-        return entries
-    }
-
-    // MARK: From keys to settings
-
-    /// The object from which ``entries(of:below:in:refusesNull:)`` gets these entries again.
-    ///
-    /// A name keeps its slashes where it cannot be nested: beside `a`, the key `a/b` has the name `a/b`.
-    init(nesting entries: [(name: ArraySlice<UInt8>, entry: FileEntry)], depth: Int = 1) {
-        let names = Set(entries.map(\.name))
-        var groups:
-            [(
-                name: ArraySlice<UInt8>, inner: [(name: ArraySlice<UInt8>, entry: FileEntry)],
-                leaf: FileEntry?
-            )] = []
-        var positions: [ArraySlice<UInt8>: Int] = [:]
-        for (name, entry) in entries {
-            let folder = name.prefix { $0 != Self.slash }
-            let rest = name.dropFirst(folder.count + 1)
-            guard !folder.isEmpty, !rest.isEmpty, !names.contains(folder), depth < Self.depthMax / 2 else {
-                groups.append((name, [], entry))
+            if let inner = setting.value.members {
+                try addEntries(of: inner, below: path + [setting], in: source, to: &contents)
                 continue
             }
-            let position = positions[folder] ?? groups.count
-            if position == groups.count { groups.append((folder, [], nil)) }
-            positions[folder] = position
-            groups[position].inner.append((rest, entry))
+            // An export cannot nest such a name, so its import must not change the key.
+            let levels = setting.name.split(separator: slash, maxSplits: 1, omittingEmptySubsequences: false)
+            let isFlat = levels.count == 2 && (levels.contains([]) || leaves.contains(Array(levels[0])))
+            var type = SettingType(of: path + [setting], marksLastName: !isFlat)
+            if type.contentType?.utf8.count ?? 0 > SettingType.bytesMax {
+                let problem =
+                    "has too many scalars such as `no` or `0755`, or names with a slash, so an export gives "
+                    + "them another meaning. Write true, false or decimal numbers, and quote texts"
+                contents.warnings.append(refusal(problem).description)
+                type.bareItems = []
+                if type.contentType?.utf8.count ?? 0 > SettingType.bytesMax {
+                    (type.slashes, type.bareNames) = ([], [])
+                }
+            }
+            entry.value = setting.value.scalar ?? setting.value.json()
+            (entry.contentType, entry.typeOrigin) = (type.contentType, .setting)
+            contents.entries.append(entry)
         }
-        self = .object(
-            groups.map { group in
-                let value =
-                    group.leaf.map { SettingsNode(valueOf: $0) }
-                    ?? SettingsNode(nesting: group.inner, depth: depth + 1)
-                return Setting(name: Array(group.name), value: value)
-            })
     }
+}
 
-    /// Values have no types, so they are strings. Only an array that an import has stored becomes one again.
-    private init(valueOf entry: FileEntry) {
-        self = .text(entry.value)
-        guard entry.contentType == Self.jsonType,
-            entry.value.first == UInt8(ascii: "[") || entry.value.elementsEqual("{}".utf8),
-            let node = JSONValue(entry.value).map({ SettingsNode($0) }), node.json() == entry.value,
-            node.isPortable(depth: Self.depthMax / 2)
-        else { return }
-        self = node
-    }
-
-    /// Whether it fits below nested names, and has no repeated name, which YAML forbids.
-    private func isPortable(depth: Int) -> Bool {
-        switch self {
-        case .text, .literal: true
-        case .array(let elements): depth > 0 && elements.allSatisfy { $0.isPortable(depth: depth - 1) }
-        case .object(let settings):
-            depth > 0 && Set(settings.map(\.name)).count == settings.count
-                && settings.allSatisfy { $0.value.isPortable(depth: depth - 1) }
+extension SettingType {
+    /// The type of the last setting of a path.
+    fileprivate init(of path: [SettingsNode.Setting], marksLastName: Bool) {
+        self.init()
+        var (slashCount, level) = (0, 0)
+        for setting in path.reversed() {
+            let inner = setting.name.count { $0 == SettingsNode.slash }
+            if level > 0 || marksLastName {
+                slashes += slashCount + 1..<slashCount + 1 + inner
+            } else {
+                level = inner
+            }
+            (slashCount, level) = (slashCount + inner + 1, level + 1)
+            if setting.isBare { bareNames.append(level) }
+        }
+        switch path.last?.value {
+        case nil, .text: break
+        case .bare: notation = .yaml
+        case .literal: notation = .json
+        case .some(let list): (notation, bareItems) = (.json, list.bareItems)
         }
     }
 }

@@ -30,6 +30,8 @@ public struct SourceContents {
 public struct SourceText {
     let name: String
     let bytes: [UInt8]
+    /// The YAML document to read, from 1; nil for the only one.
+    public var document: Int?
 
     /// The bytes that the variables or aliases of one file may stand for.
     static let expansionBytesMax = 16 << 20
@@ -58,7 +60,9 @@ public struct SourceText {
     /// - Returns: the entries.
     /// - Throws: the first error, with its line.
     public func contents(as format: TextFormat?) throws(EntryError) -> SourceContents {
-        guard let format else { return try FormatGuess(self).contents() }
+        guard let format = format ?? document.map({ _ in .yaml }) else {
+            return try FormatGuess(self).contents()
+        }
         try checkEncoding(allowsLatin1: format == .properties)
         var contents =
             switch format {

@@ -4,13 +4,28 @@ package import RastJSON
 /// A key whose value differs between two states. A value is nil where the key is absent.
 package struct ValueDifference {
     package let key: [UInt8]
-    let old: [UInt8]?
-    let new: [UInt8]?
+    private(set) var old: [UInt8]?
+    private(set) var new: [UInt8]?
 
     /// Nil if the values are equal.
     package init?(of key: [UInt8], from old: [UInt8]?, to new: [UInt8]?) {
         if old == new { return nil }
         (self.key, self.old, self.new) = (key, old, new)
+    }
+
+    /// By the rules of the dashboard's masks: the key or a line has the name of a secret, or the value has a
+    /// private key or a URL with a password.
+    package var looksSecret: Bool {
+        SecretText.isName(key[...]) || [old, new].contains { $0.map(SecretText.isIn) == true }
+    }
+
+    /// The same change, with texts that reveal no value.
+    package var masked: ValueDifference {
+        var copy = self
+        (copy.old, copy.new) = (
+            old.map { _ in Array("<old secret>".utf8) }, new.map { _ in Array("<new secret>".utf8) }
+        )
+        return copy
     }
 
     /// The differences between two states, in the order of the keys.

@@ -3,8 +3,8 @@ internal import CRastYAML
 internal import RastBlockingClient
 internal import RastJSON
 
-/// Reads one YAML document. An alias shares its anchor's node, so a file that exceeds a limit is refused
-/// before anything is expanded.
+/// Reads one of the documents of a YAML file. An alias shares its anchor's node, so a file that exceeds a
+/// limit is refused before anything is expanded.
 struct YAMLReader {
     private struct ParserEvent {
         let type: yaml_event_type_t
@@ -31,6 +31,9 @@ struct YAMLReader {
     private let parser: UnsafeMutablePointer<yaml_parser_t>
     private var anchors: [String: MeasuredNode] = [:]
     private var expansion = (values: 0, bytes: 0)
+    /// The names around the node that is being read.
+    private var path: [[UInt8]] = []
+    private var warnings: [String] = []
 
     /// The number of names and values that all aliases of a file may stand for.
     private static let aliasedValuesMax = 100_000
@@ -55,27 +58,61 @@ struct YAMLReader {
         defer { yaml_parser_delete(parser) }
         yaml_parser_set_input_string(parser, input, source.bytes.count)
         var reader = YAMLReader(source: source, parser: parser)
-        let settings = try reader.onlyDocument()
-        return SourceContents(try SettingsNode.entries(of: settings, in: source, refusesNull: false))
+        let settings =
+            if let number = source.document { try reader.document(number) } else { try reader.onlyDocument() }
+        var contents = SourceContents([])
+        try SettingsNode.addEntries(of: settings, in: source, to: &contents)
+        contents.warnings += reader.warnings
+        return contents
     }
 
+    /// Empty documents do not count here.
     private mutating func onlyDocument() throws(EntryError) -> [SettingsNode.Setting] {
-        var found: [SettingsNode.Setting]?
+        var (found, count): ([SettingsNode.Setting]?, Int) = (nil, 0)
         while case let event = try next(), event.type != YAML_STREAM_END_EVENT {
             guard event.type == YAML_DOCUMENT_START_EVENT else { continue }
+            count += 1
             let first = try next()
             if first.type == YAML_SCALAR_EVENT, first.scalar.isEmpty { continue }
             guard found == nil else {
                 throw source.error(
-                    "a second YAML document begins here: import each one from a file of its own",
-                    line: event.line)
+                    "a second YAML document begins here: choose one with --document N. This one is "
+                        + "--document \(count)", line: event.line)
             }
-            guard case .object(let settings) = try node(first, depth: 0).node else {
-                throw source.error("YAML with lines such as `name: value` was expected", line: first.line)
-            }
-            found = settings
+            found = try settings(first)
         }
         return found ?? []
+    }
+
+    /// The other documents need only be valid YAML.
+    private mutating func document(_ number: Int) throws(EntryError) -> [SettingsNode.Setting] {
+        var (found, count, depth): ([SettingsNode.Setting], Int, Int) = ([], 0, 0)
+        while case let event = try next(), event.type != YAML_STREAM_END_EVENT {
+            if [YAML_MAPPING_START_EVENT, YAML_SEQUENCE_START_EVENT].contains(event.type) { depth += 1 }
+            if [YAML_MAPPING_END_EVENT, YAML_SEQUENCE_END_EVENT].contains(event.type) { depth -= 1 }
+            guard depth <= SettingsNode.depthMax else { throw tooDeep(event) }
+            guard event.type == YAML_DOCUMENT_START_EVENT else { continue }
+            count += 1
+            guard count == number, case let first = try next(),
+                first.type != YAML_SCALAR_EVENT || !first.scalar.isEmpty
+            else { continue }
+            found = try settings(first)
+        }
+        guard count >= number else {
+            throw source.error("there is no --document \(number): the file has \(count)", line: 0)
+        }
+        return found
+    }
+
+    private mutating func settings(_ first: ParserEvent) throws(EntryError) -> [SettingsNode.Setting] {
+        guard case .object(let settings) = try node(first, depth: 0).node else {
+            throw source.error("YAML with lines such as `name: value` was expected", line: first.line)
+        }
+        return settings
+    }
+
+    private func tooDeep(_ event: ParserEvent) -> EntryError {
+        source.error("the YAML is nested deeper than \(SettingsNode.depthMax) levels", line: event.line)
     }
 
     private func next() throws(EntryError) -> ParserEvent {
@@ -125,11 +162,9 @@ struct YAMLReader {
 
     /// Reads the node that begins with this event, inside `depth` others.
     private mutating func node(_ event: ParserEvent, depth: Int) throws(EntryError) -> MeasuredNode {
-        func refusal(_ problem: String) -> EntryError { source.error(problem, line: event.line) }
-        var tooDeep: EntryError { refusal("the YAML is nested deeper than \(SettingsNode.depthMax) levels") }
         if event.type == YAML_ALIAS_EVENT {
             let aliased = try resolve(event)
-            guard depth + aliased.depth <= SettingsNode.depthMax else { throw tooDeep }
+            guard depth + aliased.depth <= SettingsNode.depthMax else { throw tooDeep(event) }
             return aliased
         }
         let tag = try standardTag(of: event)
@@ -139,10 +174,15 @@ struct YAMLReader {
         if event.type == YAML_SCALAR_EVENT {
             result = MeasuredNode(node: try scalar(event, tag: tag), bytes: event.scalar.count)
         } else {
-            guard depth < SettingsNode.depthMax else { throw tooDeep }
+            guard depth < SettingsNode.depthMax else { throw tooDeep(event) }
             result =
                 event.type == YAML_MAPPING_START_EVENT
                 ? try mapping(depth: depth) : try sequence(depth: depth)
+        }
+        if let tag, !result.node.means(tag: tag) {
+            let key = quoted(Array(path.joined(separator: [SettingsNode.slash])))
+            let problem = "\(key) loses its tag !!\(tag), so an export gives it another type"
+            warnings.append(source.error(problem, line: event.line).description)
         }
         if let anchor = event.anchor { anchors[anchor] = result }
         return result
@@ -186,17 +226,14 @@ struct YAMLReader {
             }
             return .text(bytes)
         }
-        guard event.isPlain, tag != "str" else { return .text(event.scalar) }
+        guard event.isPlain || tag != nil, tag != "str" else { return .text(event.scalar) }
         // YAML takes it for a letter, so an indentation or a name would become a part of this text.
         let word = event.scalar.prefix { $0 > 0x20 }
         if word.starts(with: Self.noBreakSpace) || word.contains(":".utf8 + Self.noBreakSpace) {
             throw source.error(
                 "this line has a no-break space (U+00A0): write a space, or quote the text", line: event.line)
         }
-        switch JSONValue(event.scalar)?.variant {
-        case .number, .boolean, .null: return .literal(event.scalar)
-        default: return .text(event.scalar)
-        }
+        return SettingsNode(bare: event.scalar)
     }
 
     private mutating func sequence(depth: Int) throws(EntryError) -> MeasuredNode {
@@ -228,7 +265,9 @@ struct YAMLReader {
             }
             let isMerge =
                 event.isPlain && event.tag != Self.tagPrefix + "str" && name.elementsEqual("<<".utf8)
+            path.append(name)
             var value = try node(try next(), depth: depth + 1)
+            path.removeLast()
             // Merged names are on the level of this mapping.
             if isMerge { value.depth -= 1 }
             result.count(key)
@@ -239,7 +278,9 @@ struct YAMLReader {
                 throw source.error(
                     "\(quoted(name)) is given twice, first in line \(first)", line: event.line)
             } else {
-                own.append(SettingsNode.Setting(name: name, value: value.node, line: event.line))
+                own.append(
+                    SettingsNode.Setting(
+                        name: name, value: value.node, line: event.line, isBare: !key.node.isString))
             }
         }
         // A mapping's own names win, and then those of earlier merges.
@@ -263,10 +304,14 @@ struct YAMLReader {
 }
 
 extension SettingsNode {
-    fileprivate var scalar: [UInt8]? {
-        switch self {
-        case .text(let bytes), .literal(let bytes): bytes
-        case .array, .object: nil
+    /// Whether it has the type of a standard tag without that tag.
+    fileprivate func means(tag: String) -> Bool {
+        switch tag {
+        case "set", "omap", "pairs": false
+        case "binary": !isText
+        case "float": !isString && scalar?.contains(UInt8(ascii: ".")) == true
+        case "int", "bool", "null", "timestamp": !isString
+        default: true
         }
     }
 
@@ -274,7 +319,7 @@ extension SettingsNode {
     fileprivate var isText: Bool {
         switch self {
         case .text(let bytes): isUTF8(bytes.span)
-        case .literal, .array: true
+        case .literal, .bare, .array: true
         case .object(let settings): settings.allSatisfy(\.value.isText)
         }
     }

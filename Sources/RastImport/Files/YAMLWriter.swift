@@ -1,4 +1,4 @@
-// Writes settings through libyaml's emitter, so that every YAML reader takes the values for strings.
+// Writes settings through libyaml's emitter, so that every YAML reader takes the texts for strings.
 internal import CRastYAML
 internal import RastJSON
 
@@ -6,9 +6,6 @@ final class YAMLWriter {
     /// The emitter points to itself, so it must not move.
     private let emitter = UnsafeMutablePointer<yaml_emitter_t>.allocate(capacity: 1)
     private var output: [UInt8] = []
-
-    /// YAML 1.1 reads these words, in some mixes of cases, as booleans or null.
-    private static let reservedWords: Set = ["y", "n", "yes", "no", "on", "off", "true", "false", "null"]
 
     deinit { emitter.deallocate() }
 
@@ -45,7 +42,9 @@ final class YAMLWriter {
 
     private func write(_ node: SettingsNode) throws(EntryError) {
         switch node {
-        case .literal(let bytes): try write(scalar: bytes, style: YAML_PLAIN_SCALAR_STYLE)
+        case .literal(let bytes):
+            try write(scalar: BareScalar.portable(bytes), style: YAML_PLAIN_SCALAR_STYLE)
+        case .bare(let scalar): try write(scalar: scalar.bytes, style: YAML_PLAIN_SCALAR_STYLE)
         case .text(let bytes) where isUTF8(bytes.span): try write(scalar: bytes, style: Self.style(of: bytes))
         case .text(let bytes):
             var encoded: [UInt8] = []
@@ -59,7 +58,8 @@ final class YAMLWriter {
         case .object(let settings):
             try emit { yaml_mapping_start_event_initialize($0, nil, nil, 1, YAML_BLOCK_MAPPING_STYLE) }
             for setting in settings {
-                try write(.text(setting.name))
+                let bare = setting.isBare ? BareScalar(setting.name) : nil
+                try write(bare.map(SettingsNode.bare) ?? .text(setting.name))
                 try write(setting.value)
             }
             try emit { yaml_mapping_end_event_initialize($0) }
@@ -85,8 +85,10 @@ final class YAMLWriter {
         let breaks: [Unicode.Scalar] = ["\u{85}", "\u{2028}", "\u{2029}"]
         if text.unicodeScalars.contains(where: breaks.contains) { return YAML_DOUBLE_QUOTED_SCALAR_STYLE }
         if bytes.contains(0x0A) { return YAML_LITERAL_SCALAR_STYLE }
+        // The import refuses a no-break space in some places outside of quotes.
         let isWord =
-            text.first.map { $0.isLetter || $0 == "/" } == true && !reservedWords.contains(text.lowercased())
+            text.first.map { $0.isLetter || $0 == "/" } == true && BareScalar(bytes) == nil
+            && !text.unicodeScalars.contains("\u{A0}")
         return isWord ? YAML_PLAIN_SCALAR_STYLE : YAML_DOUBLE_QUOTED_SCALAR_STYLE
     }
 }

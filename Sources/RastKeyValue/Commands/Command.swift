@@ -20,6 +20,7 @@ internal import RastJSON
 /// {"at":123456,"createToken":{"name":"ci","sha256":"…",…}}
 /// {"at":123456,"revokeToken":"ci"}
 /// {"at":123456,"revert":{"range":{"start":"a/","end":"a0"},"to":7}}
+/// {"at":123456,"undo":{"revisions":[7,9]}}
 /// {"at":123456,"forget":{"range":{"start":"a/","end":"a0"},"to":7}}
 /// {"at":123456,"import":{"after":9,"keys":[…]}}
 /// {"at":123456,"none":true}
@@ -34,7 +35,7 @@ public enum Command {
     /// each new kind there too.
     public enum Kind: CaseIterable, Sendable {
         case none, members, put, delete, deleteRange, transaction, grant, revoke, revokeWithin, expire,
-            settings, compact, expireReplies, createToken, revokeToken, revert, forget, importKeys
+            settings, compact, expireReplies, createToken, revokeToken, revert, undo, forget, importKeys
     }
 
     /// From the first membership of this format on, events keep the records that they replace. It also brings

@@ -3,9 +3,13 @@ internal import RastJSON
 
 extension CommandReader {
     mutating func readRange(_ bytes: Span<UInt8>) throws(MalformedCommand) -> KeyRange {
+        try expectObject(bytes)
+        return try readRangeMembers(bytes)
+    }
+
+    mutating func readRangeMembers(_ bytes: Span<UInt8>) throws(MalformedCommand) -> KeyRange {
         var start: [UInt8]?
         var end: [UInt8]?
-        try expectObject(bytes)
         while let name = try nextName(bytes) {
             if name.equals("start", in: bytes), start == nil {
                 start = try blob(bytes)

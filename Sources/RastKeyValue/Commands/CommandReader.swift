@@ -24,6 +24,7 @@ enum ParsedOperation {
     case createToken(AccessToken)
     case revokeToken([UInt8])
     indirect case revert(KeyRange, PastPoint)
+    indirect case undo(Undo)
     indirect case forget(KeyRange, PastPoint)
     indirect case importKeys(KeyImport)
 
@@ -31,7 +32,7 @@ enum ParsedOperation {
     var needsAuthor: Bool {
         switch self {
         case .put, .delete, .deleteRange, .transaction, .grant, .revoke, .compact, .createToken, .revokeToken,
-            .revert, .forget, .importKeys:
+            .revert, .undo, .forget, .importKeys:
             true
         case .none, .expire, .settings, .members, .expireReplies: false
         }
@@ -142,6 +143,7 @@ struct CommandReader {
         if name.equals("createToken", in: bytes) { return .createToken }
         if name.equals("revokeToken", in: bytes) { return .revokeToken }
         if name.equals("revert", in: bytes) { return .revert }
+        if name.equals("undo", in: bytes) { return .undo }
         if name.equals("forget", in: bytes) { return .forget }
         if name.equals("import", in: bytes) { return .importKeys }
         if name.equals("none", in: bytes) { return .none }
@@ -169,6 +171,7 @@ struct CommandReader {
         case .compact: return .compact(before: Revision(try number(bytes)))
         case .revokeToken: return .revokeToken(try blob(from: try next(bytes), bytes))
         case .importKeys: return .importKeys(try readImport(bytes))
+        case .undo: return .undo(try readUndo(bytes))
         case .revert, .forget:
             let (range, point) = try readPastRange(bytes)
             return kind == .revert ? .revert(range, point) : .forget(range, point)

@@ -53,7 +53,7 @@ extension Reply {
             out.append(",\"revision\":", revision.rawValue)
             out.append(literal: "}}")
         case .tooManyKeys, .leaseFull, .answerTooLarge, .replayed, .keyReused, .keysFull, .leaseForbidden,
-            .tokenRefused, .failed, .none, .malformed:
+            .tokenRefused, .undoRefused, .failed, .none, .malformed:
             preconditionFailure("a reply that is never stored")
         }
     }

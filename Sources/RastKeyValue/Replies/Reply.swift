@@ -28,7 +28,9 @@ public enum Reply: Equatable, Sendable {
     case leaseNotFound(at: Transaction.OperationPosition?)
     /// The lease was revoked, and its keys were deleted. `revision` is the store's revision after that.
     case revoked(lease: UInt64, deleted: Int, revision: Revision)
+    /// A revert or an undo took effect.
     indirect case reverted(RevertReply)
+    indirect case undoRefused(UndoRefusal)
     /// The lease has a key that the sender may not write, and nothing changed.
     case leaseForbidden
     case tokenRefused(TokenRefusal)

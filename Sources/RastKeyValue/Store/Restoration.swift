@@ -5,6 +5,8 @@ public struct Restoration: ~Copyable {
     private var store = Store()
     private var tree = TreeBuilder()
     private let keepsRecords: Bool
+    /// The keys that stay in the tree although records are not kept.
+    public var selection: KeyRange?
     /// The previous record, if records are not kept.
     private var last: Record?
     /// Nil if the store has never had a token.
@@ -117,6 +119,7 @@ public struct Restoration: ~Copyable {
             store.leases.updateIndexes(from: nil, to: record)
         } else {
             store.leases.count(expiry.lease, by: 1)
+            if selection?.contains(key) == true { _ = tree.append(record) }
         }
         if key.count > Command.shortKeyBytesMax { store.hasLongKeys = true }
         count += 1
@@ -294,6 +297,22 @@ extension Restoration {
                 || mark.withValue(Command.isValidKey) && !mark.value.lexicographicallyPrecedes(mark.key)
         else { return false }
         return store.versions.gaps[Int(cause.rawValue)].restore(mark)
+    }
+
+    /// Adds the next sizes, which follow the revision `after`. Returns false if the row is invalid here.
+    public mutating func add(sizes: [RevisionSizes.Size], after: Revision) -> Bool {
+        guard store.versions.summary != nil, store.versions.isIncremental, after <= store.revision else {
+            return false
+        }
+        if store.versions.sizes.last == .empty { store.versions.sizes.floor = after }
+        guard store.versions.sizes.last == after else { return false }
+        for size in sizes {
+            guard size.revision > store.versions.sizes.last, size.revision <= store.revision else {
+                return false
+            }
+            store.versions.sizes.append(size)
+        }
+        return true
     }
 
     /// The versions that were added last have left the newer half of the budget.

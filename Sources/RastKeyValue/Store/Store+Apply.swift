@@ -93,7 +93,10 @@ extension Store {
                 history.previousFloor = revision
             }
             if format >= Versions.perFolderFormat, !versions.isPerFolder { beginFolderVersions(at: at) }
-            if format >= Versions.incrementalFormat { versions.isIncremental = true }
+            if format >= Versions.incrementalFormat, !versions.isIncremental {
+                versions.isIncremental = true
+                if versions.summary != nil { versions.sizes.floor = revision }
+            }
             advance(to: at)
             return finish(.none, .none)
         case .compact(let first): return compact(before: first, at)
@@ -101,6 +104,7 @@ extension Store {
         case .createToken(let token): return create(token, at)
         case .revokeToken(let name): return revoke(token: name, at)
         case .revert(let range, let point): return revert(range, to: point, at)
+        case .undo(let request): return undo(request, at)
         case .forget(let range, let point): return forget(range, through: point, at)
         case .importKeys(let keyImport): return apply(keyImport, at)
         case .put(let put): return apply(put, command, at)

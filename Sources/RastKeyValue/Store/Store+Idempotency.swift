@@ -82,7 +82,7 @@ extension Reply {
             .revoked, .reverted:
             true
         case .tooManyKeys, .leaseFull, .answerTooLarge, .replayed, .keyReused, .keysFull, .leaseForbidden,
-            .tokenRefused, .failed, .none, .malformed:
+            .tokenRefused, .undoRefused, .failed, .none, .malformed:
             false
         }
     }

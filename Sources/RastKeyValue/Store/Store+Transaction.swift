@@ -123,6 +123,7 @@ extension Store {
         stateHash.mix(revision.rawValue)
         bytes += changeSet.bytes
         if changeSet.hasBinaryKey { hasNewerRecords = true }
+        versions.noteSize(of: changeSet)
         let moment = WriteMoment(revision, changeSet.stamp)
         for change in changeSet.changes {
             switch change {

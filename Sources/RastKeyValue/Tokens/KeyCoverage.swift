@@ -23,6 +23,15 @@ package struct KeyCoverage: Sendable {
         range(around: keys.start).map { Self.reaches($0.end, keys.end) } ?? false
     }
 
+    func intersection(_ other: KeyCoverage) -> KeyCoverage {
+        // Each common part begins where a range of one of them begins.
+        let parts = (ranges + other.ranges).map(\.start).compactMap { start -> KeyRange? in
+            guard let own = range(around: start), let its = other.range(around: start) else { return nil }
+            return KeyRange(start: start, end: Self.reaches(own.end, its.end) ? its.end : own.end)
+        }
+        return KeyCoverage(parts)
+    }
+
     private func range(around key: [UInt8]) -> KeyRange? {
         var (low, high) = (0, ranges.count)
         while low < high {

@@ -11,17 +11,23 @@ public struct RevertReply: Equatable, Sendable {
     public var skippedCount = 0
     /// The first ones of them.
     public var skippedKeys: [[UInt8]] = []
+    /// The first revisions that an undo has taken back.
+    public var undone: [ChangeStamp] = []
 
     static let keyBytesMax = 8 << 10
+    static let undoneMax = 10
 }
 
 /// The writes that make a range what it was.
 public struct RevertPlan: Sendable {
     public private(set) var restored: [Record] = []
     public private(set) var deleted: [Record] = []
-    public private(set) var reply: RevertReply
+    public internal(set) var reply: RevertReply
+    private var skippedBytes = 0
 
     public var count: Int { restored.count + deleted.count }
+
+    init(at revision: Revision) { reply = RevertReply(revision: revision) }
 
     /// `now` is the time in seconds since 1970 for a dry run, because a store has only that of its last
     /// entry.
@@ -37,28 +43,32 @@ public struct RevertPlan: Sendable {
         {
             throw .futureRevision
         }
-        reply = RevertReply(revision: store.revision)
-        var skippedBytes = 0
+        self.init(at: store.revision)
         for key in try store.changes(in: range, since: point) {
             let current = key.name.withKey { store.record($0) }
-            var isSkipped = store.isLock(current)
             switch key.past {
-            case _ where isSkipped: break
+            case _ where store.isLock(current), .expiring: skip(key.name)
             case .unknown:
                 let entries = key.name.withKey { store.versions.list(of: $0).entries }
                 guard store.isLock(current, withUnknownPast: entries) else { throw .compacted }
-                isSkipped = true
-            case .expiring: isSkipped = true
-            case .record(let past) where store.isLock(past): isSkipped = true
-            case .record(let past): if current?.hasContent(of: past) != true { restored.append(past) }
-            case .absent: if let current { deleted.append(current) }
+                skip(key.name)
+            case .record(let past) where store.isLock(past): skip(key.name)
+            case .record, .absent: give(current, key.past)
             }
-            guard isSkipped else { continue }
-            reply.skippedCount += 1
-            skippedBytes += key.name.withKey(Command.jsonCount) + 16
-            if skippedBytes <= RevertReply.keyBytesMax { reply.skippedKeys.append(key.name.key) }
         }
+    }
+
+    /// Adds the write that gives a key its past state, if that is known and differs.
+    mutating func give(_ current: Record?, _ past: PastState) {
+        if case .record(let past) = past, current?.hasContent(of: past) != true { restored.append(past) }
+        if past.isAbsent, let current { deleted.append(current) }
         (reply.restoredCount, reply.deletedCount) = (restored.count, deleted.count)
+    }
+
+    mutating func skip(_ name: Record) {
+        reply.skippedCount += 1
+        skippedBytes += name.withKey(Command.jsonCount) + 16
+        if skippedBytes <= RevertReply.keyBytesMax { reply.skippedKeys.append(name.key) }
     }
 }
 
@@ -97,7 +107,7 @@ extension Record {
 
 extension Store {
     /// Whether a revert leaves a key alone that is or was this record.
-    fileprivate func isLock(_ record: Record?) -> Bool {
+    func isLock(_ record: Record?) -> Bool {
         record.map { $0.expiry != .none || versions.isPerFolder && $0.isTerraformLock } ?? false
     }
 
@@ -151,6 +161,10 @@ extension Store {
         guard plan.count <= Transaction.rangeChangesMax else {
             return finish(.refused, .tooManyKeys(count: plan.count, at: nil))
         }
+        return carryOut(plan)
+    }
+
+    mutating func carryOut(_ plan: RevertPlan) -> Reply {
         var changeSet = makeChangeSet(now: clusterTime)
         exchangeTrees(with: &changeSet)
         for record in plan.restored { changeSet.restore(record) }
@@ -181,7 +195,7 @@ extension Store {
 }
 
 extension StoreGrowth {
-    /// A revert. It restores only records that the versions or the events have.
+    /// A revert or an undo. It restores only records that the versions or the events have.
     public init(revertIn store: borrowing Store, idempotencyKey: IdempotencyKey?) {
         self.init(idempotencyKey: idempotencyKey)
         bytes = 1 + 2 * (store.versions.bytes + store.history.memoryBytes)
@@ -236,15 +250,13 @@ extension CommandReader {
         return (range, .time(milliseconds: Int(number)))
     }
 
-    /// Reads a stored reply: `[revision,restored,deleted,skipped,[keys]]`.
+    /// Reads a stored reply: `[revision,restored,deleted,skipped,[keys]]`. An undo has further elements.
     mutating func readRevertReply(_ bytes: Span<UInt8>) throws(MalformedCommand) -> RevertReply {
         guard try next(bytes) == .arrayStart else { throw MalformedCommand() }
-        let reply = RevertReply(
+        return RevertReply(
             revision: Revision(try number(bytes)), restoredCount: Int(try number(bytes)),
             deletedCount: Int(try number(bytes)), skippedCount: Int(try number(bytes)),
-            skippedKeys: try readPrefixes(bytes))
-        guard try next(bytes) == .arrayEnd else { throw MalformedCommand() }
-        return reply
+            skippedKeys: try readPrefixes(bytes), undone: try readOrigins(bytes))
     }
 }
 
@@ -252,6 +264,12 @@ extension RevertReply {
     func append(to out: inout [UInt8]) {
         out += "{\"reverted\":[\(revision),\(restoredCount),\(deletedCount),\(skippedCount),[".utf8
         out.append(separated: skippedKeys) { Command.append(bytes: $0, to: &$1) }
-        out.append(literal: "]]}")
+        out.append(literal: "]")
+        for origin in undone {
+            out += ",[\(origin.revision),\(origin.seconds),".utf8
+            Command.append(bytes: origin.writer, to: &out)
+            out.append(literal: "]")
+        }
+        out.append(literal: "]}")
     }
 }

@@ -49,6 +49,7 @@ public struct Versions: Sendable {
     var ended = VanishedKeys()
     /// By the raw value of their cause.
     var gaps = GapCause.allCases.map { _ in VersionGaps() }
+    public internal(set) var sizes = RevisionSizes()
     /// Set only while an entry is applied.
     var hasNewGaps = false
     /// A record for each key with a list. Its version is the list's slot.

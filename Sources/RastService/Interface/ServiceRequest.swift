@@ -84,6 +84,7 @@ public enum AdminCommand: Sendable {
     case createToken(AccessToken)
     case revokeToken(name: [UInt8])
     indirect case revert(KeyRange, to: PastPoint, IdempotencyKey?)
+    indirect case undo(Undo, IdempotencyKey?)
     indirect case forget(KeyRange)
     indirect case importKeys(KeyImport)
 
@@ -96,6 +97,7 @@ public enum AdminCommand: Sendable {
         case .revokeToken(let name): Command.appendRevoke(token: name, at: time, to: &out)
         case .revert(let range, let point, let key):
             Command.appendRevert(range, to: point, idempotencyKey: key, at: time, to: &out)
+        case .undo(let undo, let key): Command.append(undo, idempotencyKey: key, at: time, to: &out)
         case .forget(let range): Command.appendForget(range, at: time, to: &out)
         case .importKeys(let keys): Command.append(keys, at: time, to: &out)
         }

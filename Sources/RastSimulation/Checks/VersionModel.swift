@@ -5,14 +5,14 @@ internal import RastKeyValue
 /// All changes of a few keys, and the time of each revision. It uses neither kept versions nor events.
 struct VersionModel {
     /// A nil record stands for a removal. `writer` is the name of the token.
-    private typealias Change = (revision: Revision, record: Record?, writer: String?)
+    typealias Change = (revision: Revision, record: Record?, writer: String?)
 
     static let prefix = "~undo/"
     static let keys = ["a/0", "a/1", "a/2", "b/0", "b/ttl"].map { prefix + $0 }
     /// Only this key ever has a TTL.
     static let expiringKey = prefix + "b/ttl"
     private static let keyBytes = keys.map { Array($0.utf8) }
-    private static let versionsMax = 10
+    static let versionsMax = 10
 
     /// In the order of ``keys``, each oldest first.
     private var changes = [[Change]](repeating: [], count: keys.count)
@@ -24,6 +24,10 @@ struct VersionModel {
     private var timesKeptSince = Revision.empty
     /// The last revision before format 5.
     private var perFolderSince = Revision.largest
+    /// The same for format 6.
+    private(set) var undoableSince = Revision.largest
+    /// The revision of the last import.
+    private(set) var importedAt = Revision.empty
     /// By revision, from format 5 on: the oldest state that the events still had at its end.
     private var eventsAfter: [Revision: Revision] = [:]
     private var lastCompaction: UInt64 = 0
@@ -49,6 +53,7 @@ struct VersionModel {
             epoch = clock.number("epoch")
         }
         if store.versions.isPerFolder, !before.versions.isPerFolder { perFolderSince = before.revision }
+        if store.versions.isIncremental, !before.versions.isIncremental { undoableSince = before.revision }
         if store.versions.isPerFolder { eventsAfter[store.revision] = store.oldestReadable }
         problem = times.follow(entry, newEpoch: epoch, from: before, to: store) ?? problem
         if store.versions.displacedCount > before.versions.displacedCount {
@@ -66,7 +71,8 @@ struct VersionModel {
             if case .deleted = reply { followPurge(command, at: store.revision) }
             return
         }
-        if !store.versions.isPerFolder, Self.isImport(command) { keptSince = max(keptSince, store.revision) }
+        if Self.isImport(command) { importedAt = store.revision }
+        if !store.versions.isPerFolder { keptSince = max(keptSince, importedAt) }
         for (index, key) in Self.keyBytes.enumerated() {
             let record = store.record(key.span)
             guard record?.revision != changes[index].last?.record?.revision else { continue }
@@ -160,16 +166,16 @@ struct VersionModel {
 
     // States -----------------------------------------------------------------------------------------------
 
-    private func changes(of key: String) -> [Change] {
+    func changes(of key: String) -> [Change] {
         Self.keys.firstIndex(of: key).map { changes[$0] } ?? []
     }
 
-    private func record(of key: String, at revision: Revision) -> Record? {
+    func record(of key: String, at revision: Revision) -> Record? {
         changes(of: key).last { $0.revision <= revision }?.record
     }
 
     /// No state of the key from this revision on may be missing. Losses of other keys do not count.
-    private func keptSince(of key: String) -> Revision {
+    func keptSince(of key: String) -> Revision {
         let displaced = Self.keys.firstIndex(of: key).map { displacedAt[$0] } ?? .empty
         return max(keptSince, displaced, purges.last { key.hasPrefix($0.prefix) }?.revision ?? .empty)
     }
@@ -300,7 +306,7 @@ struct VersionModel {
 }
 
 extension Record {
-    fileprivate var hasExpiry: Bool { expiry != KeyExpiry.none }
+    var hasExpiry: Bool { expiry != KeyExpiry.none }
 }
 
 extension Store {
@@ -333,6 +339,9 @@ extension Store {
         forEach(in: .all, addTime)
         history.forEach(after: .end(of: history.floor)) { addTime($0.record) }
         versions.forEachList(in: .all) { add($0.entries, isOlder: $0.isOlder, isCondemned: $0.isCondemned) }
+        for size in versions.sizes.all {
+            hash = mix(mix(hash, size.revision.rawValue), UInt64(size.keyCount))
+        }
         _ = add(versions.vanishedMarks + versions.gapMarks, isOlder: false)
         return hash
     }

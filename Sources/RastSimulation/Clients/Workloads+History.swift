@@ -1,4 +1,4 @@
-// The history workload: lists of versions, reads of the past, reverts and purges (rule 40).
+// The history workload: lists of versions, reads of the past, reverts, undos and purges (rule 40).
 internal import RaftCore
 internal import RastKeyValue
 
@@ -18,6 +18,7 @@ struct HistoryRequest {
         case delete, listVersions, purge
         case read(at: NamedPoint)
         case revert(to: NamedPoint, isDryRun: Bool)
+        case undo([Revision], isDryRun: Bool)
     }
 
     let action: Action
@@ -39,13 +40,17 @@ struct HistoryRequest {
             let point = if case .time = past.point { "\"\(past.text)\"" } else { past.text }
             let keys = #""\#(isPrefix ? "prefix" : "key")":"\#(target)""#
             return ("POST /revert?", #"{\#(keys),"to":\#(point),"dryRun":\#(isDryRun)}"#)
+        case .undo(let revisions, let isDryRun):
+            return ("POST /undo?", #"{"revisions":\#(revisions.map(\.rawValue)),"dryRun":\#(isDryRun)}"#)
         }
     }
 
     init(_ action: Action, _ target: String) { (self.action, self.target) = (action, target) }
 
     /// Draws a client's next request. No point lies beyond the revision `latest`.
-    init(for client: WorkloadClient, latest: Revision) {
+    ///
+    /// `undoable` has the recent revisions of the model's keys, by all writers.
+    init(for client: WorkloadClient, latest: Revision, undoable: [Revision]) {
         let key = VersionModel.keys[client.random.index(VersionModel.keys.count)]
         let prefix = VersionModel.prefix + ["", "a/", "a/", "b/"][client.random.index(4)]
         let target = client.random.happens(600_000) ? prefix : key
@@ -60,6 +65,11 @@ struct HistoryRequest {
         case ..<90: self.init(.delete, prefix)
         case ..<120: self.init(.listVersions, key)
         case ..<155: self.init(.read(at: past), target)
+        case ..<175 where !undoable.isEmpty:
+            let revisions = (0...client.random.index(3)).map { _ in
+                undoable[undoable.count - 1 - client.random.index(1 + client.random.index(undoable.count))]
+            }
+            self.init(.undo(revisions, isDryRun: client.random.happens(200_000)), prefix)
         case ..<198: self.init(.revert(to: past, isDryRun: client.random.happens(300_000)), target)
         case _: self.init(.purge, target)
         }
@@ -121,6 +131,13 @@ extension Workloads {
             try versions.check(revert: body, of: target, to: past.point, isDryRun: isDryRun)
             // The next request may revert this revert.
             if isChange { client.knownPoint = NamedPoint(Revision(body.revision().rawValue - 1)) }
+        case (.undo(let revisions, let isDryRun), nil):
+            let isChange = !isDryRun && (body.number("restored") != 0 || body.number("deleted") != 0)
+            try checkOrder(of: body.revision(), seenBy: client, isChange: isChange)
+            try versions.check(undo: body, of: revisions, isChange: isChange, isDryRun: isDryRun)
+        case (.undo(let revisions, _), "changed_since"):
+            try versions.check(conflicts: body["conflicts"].elements, of: revisions)
+        case (.undo(let revisions, _), "compacted"): try versions.checkRefusal(ofUndo: revisions)
         case _: throw Violation("workload: \(request) is answered with \(response.status) \(response.text)")
         }
     }

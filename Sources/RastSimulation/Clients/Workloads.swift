@@ -78,7 +78,9 @@ final class Workloads: RequestOwner {
         case .leases: break
         case .lists: return nextListRequest(client)
         case .contestedLeases: return nextContestedRequest(client)
-        case .history: return .history(HistoryRequest(for: client, latest: highestReceived))
+        case .history:
+            let undoable = oracle.model.versions.undoableRevisions(through: highestReceived)
+            return .history(HistoryRequest(for: client, latest: highestReceived, undoable: undoable))
         case .imports: return .importKey(SimulatedImport(latest: highestReceived, &client.random))
         case .localReads:
             if draw < 30 { return .putWithTTL(ttlMilliseconds: client.random.draw(1_000...3_000)) }
@@ -141,8 +143,9 @@ final class Workloads: RequestOwner {
         case .history(let request):
             let (line, body) = request.text(value: "\(client.index)/\(client.requestNumber)")
             switch request.action {
-            case .put, .delete, .revert(_, isDryRun: false): return write(line, body)
-            case .listVersions, .read, .revert: return read(line, body)
+            case .put, .delete, .revert(_, isDryRun: false), .undo(_, isDryRun: false):
+                return write(line, body)
+            case .listVersions, .read, .revert, .undo: return read(line, body)
             case .purge: return network.request(line + options, as: network.admin)
             }
         case .add(let from, let to, let money): return write("POST /txn?", addition(from, to, money))

@@ -282,6 +282,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case versionsLostInSnapshot
     /// A revert leaves the keys that were created since (rule 40).
     case revertKeepsNewKeys
+    /// An undo overwrites keys that have changed since (rule 40).
+    case undoIgnoresLaterWrites
     /// A key counts as absent where its versions are lost (rule 40).
     case lostVersionsTakenForAbsent
     /// The times of writes follow a new leader whose clock is a little behind (rule 40).

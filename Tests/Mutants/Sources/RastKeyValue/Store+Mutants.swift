@@ -8,6 +8,7 @@ public enum StoreMutants {
     nonisolated(unsafe) public static var revokedWriteApplied = false
     nonisolated(unsafe) public static var versionsLostInSnapshot = false
     nonisolated(unsafe) public static var revertKeepsNewKeys = false
+    nonisolated(unsafe) public static var undoIgnoresLaterWrites = false
     nonisolated(unsafe) public static var lostVersionsTakenForAbsent = false
     nonisolated(unsafe) public static var timesGoBack = false
     nonisolated(unsafe) public static var compactionHidesVersions = false

@@ -1,0 +1,77 @@
+// Writes the responses to POST /undo (http-api.md §2).
+internal import RastJSON
+public import RastKeyValue
+
+extension ResponseWriter {
+    /// The response to a dry run: that of the undo, with the keys that it would change.
+    public func parts(dryRunOf undo: Undo, in store: Store) -> HTTPParts {
+        do throws(UndoRefusal) {
+            let plan = try RevertPlan(undo, in: store.afterEviction)
+            return HTTPParts { append(plan.reply, plan: plan, to: &$0) }
+        } catch {
+            return HTTPParts { append(error, storeRevision: store.revision, to: &$0) }
+        }
+    }
+
+    func append(_ refusal: UndoRefusal, storeRevision: Revision, to out: inout [UInt8]) -> Int {
+        appendProblem(Refusal(refusal), storeRevision: storeRevision, to: &out) { json in
+            guard case .changed(let writes, let count) = refusal else { return }
+            json.field("conflictCount", count)
+            json.objects("conflicts", writes) { json, write in
+                json.field("key", String(decoding: write.key, as: UTF8.self))
+                write.origin.write(to: &json)
+            }
+        }
+    }
+}
+
+extension Refusal {
+    fileprivate init(_ refusal: UndoRefusal) {
+        let revert = "A revert of its folder to the revision before it may still work."
+        switch refusal {
+        case .futureRevision: self.init(revertFailure: .futureRevision)
+        case .forbidden:
+            self = .forbidden(
+                "The token may not write all keys of that change, or for a dry run not read them. "
+                    + "GET /token shows its grants.")
+        case .changed(let writes, let count):
+            let first = writes.first.map {
+                "The key \"\(String(decoding: $0.key, as: UTF8.self))\" has changed since: \($0.origin.text)."
+            }
+            let others =
+                count > 1 ? " So \(count == 2 ? "has 1 other key" : "have \(count - 1) others")." : ""
+            self.init(409, .changedSince, "\(first ?? "")\(others) Nothing was changed.")
+        case .unknown(let revision):
+            self.init(
+                410, .compacted,
+                "The keys of revision \(revision) and their values before it are not all known. They have "
+                    + "changed more than 10 times since, have lost their versions, or had a TTL or lease. "
+                    + "Nothing was changed. \(revert)")
+        case .tooManyScans(let revision):
+            self.init(
+                422, .tooManyKeys,
+                "Revision \(revision) is older than the watch history, and the store has too many keys to "
+                    + "search for it. Nothing was changed. \(revert)")
+        case .tooManyKeys(let count):
+            self.init(
+                422, .tooManyKeys,
+                "An undo changes at most \(Transaction.rangeChangesMax) keys, and this one would change "
+                    + "\(count). Undo fewer revisions at a time. Nothing was changed.")
+        }
+    }
+}
+
+extension ChangeStamp {
+    private var time: String? { seconds > 0 ? "\(Timestamp(seconds: Int(seconds)))" : nil }
+    private var name: String? { writer.isEmpty ? nil : String(decoding: writer, as: UTF8.self) }
+
+    fileprivate var text: String {
+        "revision \(revision)\(name.map { " by \($0)" } ?? "")\(time.map { ", of \($0)" } ?? "")"
+    }
+
+    func write(to json: inout JSONWriter) {
+        json.field("revision", revision.rawValue)
+        json.field("time", time)
+        json.field("by", name)
+    }
+}

@@ -1,0 +1,92 @@
+// Reads the file of an import in chunks, and keeps only the selected keys of a backup or an export.
+internal import Glibc
+internal import RastBlockingClient
+internal import RastImport
+internal import RastJSON
+internal import RastKeyValue
+internal import RastProgram
+internal import RastSnapshot
+
+final class SourceFile {
+    private let name: String
+    private let descriptor: Int32
+    /// Not yet consumed. It is empty only at the end of the file.
+    private var chunk: [UInt8] = []
+
+    private static let chunkBytes = 256 << 10
+
+    /// `-` is standard input.
+    init(_ path: String, named name: String) throws(StartFailure) {
+        self.name = name
+        descriptor = path == "-" ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC)
+        try readChunk()
+    }
+
+    deinit { if descriptor > STDIN_FILENO { close(descriptor) } }
+
+    var isCompressed: Bool { chunk.starts(with: [0x1F, 0x8B]) }
+
+    private func readChunk() throws(StartFailure) {
+        func failure() -> StartFailure {
+            StartFailure("Cannot read \(name): \(String(cString: strerror(errno))).")
+        }
+        if descriptor < 0 { throw failure() }
+        chunk = [UInt8](repeating: 0, count: Self.chunkBytes)
+        var count = 0
+        while count < Self.chunkBytes {
+            let read = chunk.withUnsafeMutableBytes {
+                Glibc.read(descriptor, $0.baseAddress?.advanced(by: count), Self.chunkBytes - count)
+            }
+            if read == 0 { break }
+            if read < 0, errno != EINTR { throw failure() }
+            count += max(read, 0)
+        }
+        chunk.removeLast(Self.chunkBytes - count)
+    }
+
+    /// After a short chunk, a terminal would wait for a second end of its input.
+    private func advance() throws(StartFailure) {
+        if chunk.count < Self.chunkBytes { chunk = [] } else { try readChunk() }
+    }
+
+    /// Lines of an export that are outside the prefix may be empty.
+    func text(selecting prefix: [UInt8]) throws -> SourceText {
+        var lines = LineSelection(prefix: prefix)
+        // No text in UTF-8 or UTF-16 has these bytes, so the first chunk is enough for the error.
+        let isBinary = chunk.prefix(4_096).contains([0, 0, 0, 0])
+        while !chunk.isEmpty {
+            lines.append(chunk[...])
+            if isBinary { break }
+            try advance()
+        }
+        return try SourceText(lines.text, name: name)
+    }
+
+    func backupEntries(below prefix: [UInt8]) throws -> [FileEntry] {
+        let store: Store
+        do {
+            var decoder = BackupDecoder(selecting: prefix)
+            while !chunk.isEmpty {
+                let bytes = chunk
+                try decoder.feed(bytes.span)
+                try advance()
+            }
+            store = try decoder.finish().store
+        } catch let error as BackupError {
+            throw EntryError("\(name) is not a complete backup: it is \(error).")
+        }
+        var entries: [FileEntry] = []
+        store.forEach(in: KeyRange(prefix: prefix)) { record in
+            var entry = FileEntry(key: record.key, value: record.value)
+            var type: [UInt8] = []
+            record.withContentType { type.append(bytes: $0) }
+            entry.contentType =
+                type.isEmpty ? MediaType.unspecified.description : String(decoding: type, as: UTF8.self)
+            entry.ttl = record.expiry.end?.seconds(from: store.clusterTime)
+            entry.lease = record.lease == 0 ? nil : "\(record.lease)"
+            entries.append(entry)
+            return true
+        }
+        return entries
+    }
+}

@@ -1,0 +1,33 @@
+// Reads the clock that gives writes their times (history.md).
+internal import RastBlockingClient
+internal import RastKeyValue
+internal import RastNetwork
+
+extension ClusterClient {
+    /// The time since 1970 by the leader's clock.
+    ///
+    /// If this client cannot reach the leader, the node that answers stands in for it. Nodes up to 0.4.0 do
+    /// not show their clocks, so this machine's does.
+    mutating func leaderMilliseconds() throws(ClientError) -> UInt64 {
+        let request = ClientRequest(.get, path: "/status")
+        let response = try send(request)
+        var (status, readAt) = (JSONValue(response.body), bootNanoseconds())
+        if let leader = status?["cluster"]?["leader"], leader["id"]?.number != status?["node"]?["id"]?.number,
+            let url = leader["url"]?.string,
+            let nodes = try? Endpoint.list(url, credentials: response.endpoint.credentials),
+            nodes.allSatisfy({ $0.isSecure || !response.endpoint.isSecure })
+        {
+            var direct = ClusterClient(nodes, timeoutNanoseconds: min(timeoutNanoseconds, 1_000_000_000))
+            if let own = (try? direct.send(request)).flatMap({ JSONValue($0.body) }),
+                own["cluster"]?["id"]?.bytes == status?["cluster"]?["id"]?.bytes
+            {
+                (status, readAt) = (own, bootNanoseconds())
+            }
+        }
+        guard let text = status?["node"]?["time"]?.string, let time = Timestamp(text) else {
+            return wallClockMilliseconds()
+        }
+        return UInt64(time.seconds * 1_000 + (Timestamp.millisecond(in: text) ?? 0))
+            + (bootNanoseconds() - readAt) / 1_000_000
+    }
+}

@@ -1,0 +1,46 @@
+// The two keys in which the instances of `rast exec --one-at-a-time` record their trials (programs.md).
+internal import RastBlockingClient
+
+/// The keys lie in the lock's queue, so the grant for the lock covers them. They have no lease, so they
+/// outlast an instance and its machine.
+struct RolloutRecords {
+    enum RecordName: String {
+        /// Written before a start with new values. It goes once the command has stayed up.
+        case trial
+        /// The last keys that a command has failed with. It goes once one has stayed up with others.
+        case failed
+    }
+
+    var client: ClusterClient
+    let lock: String
+
+    mutating func read(_ name: RecordName) throws -> RestartTrial? {
+        RestartTrial(try send(.read(path(of: name)), orStatus: 404))
+    }
+
+    mutating func write(_ name: RecordName, _ trial: RestartTrial) throws {
+        var request = ClientRequest.write(.put, path(of: name))
+        request.attach(json: trial.json)
+        _ = try send(request)
+    }
+
+    mutating func remove(_ name: RecordName, if isOver: (RestartTrial) -> Bool) throws {
+        guard let found = try read(name), isOver(found), let revision = found.revision else { return }
+        var request = ClientRequest.write(.delete, path(of: name))
+        WriteCondition.revision(revision).apply(to: &request)
+        _ = try send(request, orStatus: 412)
+    }
+
+    private func path(of name: RecordName) -> [UInt8] {
+        keyPath(LockCommand.keys(of: lock).queue + name.rawValue.utf8)
+    }
+
+    private mutating func send(_ request: ClientRequest, orStatus status: Int? = nil) throws -> ClientResponse
+    {
+        let response = try client.send(request)
+        guard response.isSuccess || response.status == status else {
+            throw LockError.refused(response, lock: lock)
+        }
+        return response
+    }
+}

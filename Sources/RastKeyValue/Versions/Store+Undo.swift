@@ -1,0 +1,187 @@
+// Finds the writes that take back some revisions, in the events or else in the kept versions (rule 40).
+
+/// The change of one key at one revision.
+private struct KeyChange {
+    /// The record that was put, or any record of the key with the moment of its removal.
+    let name: Record
+    let before: PastState
+    let after: PastState
+
+    var isBetweenKeptStates: Bool { before.isKept && after.isKept }
+}
+
+extension PastState {
+    fileprivate init(_ record: Record?) {
+        switch record?.mark {
+        case nil: self = record.map { $0.expiry == .none ? .record($0) : .expiring } ?? .absent
+        case .deleted, .expired: self = .absent
+        case .expiring: self = .expiring
+        case .lost: self = .unknown
+        }
+    }
+
+    fileprivate var isKept: Bool { if case .record = self { true } else { isAbsent } }
+}
+
+extension RevertPlan {
+    private static let namedWritesMax = 10
+
+    /// The writes that give the keys of some revisions their states before these.
+    public init(_ undo: Undo, in store: Store) throws(UndoRefusal) {
+        guard undo.revisions.last ?? .empty <= store.revision else { throw .futureRevision }
+        let found = try store.changes(at: undo.revisions)
+        var keys: [(key: [UInt8], first: KeyChange, last: KeyChange)] = []
+        var positions: [[UInt8]: Int] = [:]
+        for change in found.joined() {
+            let key = change.name.key
+            if let position = positions[key] {
+                keys[position].last = change
+            } else {
+                positions[key] = keys.count
+                keys.append((key, change, change))
+            }
+        }
+        keys.sort { $0.first.name.precedes($1.first.name) }
+        guard keys.allSatisfy({ undo.allowed?.contains($0.key) != false }) else { throw .forbidden }
+        self.init(at: store.revision)
+        var since: [(key: [UInt8], revision: Revision)] = []
+        for (key, first, last) in keys {
+            if store.isLock(first.before) || store.isLock(last.after) {
+                skip(first.name)
+                continue
+            }
+            since.append((key, first.name.revision))
+            give(store.record(key.span), first.before)
+        }
+        let later = store.lastWrites(after: since, besides: undo.revisions)
+        guard later.isEmpty else {
+            let first = since.lazy.compactMap { key, _ in
+                later[key].map { UndoRefusal.LaterWrite(key: key, origin: ChangeStamp($0, store.writers)) }
+            }
+            throw .changed(Array(first.prefix(Self.namedWritesMax)), count: later.count)
+        }
+        for (revision, changes) in zip(undo.revisions, found) where !store.areAll(changes, of: revision) {
+            throw .unknown(revision)
+        }
+        guard count <= Transaction.rangeChangesMax else { throw .tooManyKeys(count) }
+        reply.undone = found.prefix(RevertReply.undoneMax).map {
+            ChangeStamp($0[0].name.moment, store.writers)
+        }
+    }
+}
+
+extension Store {
+    /// Beyond the events, an undo visits each key and each list of versions.
+    private static let undoScansMax = 2_000_000
+
+    mutating func undo(_ undo: Undo, _ at: ClusterTime) -> Reply {
+        guard revision < .largest else { return malformed() }
+        advance(to: at)
+        let isBeyondEvents = undo.revisions.first ?? revision <= oldestReadable
+        effort += (history.count + (isBeyondEvents ? tree.count + versions.slots.count : 0)) / 8
+        do throws(UndoRefusal) {
+            return carryOut(try RevertPlan(undo, in: self))
+        } catch {
+            return finish(.refused, .undoRefused(error))
+        }
+    }
+
+    fileprivate func isLock(_ state: PastState) -> Bool {
+        switch state {
+        case .record(let record): isLock(record)
+        case .expiring: true
+        case .absent, .unknown: false
+        }
+    }
+
+    /// The known changes of each of these ascending revisions.
+    fileprivate func changes(at revisions: [Revision]) throws(UndoRefusal) -> [[KeyChange]] {
+        var found = [[KeyChange]](repeating: [], count: revisions.count)
+        let older = revisions.prefix { $0 <= oldestReadable }
+        if !older.isEmpty { found[older.indices] = try keptChanges(at: Array(older))[...] }
+        for index in older.count..<revisions.count {
+            history.forEach(after: .end(of: Revision(revisions[index].rawValue - 1))) { event in
+                guard event.revision == revisions[index] else { return false }
+                let after = PastState(event.kind == .put ? event.record : nil)
+                found[index].append(
+                    KeyChange(name: event.record, before: PastState(event.previous), after: after))
+                return true
+            }
+        }
+        return found
+    }
+
+    private func keptChanges(at revisions: [Revision]) throws(UndoRefusal) -> [[KeyChange]] {
+        let (first, last) = (revisions[0], revisions[revisions.count - 1])
+        // Imported keys have the revisions of their source, which mean other changes here.
+        guard versions.isIncremental, let start = versions.summary?.start.revision,
+            first > max(start, versions.sizes.floor, versions.lastImport)
+        else { throw .unknown(first) }
+        guard tree.count + versions.slots.count <= Self.undoScansMax else { throw .tooManyScans(first) }
+        let places = Dictionary(uniqueKeysWithValues: zip(revisions, revisions.indices))
+        var found = [[KeyChange]](repeating: [], count: revisions.count)
+        func place(of record: Record) -> Int? {
+            record.revision < first || record.revision > last ? nil : places[record.revision]
+        }
+        func add(_ record: Record, after previous: Record?, at place: Int) {
+            // The mark of a key that has got a TTL stands for the same write.
+            guard record.mark != .lost, previous?.mark != .expiring || previous?.revision != record.revision
+            else { return }
+            let known = previous.map(PastState.init).flatMap { $0.isAbsent ? nil : $0 }
+            let before = record.version == 1 ? .absent : known ?? .unknown
+            found[place].append(KeyChange(name: record, before: before, after: PastState(record)))
+        }
+        versions.forEachList(in: .all) { list in
+            for (index, entry) in list.entries.enumerated() {
+                guard let place = place(of: entry) else { continue }
+                add(entry, after: index > 0 ? list.entries[index - 1] : nil, at: place)
+            }
+            return true
+        }
+        tree.forEach(in: .all) { record in
+            if let place = place(of: record) {
+                add(record, after: record.withKey { versions.list(of: $0) }.entries.last, at: place)
+            }
+            return true
+        }
+        return found
+    }
+
+    /// Whether these are all changes of a revision that an undo needs, with the states before them.
+    fileprivate func areAll(_ changes: [KeyChange], of revision: Revision) -> Bool {
+        if revision > oldestReadable { return !changes.isEmpty }
+        let isEachKnown = changes.allSatisfy {
+            if case .unknown = $0.before { isLock($0.after) } else { true }
+        }
+        let keptCount = changes.count(where: \.isBetweenKeptStates)
+        return !changes.isEmpty && isEachKnown && keptCount >= versions.sizes.keyCount(of: revision) ?? 0
+    }
+
+    /// The last write of each key after its revision in `since`, without those of the ascending `revisions`.
+    fileprivate func lastWrites(
+        after since: [(key: [UInt8], revision: Revision)], besides revisions: [Revision]
+    ) -> [[UInt8]: WriteMoment] {
+        guard let first = revisions.first else { return [:] }
+        let undone = Set(revisions)
+        let starts = Dictionary(uniqueKeysWithValues: since.map { ($0.key, $0.revision) })
+        var writes: [[UInt8]: WriteMoment] = [:]
+        func note(_ record: Record, of key: [UInt8]) {
+            guard let known = writes[key]?.revision ?? starts[key], record.revision > known,
+                !undone.contains(record.revision)
+            else { return }
+            writes[key] = record.moment
+        }
+        // A key loses its oldest versions first, so a list that has a revision has all later ones.
+        for (key, revision) in since where revision < history.floor {
+            for entry in versions.list(of: key.span).entries where entry.mark != .lost {
+                note(entry, of: key)
+            }
+            if let current = record(key.span) { note(current, of: key) }
+        }
+        history.forEach(after: .end(of: first)) { event in
+            note(event.record, of: event.record.key)
+            return true
+        }
+        return writes
+    }
+}

@@ -1,0 +1,76 @@
+// Checks that an undo changes only the keys of its revisions, and refuses only with a cause (rule 40).
+internal import RastKeyValue
+
+extension VersionModel {
+    /// The last revisions of format 6 that have changed these keys, oldest first. They change no others.
+    func undoableRevisions(through latest: Revision) -> [Revision] {
+        let revisions = Self.keys.flatMap { key in
+            // An expiry can end the keys of other workloads too.
+            changes(of: key).suffix(Self.versionsMax + 2).filter {
+                key != Self.expiringKey || $0.record != nil
+            }
+        }
+        return Set(revisions.map(\.revision)).filter { $0 > undoableSince && $0 <= latest }.sorted()
+    }
+
+    /// The key's state before the revisions, and the first of them. Nil if an undo leaves the key alone.
+    private func past(of key: String, before revisions: [Revision]) -> (record: Record?, first: Revision)? {
+        let own = changes(of: key).filter { revisions.contains($0.revision) }
+        guard let first = own.first?.revision, own.last?.record?.hasExpiry != true else { return nil }
+        let old = record(of: key, at: Revision(first.rawValue - 1))
+        return old?.hasExpiry == true ? nil : (old, first)
+    }
+
+    func check(
+        undo body: JSONMembers, of revisions: [Revision], isChange: Bool, isDryRun: Bool
+    ) throws(Violation) {
+        let after = body.revision()
+        let before = isChange ? Revision(after.rawValue - 1) : after
+        for key in Self.keys {
+            func wrong(_ text: String) -> Violation {
+                Violation("undo: \(revisions) are taken back after revision \(before), and \(key) \(text)")
+            }
+            let (current, new) = (record(of: key, at: before), record(of: key, at: after))
+            guard let (old, first) = past(of: key, before: revisions) else {
+                if new?.revision != current?.revision { throw wrong("changes without cause") }
+                continue
+            }
+            let later = changes(of: key).filter {
+                $0.revision > first && $0.revision <= before && !revisions.contains($0.revision)
+            }
+            // Beyond the events, a key that came and went with a TTL leaves no trace.
+            let isTraceless = current == nil && later.allSatisfy { $0.record?.hasExpiry != false }
+            guard later.isEmpty || key == Self.expiringKey && isTraceless else {
+                throw wrong("had changed at \(later.map(\.revision))")
+            }
+            let isNamed = (body["restoredKeys"].texts + body["deletedKeys"].texts).contains(key)
+            guard isDryRun ? isNamed == (old?.value != current?.value) : new?.value == old?.value else {
+                throw wrong("does not get its earlier value")
+            }
+        }
+    }
+
+    /// Each named write has happened, to a key of the revisions, after them and by the named token.
+    func check(conflicts: [JSONMembers], of revisions: [Revision]) throws(Violation) {
+        let areTrue = conflicts.allSatisfy { conflict in
+            let (all, later) = (changes(of: conflict.text("key") ?? ""), conflict.revision())
+            return all.contains { revisions.contains($0.revision) && $0.revision < later }
+                && all.contains { $0.revision == later && $0.writer == conflict.text("by") }
+                && !revisions.contains(later)
+        }
+        guard areTrue, !conflicts.isEmpty else {
+            throw Violation("undo: \(revisions) are refused for a write that is no conflict")
+        }
+    }
+
+    /// Only losses of the revisions' own keys excuse a refusal.
+    func checkRefusal(ofUndo revisions: [Revision]) throws(Violation) {
+        let isKept = Self.keys.allSatisfy { key in
+            let all = changes(of: key)
+            guard let first = all.firstIndex(where: { revisions.contains($0.revision) }) else { return true }
+            return key != Self.expiringKey && all.count - first < Self.versionsMax
+                && all[first].revision > max(keptSince(of: key), importedAt)
+        }
+        if isKept { throw Violation("undo: the changes of \(revisions) are missing") }
+    }
+}

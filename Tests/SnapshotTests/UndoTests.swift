@@ -1,0 +1,99 @@
+// Undos of several writers against a model, within the events and beyond them, and across snapshots.
+import RastKeyValue
+import Testing
+
+@Suite("Undo")
+struct UndoTests {
+    private static let keys = (0..<8).map { "f\($0 % 2)/\($0)" }
+
+    private static func undo(_ revisions: [Revision], in model: inout Modelled) -> Reply {
+        model.apply { Command.append(Undo(revisions), at: $0, to: &$1) }
+    }
+
+    /// The revisions that have written a key, oldest first.
+    private static func writes(of key: [UInt8], in model: Modelled) -> [Revision] {
+        (2...model.store.revision.rawValue).map(Revision.init).filter {
+            model.states[$0]?[key]?.revision != model.states[Revision($0.rawValue - 1)]?[key]?.revision
+        }
+    }
+
+    @Test(
+        "an undo changes only the keys of its revisions, and refuses only after a later write of one",
+        arguments: [1, 7, 10_000], 1...2 as ClosedRange<UInt64>)
+    func randomWriters(events: Int, seed: UInt64) throws {
+        var (model, random) = (Modelled(events: events, budget: 1 << 20), SplitMix64(seed: seed))
+        var (undone, refused) = (0, 0)
+        for step in 0..<250 {
+            let some = Self.keys.shuffled(using: &random).prefix(.random(in: 1...3, using: &random))
+            switch step < 5 ? 0 : Int.random(in: 0..<10, using: &random) {
+            case 0..<4: model.put(Array(some), "\(Int.random(in: 0..<3, using: &random))")
+            case 4: model.delete(prefix: step % 3 == 0 ? "f0/" : some[0])
+            case 5: model.put("busy", "\(step)")
+            case _:
+                let (latest, reach) = (model.store.revision.rawValue, UInt64(step % 7 == 0 ? 60 : 3))
+                let revisions = (0...step % 3).map { _ in
+                    Revision(.random(in: latest - min(latest - 2, reach)...latest, using: &random))
+                }
+                if try check(revisions, in: &model) { undone += 1 } else { refused += 1 }
+            }
+            if step % 50 == 49 { try model.reload() }
+        }
+        #expect(undone > 20)
+        #expect(refused > 20)
+    }
+
+    /// Returns whether the undo took effect.
+    private func check(_ revisions: [Revision], in model: inout Modelled) throws -> Bool {
+        let before = try #require(model.states[model.store.revision])
+        var (expected, conflicts, hasLostVersions) = (before.mapValues(\.value), Set<[UInt8]>(), false)
+        for key in (Self.keys + ["busy"]).map({ Array($0.utf8) }) {
+            let since = Self.writes(of: key, in: model).drop { !revisions.contains($0) }
+            guard let first = since.first else { continue }
+            expected[key] = model.states[Revision(first.rawValue - 1)]?[key]?.value
+            if !since.allSatisfy(revisions.contains) { conflicts.insert(key) }
+            if since.count >= 10 { hasLostVersions = true }
+        }
+        let reply = Self.undo(revisions, in: &model)
+        let after = try #require(model.states[model.store.revision])
+        switch reply {
+        case .reverted:
+            #expect(conflicts.isEmpty)
+            #expect(after.mapValues(\.value) == expected)
+            #expect(after.allSatisfy { before[$0]?.value != $1.value || before[$0] == $1 })
+            return true
+        case .undoRefused(.changed(let writes, _)): #expect(conflicts.isSuperset(of: writes.map(\.key)))
+        case .undoRefused(.unknown): #expect(hasLostVersions)
+        default: Issue.record("\(revisions): \(reply)")
+        }
+        #expect(after == before)
+        return false
+    }
+
+    @Test("a key that has lost its versions prevents the undo of its own changes, and of no others")
+    func lostVersions() throws {
+        var model = Modelled(events: 1, budget: 1 << 20)
+        model.put(["busy", "quiet"], "1")
+        model.put(["a", "b"], "1")
+        for count in 0..<20 { model.put("busy", "\(count)") }
+        try model.reload()
+        #expect(Self.undo([Revision(2)], in: &model) == .undoRefused(.unknown(Revision(2))))
+        _ = Self.undo([Revision(3)], in: &model)
+        #expect(model.store.count == 2)
+    }
+
+    @Test("locks are left alone, and a later lock is a conflict", arguments: [1, 10_000])
+    func locks(events: Int) {
+        var model = Modelled(events: events, budget: 1 << 20)
+        model.put(["a", "b"], "1")
+        model.put("b", "2", .ttl(milliseconds: 60_000))
+        model.put("other", "1")
+        guard case .undoRefused(.changed(let writes, 1)) = Self.undo([Revision(2)], in: &model),
+            case .reverted(let result) = Self.undo([Revision(2), Revision(3)], in: &model)
+        else {
+            Issue.record("the lock is no conflict, or prevents the undo")
+            return
+        }
+        #expect(writes.map(\.origin.revision) == [Revision(3)])
+        #expect([result.deletedCount, result.skippedCount] == [1, 1])
+    }
+}

@@ -37,28 +37,6 @@ public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvert
     @inlinable public static var recordedLogEnd: Self { Self(4) }
     /// The command that removes the expired responses of idempotency keys.
     @inlinable public static var replyExpiry: Self { Self(4) }
-    /// Heartbeats report a commit that stalls, and state hashes cover the history and the stored responses.
-    package static var healthReports: Self { Self(4) }
-    /// The cluster's tokens, the authors of commands, and the protection of members.
-    package static var tokens: Self { Self(4) }
-    /// Writes have times, and keys keep their last versions.
-    package static var versions: Self { Self(4) }
-    /// Keys of more than 1,024 bytes.
-    package static var longKeys: Self { Self(4) }
-    /// Versions name their writers, outlast compactions, and are kept for each folder on its own.
-    package static var folderVersions: Self { Self(5) }
-    /// A leader that reads this format announces each commit at once, whichever format is active.
-    package static var announcedCommits: Self { Self(5) }
-    /// An acknowledgement of entries tells whether the follower has watchers or local reads.
-    package static var reportedReaders: Self { Self(5) }
-    /// A node's report has its priority as leader, and its limit for the store.
-    package static var leaderPriorities: Self { Self(6) }
-    /// A node that reads this format takes several chunks at a time, whichever format is active.
-    package static var pipelinedChunks: Self { Self(6) }
-    /// Forwarded requests have numbers, and their entries name them.
-    package static var writeOrigins: Self { Self(6) }
-    /// The command that takes back single revisions.
-    package static var undo: Self { Self(6) }
     /// The newest format that this program reads and writes.
     @inlinable public static var newest: Self { Self(6) }
 }

@@ -1,6 +1,7 @@
 // State hashes at regular log indexes, which members compare.
 internal import RaftCore
 internal import RastKeyValue
+internal import RastWire
 
 /// The state hashes after the last 64 entries whose index is a multiple of `interval` (rule 25).
 struct StateHashCheckpoints: Sendable {

@@ -160,10 +160,3 @@ public struct NodeReport: Hashable, Sendable {
         return out
     }
 }
-
-extension FormatVersion {
-    /// Reports have ``NodeReport/alarms`` and ``NodeReport/restoredLogEnd``.
-    package static var alarmReports: Self { Self(5) }
-    /// Reports have ``MemberAlarms/leaderUnreachable``.
-    package static var pathAlarms: Self { Self(6) }
-}

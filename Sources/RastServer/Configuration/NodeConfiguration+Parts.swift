@@ -20,7 +20,7 @@ extension NodeConfiguration {
         settings.heldFormat = heldFormat
         settings.heartbeat = heartbeat
         settings.electionTimeout = electionTimeout
-        settings.leaderPriority = leaderPriority ?? settings.leaderPriority
+        settings.leaderPriority = leaderPriority
         settings.snapshotBytes = snapshotBytes ?? settings.snapshotBytes
         settings.snapshotEntries = snapshotEntries.map(UInt64.init) ?? settings.snapshotEntries
         settings.growsSnapshotBytes = snapshotBytes == nil

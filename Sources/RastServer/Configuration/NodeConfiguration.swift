@@ -26,8 +26,7 @@ public struct NodeConfiguration: Sendable {
     var joinedMembers: ReportedMembers?
     /// No newer format is activated.
     public var heldFormat: FormatVersion?
-    /// `--leader-priority`.
-    public var leaderPriority: Int?
+    public var leaderPriority = LeadershipReport.defaultPriority
     public var data: String
     /// A label for people. It is not stored, and nodes do not compare it.
     public var clusterName: String?

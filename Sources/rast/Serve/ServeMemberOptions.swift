@@ -23,8 +23,8 @@ struct ServeMemberOptions: ParsableArguments {
     var holdFormat: UInt64?
     @Option(
         help: .value(
-            "number", "0 to 100, by default 1. A leader hands over to a healthy voter with a higher one."))
-    var leaderPriority: Int?
+            "number", "0 to 100. A leader hands over to a healthy voter with a higher one."))
+    var leaderPriority = LeadershipReport.defaultPriority
 
     /// `hasID`: whether `--id` is given.
     func apply(to configuration: inout RastServer.NodeConfiguration, hasID: Bool) throws(UsageError) {
@@ -33,7 +33,7 @@ struct ServeMemberOptions: ParsableArguments {
         }
         if holdFormat == 0 { throw UsageError("--hold-format expects a format, from 1 on.") }
         configuration.heldFormat = holdFormat.map { FormatVersion($0) }
-        if let leaderPriority, !LeadershipReport.priorities.contains(leaderPriority) {
+        if !LeadershipReport.priorities.contains(leaderPriority) {
             throw UsageError("--leader-priority expects a number from 0 to 100, not \(leaderPriority).")
         }
         configuration.leaderPriority = leaderPriority

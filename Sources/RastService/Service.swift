@@ -65,6 +65,8 @@ public struct Service: ~Copyable {
         replies = Array(repeating: [], count: settings.frontendCount)
         diskSpace = DiskSpaceRecord(usage: usage)
         meters = ServiceMeters(startedAt: now)
+        // A start from a copy of the directory may repeat an incarnation, but must not repeat its requests.
+        forwards.lastNumber = now.nanoseconds & (1 << 44 - 1)
         self.journal.start(format: self.replica.logFormat, into: &operations)
     }
 

@@ -90,7 +90,9 @@ struct FileImport: ParsableArguments {
             options.nameCluster(before: "pruning")
         }
         defer {
-            if prune || plan.changes.count > 1, var client = try? options.client() {
+            if store.mayLackRevisions {
+                printError("no undo is known, as a transaction was sent twice. See `rast history`.")
+            } else if prune || plan.changes.count > 1, var client = try? options.client() {
                 UndoLine.print(for: store.revisions, options, with: &client)
             }
         }

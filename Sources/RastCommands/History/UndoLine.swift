@@ -31,8 +31,10 @@ struct UndoLine {
         if let cluster = status?["cluster"], case let format = cluster["format"]?["active"]?.number ?? 1,
             format < 6
         {
+            let words = ["rast", "revert", "--to", "\(first - 1)"] + options.words
             let revert =
-                " `rast revert --to \(first - 1)` gives a key or folder its state before this change."
+                " With a key or folder, `\(words.map(KeySelection.pasted).joined(separator: " "))` "
+                + "takes back this change and all later ones."
             return printError("this cannot be undone: \(oldCluster)\(format < 4 ? "" : revert)")
         }
         let id = status?["cluster"]?["id"]?.string.map { String($0.prefix(16)) }

@@ -67,7 +67,13 @@ extension Frontend {
 
     private mutating func deliver(_ reply: ServiceReply) {
         // The client may have left meanwhile.
-        guard let id = calls.isOpen(reply.ticket) ? reply.ticket : peerConnection(of: reply) else { return }
+        guard let id = calls.isOpen(reply.ticket) ? reply.ticket : peerConnection(of: reply) else {
+            // The service has noted this write, and takes its repetition for one that has been executed.
+            if case .forwardedRequest(let request, let number, let source?) = reply.result {
+                execute(request, for: PeerRequestID(call: reply.ticket, number: number, source: source))
+            }
+            return
+        }
         switch reply.result {
         case .peerResponse(let body, let number):
             respond(to: PeerRequestID(call: id, number: number), body, contentType: "application/json")

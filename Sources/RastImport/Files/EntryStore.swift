@@ -7,6 +7,8 @@ public struct EntryStore {
     private var client: ClusterClient
     /// The revisions that ``apply(_:progress:)`` has written.
     public private(set) var revisions: [UInt64] = []
+    /// A transaction may have been applied twice, and ``revisions`` has only its second revision.
+    public private(set) var mayLackRevisions = false
 
     /// The limits of `POST /txn`, with space for the text around the operations.
     static let operationsMax = 1_000
@@ -82,11 +84,13 @@ public struct EntryStore {
             let isKeyed = batch.reduce(0) { $0 + $1.resultBytes } < Self.storedAnswerBytesMax
             let request = operations.isEmpty ? first.put : Self.transaction(operations, isKeyed: isKeyed)
             var response = try client.send(request)
+            var isAppliedOnce = isKeyed || operations.isEmpty
             // The node could not store the response, and has applied nothing.
             if ["answer_too_large", "idempotency_full"].contains(response.problem?.code), !operations.isEmpty
             {
-                response = try client.send(Self.transaction(operations))
+                (response, isAppliedOnce) = (try client.send(Self.transaction(operations)), false)
             }
+            if !isAppliedOnce, client.hasRepeatedWrite { mayLackRevisions = true }
             guard response.isSuccess else { throw Self.refusal(response, of: batch) }
             guard let result = JSONValue(response.body), let reached = result["revision"]?.number else {
                 throw Self.malformed(response)

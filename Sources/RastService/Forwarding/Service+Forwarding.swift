@@ -104,6 +104,8 @@ extension Service {
 
     private mutating func applied(_ entry: ForwardedEntries.Applied) {
         guard let pending = forwards[entry.number], pending.isTraceable else { return }
+        // The call expects the result of the grant first, which a snapshot may have hidden.
+        if pending.kind == .writeAfterGrant, pending.mayBeMissed { return }
         replied(entry.reply, revision: entry.revision, to: pending.ticket)
         if case .granted = entry.reply, pending.kind == .writeAfterGrant { return }
         forwards.remove(entry.number)

@@ -53,7 +53,7 @@ struct ForwardedWriteTests {
     @Test(
         "the follower's own log gives the result",
         arguments: [
-            ("POST /kv/n?add=7&redirect=no", "", #""value":"7""#),
+            ("POST /kv/n?add=7&redirect=no", "", #""value":7"#),
             (
                 "POST /txn?redirect=no", #"{"then":[{"put":{"key":"a","value":"x"}},{"get":{"key":"a"}}]}"#,
                 #""x""#

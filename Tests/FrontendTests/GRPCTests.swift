@@ -192,7 +192,9 @@ struct GRPCTests {
             #expect(stream.grpcStatus == 14 && stream["grpc-message"] == "etcdserver: no leader")
         }
         let stream = lonely.call("Watch/Watch")
-        #expect(try lonely.send([.createWatch("a")], on: stream).count == 1)
+        #expect(try lonely.send([.createWatch("a", startRevision: 1)], on: stream).count == 1)
+        // A node without data cannot know where a watch from now on begins.
+        #expect(try lonely.send([.createWatch("a")], on: stream).isEmpty)
     }
 
     @Test("a stream that needs a leader outlasts three election timeouts without one")

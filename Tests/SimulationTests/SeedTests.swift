@@ -16,7 +16,7 @@ struct SeedTests {
     @Test("runs of one minute pass all checks, and contain every kind of fault")
     func seeds() async {
         // The further ones have the rarest faults. `rast simulate --seed N` counts those of a seed.
-        let seeds: [UInt64] = Array(1...120) + [166, 279, 284]
+        let seeds: [UInt64] = Array(1...120) + [166, 219, 279, 284]
         let reports = await withTaskGroup(of: SimulationReport.self) { group in
             for seed in seeds { group.addTask { SimulationPlan.mixed(seed: seed).run(isTraced: false) } }
             return await group.reduce(into: []) { $0.append($1) }

@@ -137,9 +137,10 @@ final class LeaderForwarder {
         guard request.action.traits.contains(.held), calls[id].message.surplus >= 0 else { return false }
         switch failure.cause {
         case .noLeader(let noLeader):
-            guard noLeader.reason == .election || noLeader.reason == .notLeading, noLeader.hasQuorum else {
-                return false
-            }
+            // A leader has a majority, though this node's links to the others may still rest after a failure.
+            guard noLeader.reason == .election || noLeader.reason == .notLeading,
+                noLeader.hasQuorum || calls.service.hasLeader
+            else { return false }
         case .notLeader(_, let url, _):
             // The leader is known by now. A client that may not be redirected is forwarded to it.
             // Another one waits until the URL is known too.

@@ -23,7 +23,11 @@ extension PeerExchanges {
     /// The peer has answered an announcement, so its other links must work too.
     mutating func renewSiblings(of link: Int) {
         for other in siblings(of: link) where other != link {
-            if links[other].isStale { discard(other) } else { links[other].endBackOff() }
+            // Clients must not wait for an attempt whose packets were lost in the failure.
+            let isOvertaken =
+                links[other].purpose == .forwarding && links[other].isConnecting
+                && links[other].dialedAt < links[link].dialedAt
+            if links[other].isStale || isOvertaken { discard(other) } else { links[other].endBackOff() }
         }
     }
 

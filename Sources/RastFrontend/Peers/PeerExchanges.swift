@@ -133,7 +133,7 @@ public struct PeerExchanges: ~Copyable {
     }
 
     mutating func connect(_ link: Int) {
-        links[link].beginConnecting()
+        links[link].beginConnecting(at: now)
         events.append(.connect(LinkAttempt(link: link, number: links[link].attempt)))
     }
 

@@ -67,6 +67,8 @@ struct PeerLink: ~Copyable {
     /// Whether a response has shown which node is there.
     var isIdentified = false
     private(set) var openedAt: UInt64 = 0
+    /// When the latest attempt to connect began.
+    private(set) var dialedAt: UInt64 = 0
     /// Rises with each attempt to connect: the results of earlier ones are ignored.
     private(set) var attempt: UInt32
     private(set) var inbound = ReceiveBuffer()
@@ -135,6 +137,7 @@ struct PeerLink: ~Copyable {
     }
 
     var isOpen: Bool { if case .open = state { true } else { false } }
+    var isConnecting: Bool { if case .connecting = state { true } else { false } }
     var isIdle: Bool { flights.isEmpty }
     /// The latest round trip in nanoseconds.
     var roundTrip: UInt64? { timing.roundTrip }
@@ -224,7 +227,8 @@ struct PeerLink: ~Copyable {
 
     // Connecting ------------------------------------------------------------------------------------------
 
-    mutating func beginConnecting() {
+    mutating func beginConnecting(at now: UInt64) {
+        dialedAt = now
         attempt &+= 1
         state = .connecting
     }

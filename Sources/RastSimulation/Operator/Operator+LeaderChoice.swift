@@ -40,7 +40,9 @@ extension Operator {
         }
         then { preferred.iterate { $0.replica.transferLeadership(to: small.id) } }
         wait(300...300)
-        expectLeader(preferred, within: 1)
+        // It hands over to the first voter that responds. The priority counts after that.
+        expect("another member leads", within: 1) { [checker] _ in (checker.leader ?? small) !== small }
+        expectLeader(preferred, within: 10)
     }
 
     /// The preferred member's disk is slow for 4 s of every 9. It could lose and regain leadership each time.

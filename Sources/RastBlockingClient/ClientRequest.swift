@@ -30,7 +30,7 @@ public struct ClientRequest: Sendable {
     /// The query parameter `wait`, for a long poll. 0 leaves it out.
     public var waitNanoseconds: UInt64 = 0
     /// The silence of a node after which the client starts a further attempt.
-    public var attemptNanoseconds: UInt64 = 1_000_000_000
+    public var attemptNanoseconds = Hedging.defaultPatience
 
     public init(_ method: RequestMethod, path: [UInt8]) {
         self.method = method

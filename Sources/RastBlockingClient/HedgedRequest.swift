@@ -1,4 +1,5 @@
 // The state of one request of a `ClusterClient`: its times, its open attempts, and their failures.
+internal import RastHTTP
 
 /// A request without a final response.
 ///
@@ -51,7 +52,7 @@ struct HedgedRequest {
         self.timeout = timeout
         self.idleTimeout = idleTimeout
         waitUntil = start.advanced(by: request.waitNanoseconds)
-        checkTimeout = request.attemptNanoseconds
+        checkTimeout = 2 * request.attemptNanoseconds
     }
 
     var deadline: MonotonicTime { waitUntil.advanced(by: timeout) }
@@ -67,15 +68,13 @@ struct HedgedRequest {
     }
 
     /// When all open attempts have been silent for so long that a further one starts.
-    ///
-    /// With a timeout of 5 s, attempts start each second. A short timeout still has three. In a long one the
-    /// pauses grow, so that a slow cluster gets few duplicates.
     var overdueAt: MonotonicTime {
         let silentSince = attempts.map { max($0.exchange.activeAt, $0.exchange.wasSent ? waitUntil : start) }
         guard let last = silentSince.max() else { return start }
         let upload = UInt64(request.body?.count ?? 0) * Self.uploadNanosecondsPerByte
-        let patience = max(request.attemptNanoseconds + upload, last.since(waitUntil) / 4)
-        return last.advanced(by: min(patience, max(deadline.since(last) / 2, timeout / 5)))
+        let hedging = Hedging(
+            from: waitUntil.nanoseconds, timeout: timeout, patience: request.attemptNanoseconds + upload)
+        return last.advanced(by: hedging.pause(after: last.nanoseconds))
     }
 
     /// Begins an exchange that has all the remaining time. `location` is the target that a redirect named.

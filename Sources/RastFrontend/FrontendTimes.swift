@@ -49,7 +49,7 @@ enum FrontendTimes {
     /// A refused request is tried again after this time, and then after as long as it has waited.
     static let heldPauseMin = Interval.milliseconds(5)
     static let heldPauseMax = Interval.milliseconds(40)
-    /// A request waits for a leader for three election timeouts, but at most this long.
+    /// Unless an election advances, a request waits for three election timeouts, but at most this long.
     static let heldMax = Interval.milliseconds(2_000)
 
     // Memory of connections -------------------------------------------------------------------------------

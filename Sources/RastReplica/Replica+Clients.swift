@@ -280,6 +280,13 @@ extension Replica {
         if identity.state.isInConflict { return .otherCluster }
         guard let since = leaderlessSince else { return .election }
         let isLong = (now - since).nanoseconds > 2 * settings.electionTimeout.nanoseconds
-        return isLong ? .noQuorum : .election
+        return isLong && !awaitsVotes ? .noQuorum : .election
+    }
+
+    /// Whether a majority has agreed to an election, which may still wait for slow disks.
+    private var awaitsVotes: Bool {
+        raft.term > lastLeaderTerm && raft.hardState.vote != nil
+            && now - raft.hardStateChangedAt < ReplicaTimes.slowElection
+            && raft.membership.isQuorum { $0 == settings.node || survey.isAnswering($0) }
     }
 }

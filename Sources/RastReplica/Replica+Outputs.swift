@@ -230,7 +230,7 @@ extension Replica {
 
     private mutating func became(_ role: Role, _ term: Term, _ leader: NodeID?) {
         leaderlessSince = leader == nil ? leaderlessSince ?? now : nil
-        lastLeader = leader ?? lastLeader
+        if let leader { (lastLeader, lastLeaderTerm) = (leader, term) }
         formats.ofLeader = .first
         leaderExchanges = (nil, nil)
         // These reads were admitted for the former role.

@@ -13,6 +13,8 @@ public enum ReplicaTimes {
     static let localReader = Interval.milliseconds(1_000)
     /// The timeouts of waiting requests are checked this often.
     static let expiryCheck = Interval.milliseconds(10)
+    /// Requests wait at most this long for the votes of an election. Each takes two syncs on two nodes.
+    static let slowElection = Interval.milliseconds(15_000)
 
     // Members ---------------------------------------------------------------------------------------------
 

@@ -7,8 +7,9 @@ internal import RastWire
 /// The results of earlier reviews of the node's health.
 struct HealthRecord {
     var nextReview = Instant(nanoseconds: 0)
-    /// Since when the node has had an obstacle or no vote, and since when an obstacle.
+    /// Since when the node has had an obstacle or no vote.
     fileprivate var troubledSince: Instant?
+    /// Since when it has had an obstacle, until it has applied an entry of its leader's term.
     fileprivate var obstructedSince: Instant?
     fileprivate var wasLagging = false
     /// The problems that the log has.
@@ -22,7 +23,11 @@ extension Service {
     /// Logs new problems. Returns the reason why streams and waits end, if they do.
     mutating func reviewHealth() -> Unavailability? {
         let obstacle = replica.obstacle
-        health.obstructedSince = obstacle == nil ? nil : health.obstructedSince ?? now
+        if obstacle != nil {
+            health.obstructedSince = health.obstructedSince ?? now
+        } else if replica.appliedTerm == replica.raft.term {
+            health.obstructedSince = nil
+        }
         if now >= health.nextReview {
             health.nextReview = now + .milliseconds(250)
             let isTroubled = obstacle != nil || replica.raft.votingStatus != .healthy
@@ -81,7 +86,13 @@ extension Service {
             hasLeader ? (replica.cannotCallLeader ? .unreachable : nil) : NoLeaderReason(view.unavailability)
         add("leader", isOK: lack == nil, lack?.rawValue ?? "")
         let lag = view.commit > view.applied ? view.commit - view.applied : 0
-        let behind = lag > 1_000 ? "\(lag) committed entries are not applied yet" : problem("behind")
+        var behind = lag > 1_000 ? "\(lag) committed entries are not applied yet" : problem("behind")
+        // Until then, this node may lack writes that the former leader has acknowledged long ago.
+        if obstacle == nil, replica.appliedTerm < view.term,
+            now - (health.obstructedSince ?? now) > HealthRecord.graceTime
+        {
+            behind = behind ?? "no entry of the new leader is applied yet"
+        }
         add("applied", isOK: behind == nil, behind ?? "")
         if obstacle == .stalled || obstacle == .noStateMajority {
             let cause = "no majority of the members has the same state: compare their backups"

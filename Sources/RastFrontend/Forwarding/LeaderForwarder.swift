@@ -128,8 +128,8 @@ final class LeaderForwarder {
 
     /// Keeps a request that has failed because leadership is changing. So a planned transfer fails no client.
     ///
-    /// Three election timeouts are enough for an election with a split vote. Without a majority there is
-    /// none, and the client gets the failure at once.
+    /// It waits as long as an election advances, and otherwise for three election timeouts. Without a
+    /// majority there is no election, and the client gets the failure at once.
     ///
     /// - Returns: whether it does. Otherwise, the client is to get the failure.
     func holds(_ id: CallID, _ failure: CallFailure, _ calls: inout CallTable) -> Bool {
@@ -152,8 +152,9 @@ final class LeaderForwarder {
         if calls[id].heldAt == 0 { calls[id].heldAt = now }
         if calls[id].timedFrom == 0 { calls[id].timedFrom = now }
         let age = now - min(now, calls[id].heldAt)
-        let election = min(3 * calls.settings.electionTimeout.nanoseconds, FrontendTimes.heldMax.nanoseconds)
-        if calls.phase.isStopping || age >= election || calls[id].hasWaitedTooLong(at: now) { return false }
+        let patience = min(3 * calls.settings.electionTimeout.nanoseconds, FrontendTimes.heldMax.nanoseconds)
+        let isInVain = age >= patience && calls.service.leaderlessReason != .election
+        if calls.phase.isStopping || isInVain || calls[id].hasWaitedTooLong(at: now) { return false }
         calls[id].phase.wait()
         let pause = max(age, FrontendTimes.heldPauseMin.nanoseconds)
         let retryAt = now + min(pause, FrontendTimes.heldPauseMax.nanoseconds)
@@ -168,6 +169,8 @@ final class LeaderForwarder {
             if calls.now < call.retryAt, !calls.service.hasLeader || calls.service.term == call.ledTerm {
                 held.append(call)
             } else if calls.service.hasLeader || calls.service.isRemoved {
+                // The wait for the election does not count against the new leader.
+                if calls.service.term != call.ledTerm { calls[call.id].heldAt = 0 }
                 calls.redispatch(call.id)
             } else {
                 // Waits on, or fails if its time is over.

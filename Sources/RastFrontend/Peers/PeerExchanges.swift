@@ -319,7 +319,9 @@ public struct PeerExchanges: ~Copyable {
         links[link].silenceTimerAt = nil
         links[link].noteProgress(at: now)
         guard let since = links[link].waitsSince else { return }
-        if now < since + patience(link) { return watchForSilence(link) }
+        // The path may have been dropped after the oldest request passed it.
+        let isCut = links[link].purpose == .forwarding && links[link].isUnacknowledged(for: dialTime, at: now)
+        if now < since + patience(link), !isCut { return watchForSilence(link) }
         log(.debug, "node \(links[link].peer) has been silent for too long: disconnecting")
         // (Other requests may wait for a slow disk.)
         if links[link].purpose == .replica(.quick) {

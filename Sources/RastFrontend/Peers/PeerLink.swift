@@ -115,6 +115,8 @@ struct PeerLink: ~Copyable {
         purpose == .replica(.appends) ? 2 * Replica.Options.defaultUnsyncedBytesMax : 8 << 20
     }
     private static let flightsMax = PeerRequestQueue.countMax
+    /// A kernel takes this many bytes for a process that does not read.
+    private static let receiveWindowMin = 16 << 10
     /// Requests are written until this many bytes are ready to be sent together.
     private static let togetherBytesMax = 64 << 10
 
@@ -299,6 +301,15 @@ struct PeerLink: ~Copyable {
     func isInTransit(forAtLeast time: UInt64, at now: UInt64) -> Bool {
         guard let oldest = flights.first, oldest.sentAt + time <= now else { return false }
         return written == 0 || acknowledgedBytes < (written > 1 ? flights[1].start : queued)
+    }
+
+    /// Whether the peer's machine has acknowledged no byte of a request for this time, though it has room.
+    func isUnacknowledged(for time: UInt64, at now: UInt64) -> Bool {
+        let acknowledged = acknowledgedBytes
+        guard written > 0, acknowledged - flights[0].start < Self.receiveWindowMin,
+            let next = flights.prefix(written).first(where: { $0.start >= acknowledged })
+        else { return false }
+        return next.start == acknowledged && max(next.sentAt, timing.progressAt) + time <= now
     }
 
     /// Whether the peer's machine had all of the oldest request at the last ``noteProgress(at:)``.

@@ -45,6 +45,8 @@ final class Machine {
     var acceptedAt: UInt64 = 0
     /// While it is set, all events belong to one iteration that has begun at this time.
     var longIterationSince: Instant?
+    /// Until it is killed, the process hangs, while its kernel accepts connections and acknowledges bytes.
+    var isFrozen = false
 
     static let chunkBytes = 16 << 10
 
@@ -91,7 +93,7 @@ final class Machine {
     }
 
     func kill() {
-        process = nil
+        (process, isFrozen) = (nil, false)
         syncs = SlowSyncs(time: syncs.time)
         peers = []
         contactsVersion = 0
@@ -165,7 +167,7 @@ final class Machine {
 
     /// Runs one iteration with this event, and those that the disk causes.
     func iterate(_ event: (NodeProcess) -> Void) {
-        guard let process else { return }
+        guard let process, !isFrozen else { return }
         checkElectionTimer(of: process)
         process.beginIteration(at: longIterationSince ?? site.clock)
         process.host.time = site.now

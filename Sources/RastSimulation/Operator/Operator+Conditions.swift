@@ -94,19 +94,38 @@ extension Operator {
             }
         }
         expectSameTerm("a majority of slow disks") { wait(3_000 + 3 * time...3_000 + 4 * time) }
-        var oldTerm: UInt64 = 0
+        var (oldTerm, lostAt): (UInt64, UInt64) = (0, 0)
         then { [self] in
-            oldTerm = term
+            (oldTerm, lostAt) = (term, site.now)
             // Without a sign of its end, the followers campaign at their timeouts.
             if happens(500_000) { site.isolated = leader } else { leader.kill() }
+            for _ in 0..<6 {
+                site.after(site.random.draw(0...2 * time * millisecond)) { [self] in
+                    writePatiently(at: anyMember(besides: leader))
+                }
+            }
         }
         expect("slow disks elect a leader", within: 4 + 12 * time / 1_000) { [self] _ in
             checker.leader ?? leader !== leader
         }
         then { [self] in
             if term > oldTerm + 2 { site.fail("election: slow disks need \(term - oldTerm) terms") }
+            if site.now - lostAt > 4_000 * millisecond, let new = checker.leader,
+                new.process?.replica.appliedTerm.rawValue != term, checker.ask(new, "/readyz")?.status == 200
+            {
+                site.fail("health: n\(new.number) is ready after a long election, before it can serve")
+            }
             site.isolated = nil
             leader.start()
+        }
+    }
+
+    /// While an election advances, a request fails only at the end of its timeout of 2 s.
+    private func writePatiently(at machine: Machine) {
+        let began = site.now
+        checker.increment(at: machine) { [site] number, status in
+            guard status == 503, site.now - began < 1_900 * millisecond else { return }
+            site.fail("needless failure: n\(machine.number) refuses w\(number) during a slow election")
         }
     }
 

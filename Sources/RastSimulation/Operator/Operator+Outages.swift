@@ -1,6 +1,7 @@
 // Requests at healthy followers while the leader or the path to it goes silent (rules 16, 18, 37).
 internal import RaftCore
 internal import RastFrontend
+internal import RastHTTP
 internal import RastJSON
 internal import RastReplica
 internal import RastService
@@ -9,11 +10,14 @@ extension Operator {
     func checkOutages() {
         var proxyErrors: UInt64 = 0
         then { [site] in proxyErrors = exchange(&site.proxyErrors, with: 0) }
-        let endings = [Fault.processKilled, .partitioned, .connectionsVanished].filter(plan.faults.contains)
+        let endings = [Fault.processKilled, .partitioned, .connectionsVanished, .paused]
+            .filter(plan.faults.contains)
         if !endings.isEmpty { then { [self] in loseLeader(by: endings[site.random.index(endings.count)]) } }
         if plan.faults.contains(.connectionsVanished) { then { [self] in forgetIdleConnections() } }
         if plan.faults.contains(.proxyFailed) { then { [self] in breakForwarding() } }
         if plan.faults.contains(.partitionedOneWay), happens(500_000) { then { [self] in blockCalls() } }
+        if plan.faults.contains(.paused), happens(300_000) { then { [self] in callThroughBalancer() } }
+        if plan.faults.contains(.partitioned), happens(300_000) { then { [self] in hideBehindSnapshot() } }
         then { [site] in site.proxyErrors = proxyErrors }
     }
 
@@ -58,7 +62,6 @@ extension Operator {
         }
         expect("a lease is granted") { _ in lease != nil }
         let (count, burst) = (48, 12 * site.latency)
-        var lostAt: UInt64 = 0
         then { [self] in
             for index in 0..<count {
                 // Half of them are on their way at the failure, at every stage.
@@ -70,9 +73,10 @@ extension Operator {
                 }
             }
             site.after(burst * 3 / 4) { [self] in
-                lostAt = site.now
                 site.counts.count(fault)
                 site.note(leader, "is lost under load: \(fault)")
+                leader.isFrozen = fault == .paused
+                if leader.isFrozen { return }
                 if fault != .processKilled { site.isolated = leader }
                 if fault == .connectionsVanished { leader.vanish() }
                 if fault != .partitioned { leader.kill() }
@@ -85,10 +89,10 @@ extension Operator {
         }
         expect("all requests have ended") { _ in outcomes.count == count }
         then { [self] in
-            // After several split votes, requests no longer wait for the election.
-            if electedAt - lostAt < 1_350 * millisecond { check(outcomes, notBefore: electedAt) }
+            // After several split votes, the timeouts of the first requests are over.
+            check(outcomes.filter { $0.sentAt + 1_900 * millisecond > electedAt }, notBefore: electedAt)
             site.isolated = nil
-            if leader.process == nil { leader.start() }
+            if leader.process == nil || leader.isFrozen { leader.start() }
         }
         heal()
     }
@@ -114,7 +118,7 @@ extension Operator {
         let followers = members.filter { $0 !== leader }
         for follower in followers { send(to: follower, renewing: nil) { _ in sent += 1 } }
         expect("each follower has forwarded a write") { _ in sent == followers.count }
-        then { [self] in
+        func forget() {
             site.counts.count(.connectionsVanished)
             forgotten = leader.connections.filter {
                 guard let link = $0.link else { return false }
@@ -122,6 +126,11 @@ extension Operator {
             }
             for connection in forgotten { connection.isDead = true }
             for follower in followers { send(to: follower, renewing: nil) { outcomes.append($0) } }
+        }
+        then { [self] in
+            // A request may have passed just before, and its response is lost.
+            if happens(500_000) { for follower in followers { send(to: follower, renewing: nil) { _ in } } }
+            site.after(site.latency * 5 / 2, forget)
         }
         expect("the writes have ended") { _ in outcomes.count == followers.count }
         then { [self] in
@@ -154,6 +163,65 @@ extension Operator {
         }
         expect("the writes have ended") { _ in outcomes.count == count }
         then { [self] in check(outcomes, notBefore: 0) }
+        heal()
+    }
+
+    /// The entry of a forwarded write reaches its follower only inside the snapshot of the next leader.
+    private func hideBehindSnapshot() {
+        guard let leader = checker.leader else { return }
+        let follower = anyMember(besides: leader)
+        let successor = anyMember(besides: leader, follower)
+        var hasEnded = false
+        checker.increment(at: follower) { _, _ in hasEnded = true }
+        site.after(site.latency * 5 / 2) { [site] in
+            site.counts.count(.partitioned)
+            site.isolated = follower
+            for connection in follower.connections
+            where connection.dialer === leader || connection.acceptor === leader {
+                connection.isDead = true
+                site.after(300 * millisecond) { site.reset(connection) }
+            }
+        }
+        wait(50...50)
+        then { leader.iterate { $0.replica.transferLeadership(to: successor.id) } }
+        wait(100...100)
+        then { successor.iterate { $0.replica.nextSnapshot.replaceLast() } }
+        wait(100...100)
+        then { [site] in site.isolated = nil }
+        expect("the write has ended") { _ in hasEnded }
+        heal()
+    }
+
+    /// Clients know one address, behind which a follower hangs. Each write succeeds, and is applied once.
+    private func callThroughBalancer() {
+        guard let leader = checker.leader else { return }
+        let frozen = anyMember(besides: leader)
+        site.counts.count(.paused)
+        site.note(frozen, "hangs behind a balancer")
+        frozen.isFrozen = true
+        var open: Set<Int> = []
+        func attempt(_ number: Int, at turn: Int, _ hedging: Hedging) {
+            guard open.contains(number) else { return }
+            site.request(
+                "POST /kv/w\(number)?add=1&redirect=no", field: "Idempotency-Key: w\(number)",
+                to: members[turn % members.count]
+            ) { [checker] response in
+                guard let response, response.status / 100 == 2 else { return }
+                checker.noteAcknowledged(number)
+                open.remove(number)
+            }
+            site.after(hedging.pause(after: site.now)) { attempt(number, at: turn + 1, hedging) }
+        }
+        for turn in members.indices {
+            let number = checker.beginWrite()
+            open.insert(number)
+            attempt(number, at: turn, Hedging(from: site.now, timeout: 5_000 * millisecond))
+        }
+        wait(1_200...1_200)
+        then { [site] in
+            if !open.isEmpty { site.fail("promptness: a write waits for the silent node behind a balancer") }
+            frozen.start()
+        }
         heal()
     }
 

@@ -200,7 +200,9 @@ final class PromiseChecker {
 
     /// A node notices that a peer has ended, unless the network has changed below its connections.
     private func checkPeers(of machine: Machine) {
-        guard machine.changedAt > site.changedAt, site.staleNames.isEmpty, site.isolated == nil else {
+        guard machine.changedAt > site.changedAt, !machine.isFrozen, site.staleNames.isEmpty,
+            site.isolated == nil
+        else {
             return
         }
         for peer in machine.process?.service.peers ?? [] where peer.isReachable && !peer.id.isProbe {
@@ -271,7 +273,7 @@ final class PromiseChecker {
         machine.flatMap { ask($0, "/status") }?.body.contains(text: "\"code\":\"\(code)") ?? false
     }
 
-    private func ask(_ machine: Machine, _ path: String) -> ReceivedResponse? {
+    func ask(_ machine: Machine, _ path: String) -> ReceivedResponse? {
         var reader = PipeReader()
         let pipe = open(path, at: machine)
         reader.bytes = pipe.written

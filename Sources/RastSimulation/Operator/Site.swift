@@ -190,12 +190,13 @@ final class Site {
     /// Sends one request on a connection of its own, `delay` after that is made. The response is nil if there
     /// is none within 3 s.
     func request(
-        _ line: String, body: [UInt8] = [], from dialer: Machine? = nil, to machine: Machine?,
-        delay: UInt64 = 0, _ onResponse: @escaping (ReceivedResponse?) -> Void
+        _ line: String, field: String = "Accept: */*", body: [UInt8] = [], from dialer: Machine? = nil,
+        to machine: Machine?, delay: UInt64 = 0, _ onResponse: @escaping (ReceivedResponse?) -> Void
     ) {
         guard let machine, machine.isListening else { return after(latency) { onResponse(nil) } }
         let connection = TCPConnection(from: dialer, to: machine)
-        let fields = "Host: node\r\nContent-Type: application/json\r\nContent-Length: \(body.count)"
+        let fields =
+            "Host: node\r\n\(field)\r\nContent-Type: application/json\r\nContent-Length: \(body.count)"
         connection.onResponse = onResponse
         accept(connection)
         after(delay) { [self] in

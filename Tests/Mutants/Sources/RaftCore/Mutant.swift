@@ -454,6 +454,14 @@ public enum Mutant: String, CaseIterable, Sendable {
     case forgottenLinkKept
     /// A follower that cannot call its leader is ready (rule 37).
     case readyWithoutCallingLeader
+    /// A connection for forwarding stays if its oldest request has arrived, and later ones do not (rule 16).
+    case laterRequestUnwatched
+    /// Requests fail during an election that waits for slow disks (rule 18).
+    case slowElectionFailsRequests
+    /// After a long election, the leader is ready before it has applied an entry of its term (rule 37).
+    case newLeaderReadyEarly
+    /// A client starts no further attempt beside one that a node behind a balancer does not answer.
+    case silentNodeAwaited
 
     /// The active mutant of this process. It is set before a run, and does not change during it.
     nonisolated(unsafe) public static var active: Mutant?

@@ -733,7 +733,7 @@ paths:
                   - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 1204, lag: 1, rttMs: 0.342, format: 6 }
                   - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, healthy: false, full: false, matchIndex: 260, lag: 945, rttMs: 0.319, format: 6 }
                 warnings:
-                  - { code: member_down, member: 3, message: 'Voter 3 does not answer. Start it, or replace it.', command: rast members replace 3 --url URL }
+                  - { code: member_down, severity: warning, member: 3, message: 'Voter 3 does not answer. Start it, or replace it.', command: rast members replace 3 --url URL }
         default: { $ref: '#/components/responses/Problem' }
     head: *headOfText
   /token:
@@ -2455,6 +2455,7 @@ components:
         matchIndex: { $ref: '#/components/schemas/Count' }
         lag: { $ref: '#/components/schemas/Count', description: The number of entries that the member lacks. }
         rttMs: { type: number, minimum: 0 }
+        syncMs: { type: number, minimum: 0, description: The median time of the member's last five syncs. }
         rising: { type: boolean, description: A learner that becomes a voter when it has caught up. }
         replaces: { type: integer, format: int64, description: The member that is removed when this one becomes a voter. }
         started: { type: boolean, description: '`false` if the member was added and has never answered.' }
@@ -2583,6 +2584,8 @@ components:
             watchers: { $ref: '#/components/schemas/Count' }
             memoryBytes: { $ref: '#/components/schemas/Count', description: 'The memory for keys, leases and stored responses.' }
             maxBytes: { $ref: '#/components/schemas/Count', description: The limit of `memoryBytes` while this node leads. }
+            idempotencyBytes: { $ref: '#/components/schemas/Count', description: The memory of the responses that are stored for idempotency keys. }
+            idempotencyMaxBytes: { $ref: '#/components/schemas/Count', description: 'Their present limit. It falls as the store fills.' }
             full: { type: boolean, description: 'Whether writes that need more memory are refused, or would be if this node led.' }
         disk:
           type: object
@@ -2615,7 +2618,8 @@ components:
             type: object
             required: [code, message]
             properties:
-              code: { type: string, enum: [even_voters, member_down, member_not_started, learner_behind, member_outdated, format_held_back, removed, member_stuck, leader_unreachable, writes_stalled, behind, not_admitted, duplicate_node, other_cluster, outdated_disk, damaged, wiped, wrong_state, disk_full, disk_failed, store_full, less_protected, tokens_differ, tokens_reload_failed, past_limits_differ, past_exceeds_disk, past_shortened, versions_dropped] }
+              code: { type: string, enum: [even_voters, member_down, member_not_started, learner_behind, member_outdated, format_held_back, removed, member_stuck, leader_unreachable, writes_stalled, behind, not_admitted, duplicate_node, other_cluster, outdated_disk, damaged, wiped, wrong_state, disk_full, disk_failed, store_full, less_protected, tokens_differ, tokens_reload_failed, past_limits_differ, past_exceeds_disk, past_shortened, versions_dropped, majority_lost, states_differ, link_down, handshake_refused, slow_disk, far_leader, clock_skew, store_near_limit, connections_near_limit, idempotency_near_limit, certificate_expires] }
+              severity: { type: string, enum: [critical, warning, notice] }
               member: { type: integer, format: int64 }
               message: { type: string }
               command: { type: string, description: The command that helps. }

@@ -55,11 +55,11 @@ extension Raft {
         out.append(contentsOf: heldMessages)
         heldMessages.removeAll(keepingCapacity: true)
         // The time of the disk is no part of the election timeout (rule 17). A candidate's requests leave
-        // only now, and its voters' disks probably take as long as its own.
+        // only now, and the other voters' disks may take half as long again as this one.
         let timeout = settings.electionTimeout.nanoseconds
         let diskTime = min(now - hardStateChangedAt, Interval(nanoseconds: Self.voteTimeoutsMax * timeout))
         if role == .candidate { drawElectionDeadline() }
-        electionDeadline = electionDeadline + diskTime
+        electionDeadline = electionDeadline + Interval(nanoseconds: diskTime.nanoseconds / 2 * 3)
         maybeWin(into: &out)
     }
 

@@ -124,7 +124,7 @@ public struct Raft: Sendable {
     /// One of the other changes restores the vote of a node that had lost its data.
     var isStoringRejoin = false
     /// When the oldest change was made that is not durable yet.
-    package internal(set) var hardStateChangedAt = Instant(nanoseconds: 0)
+    var hardStateChangedAt = Instant(nanoseconds: 0)
     /// The terms of all entries, durable or not.
     public internal(set) var log: LogShape
     /// Every entry that is now in the log up to here is durable. Invariant: durable ≤ submitted ≤ last.

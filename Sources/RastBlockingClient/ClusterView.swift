@@ -20,6 +20,7 @@ public struct NodeStatus: Sendable {
         public let lag: UInt64?
         /// Milliseconds, as the JSON number is written.
         public let roundTrip: String?
+        public let syncTime: String?
         public let leaderPriority: UInt64
 
         public init?(_ member: JSONValue) {
@@ -37,6 +38,7 @@ public struct NodeStatus: Sendable {
             let isUnknown = isHealthy == false && member["matchIndex"]?.number == 0
             lag = isUnknown ? nil : member["lag"]?.number
             roundTrip = member["rttMs"]?.digits
+            syncTime = member["syncMs"]?.digits
             leaderPriority = member["leaderPriority"]?.number ?? 1
         }
 
@@ -65,6 +67,10 @@ public struct NodeStatus: Sendable {
     public let keys: UInt64
     /// Whether the store has reached its memory limit.
     public let isStoreFull: Bool
+    public let leases: UInt64
+    /// The memory of the store and of its idempotency keys, if the node reports it.
+    public let storeMemory: (bytes: UInt64, bytesMax: UInt64)?
+    public let idempotencyMemory: (bytes: UInt64, bytesMax: UInt64)?
     public let members: [MemberReport]
     let warnings: [ClusterWarning]
     let format: FormatSummary?
@@ -89,6 +95,13 @@ public struct NodeStatus: Sendable {
         revision = document["store"]?["revision"]?.number ?? 0
         keys = document["store"]?["keys"]?.number ?? 0
         isStoreFull = document["store"]?["full"]?.boolean ?? false
+        leases = document["store"]?["leases"]?.number ?? 0
+        func memory(_ use: String, _ limit: String) -> (bytes: UInt64, bytesMax: UInt64)? {
+            guard let bytes = document["store"]?[use]?.number else { return nil }
+            return document["store"]?[limit]?.number.map { (bytes, $0) }
+        }
+        storeMemory = memory("memoryBytes", "maxBytes")
+        idempotencyMemory = memory("idempotencyBytes", "idempotencyMaxBytes")
         members = MemberReport.all(in: document)
         warnings = (document["warnings"]?.elements ?? []).compactMap(ClusterWarning.init)
         format = document["cluster"]?["format"].flatMap(FormatSummary.init)

@@ -40,9 +40,15 @@ extension ClusterView {
         var warnings = mostInformed?.warnings ?? []
         for status in rows.compactMap(\.status) {
             // A copy of the leader may call only the followers.
-            warnings += status.warnings.filter {
-                ($0.member == status.id || $0.code == "duplicate_node") && !warnings.contains($0)
+            for own in status.warnings where own.member == status.id || own.code == "duplicate_node" {
+                // A node knows more about itself than it reports to others.
+                let same = warnings.firstIndex { $0.code == own.code && $0.member == own.member }
+                if let same { warnings[same] = own } else { warnings.append(own) }
             }
+        }
+        // No leader will readmit the nodes without data.
+        if warnings.contains(where: { $0.code == "majority_lost" }) {
+            warnings.removeAll { $0.code == "wiped" }
         }
         // The leader takes a node that it ignores for a silent one.
         let ignored = warnings.filter { ["outdated_disk", "other_cluster"].contains($0.code) }.map(\.member)

@@ -12,6 +12,12 @@ public struct Contact: Sendable {
     public private(set) var peerURL: String?
     /// The last response to `announce`. Anybody can send a request, so only responses count.
     public private(set) var report: NodeReport?
+    /// The measurements in that response. They are kept apart, because they change every time.
+    private(set) var vitals: Vitals?
+    private(set) var roundTrips = RecentTimes()
+    /// The milliseconds by which the peer's time of day is ahead of this node's.
+    private(set) var clockLead: Int64?
+    private var lastCallAt: Instant?
     /// The peer has no route `announce`, so it reads only format 1.
     private(set) var isFirstRelease = false
     /// The last request of the peer that named this cluster, until the peer answers.
@@ -49,6 +55,13 @@ public struct Contact: Sendable {
         unansweredSince.map { now - $0 >= time } ?? false
     }
 
+    /// Whether the peer's requests still arrive, long after it has stopped answering those of this node.
+    func callsWithoutAnswering(at now: Instant) -> Bool {
+        guard let lastCallAt, let unansweredSince else { return false }
+        return lastCallAt > unansweredSince + ReplicaTimes.announcement
+            && now - lastCallAt < ReplicaTimes.callerTimeout
+    }
+
     /// Whether an empty node that answers with this URL can be the member. After a move, the old machine may
     /// start again without its data, at the address that `--peers` still has.
     func mayBeEmptyNode(at clientURL: String) -> Bool {
@@ -83,6 +96,15 @@ public struct Contact: Sendable {
         claim = nil
     }
 
+    /// Takes the measurements out of a response, before ``answered(with:)``. `clock` is this node's.
+    mutating func takeVitals(from report: inout NodeReport, at now: Instant, clock: UInt64?) {
+        vitals = report.vitals.take()
+        guard let time = unansweredSince.map({ now - $0 }), time < ReplicaTimes.announcement else { return }
+        roundTrips.add(time)
+        guard let clock, let theirs = vitals?.clock, theirs > 0 else { return }
+        clockLead = Int64(theirs + time.milliseconds / 2) - Int64(clock)
+    }
+
     /// The peer has answered `announce`. Without a report, it does not know that route.
     mutating func answered(with report: NodeReport?) {
         if let report, report.cluster == nil, !mayBeEmptyNode(at: report.urls.client) { return }
@@ -104,7 +126,7 @@ public struct Contact: Sendable {
         incarnations.noteCall(request, at: now)
         if incarnations.isCopy(request.incarnation) { return }
         if request.incarnation != claim?.incarnation { isClaimTried = false }
-        claim = request
+        (claim, lastCallAt) = (request, now)
     }
 
     /// Takes the log's record. A new address in it is used at once.

@@ -50,7 +50,7 @@ extension MemberSurvey {
     }
 
     /// The warnings about members whose protection is known.
-    func protectionWarnings(about members: Membership) -> [MemberWarning] {
+    func protectionWarnings(about members: Membership) -> [Trouble] {
         let reports = members.all.compactMap { id in
             (id == raft.id ? own : contacts[id]?.report)?.protection.map { (id: id, report: $0) }
         }
@@ -59,8 +59,8 @@ extension MemberSurvey {
         }
         for (id, report) in reports where report.isFileRefused {
             let text =
-                "Member \(id) cannot use its changed tokens file, and keeps the old tokens. See its log."
-            warnings.append(MemberWarning("tokens_reload_failed", id, text))
+                "Member \(id) cannot use its changed tokens file, and keeps the old tokens."
+            warnings.append(Trouble(.tokensReloadFailed, id, text, "See its log."))
         }
         let files = reports.filter { !$0.report.fileHash.isEmpty }
         guard files.contains(where: { $0.report.fileHash != files[0].report.fileHash }) else {
@@ -69,13 +69,12 @@ extension MemberSurvey {
         let hashes = files.map {
             "\(String(decoding: $0.report.fileHash.prefix(8), as: UTF8.self)) on \($0.id)"
         }
-        let text =
-            "The members' tokens files differ: \(hashes.joined(separator: ", ")). "
-            + "Copy one to all, or import it."
-        return warnings + [MemberWarning("tokens_differ", nil, text, command: "rast token import FILE")]
+        let text = "The members' tokens files differ: \(hashes.joined(separator: ", "))."
+        let step = "Copy one to all, or import it."
+        return warnings + [Trouble(.tokensDiffer, nil, text, step, command: "rast token import FILE")]
     }
 
-    private func lack(of id: NodeID, _ options: Protection, beside all: [Protection]) -> MemberWarning? {
+    private func lack(of id: NodeID, _ options: Protection, beside all: [Protection]) -> Trouble? {
         let parts: [(text: String, fix: String, has: (Protection) -> Bool)] = [
             ("tokens", "add --tokens", { hasClusterTokens || $0.contains(.tokensFile) }),
             (
@@ -94,10 +93,10 @@ extension MemberSurvey {
             lacks.append(("check of peers", "remove --insecure-peers"))
         }
         if lacks.isEmpty { return nil }
-        return MemberWarning(
-            "less_protected", id,
+        return Trouble(
+            .lessProtected, id,
             "Member \(id) is less protected than its cluster: "
-                + "it has no \(lacks.map(\.0).joined(separator: ", no ")). "
-                + "Restart it, and \(lacks.map(\.1).joined(separator: ", ")).")
+                + "it has no \(lacks.map(\.0).joined(separator: ", no ")).",
+            "Restart it, and \(lacks.map(\.1).joined(separator: ", ")).")
     }
 }

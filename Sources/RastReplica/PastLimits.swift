@@ -7,9 +7,7 @@ internal import RastWire
 public struct PastLimits: Sendable {
     public private(set) var versionBytes: Int
     public private(set) var history: Store.HistoryLimits
-    /// Warnings that have begun, until the host has logged them.
-    public var news: [String] = []
-    fileprivate(set) var warnings: [MemberWarning] = []
+    fileprivate(set) var warnings: [Trouble] = []
     var nextReview = Instant(nanoseconds: 0)
     /// See ``PastReport/diskBytes``.
     fileprivate var diskBytes = Self.unlimited
@@ -95,14 +93,9 @@ extension Replica {
         let count = store.versions.displacedCount
         past.displaced = (count, count > past.displaced.count ? now : past.displaced.at)
         let dropped = displacedWarning(isLimitedByDisks: past.versionBytes < versions)
-        let warnings =
+        past.warnings =
             [differentLimitsWarning, shortenedWarning(from: versions, to: space), dropped]
             .compactMap(\.self) + smallDiskWarnings(beside: space)
-        let begun = warnings.filter { new in
-            !past.warnings.contains { $0.code == new.code && $0.member == new.member }
-        }
-        past.news = Array((past.news + begun.map(\.message)).suffix(8))
-        past.warnings = warnings
     }
 
     /// Proposes this leader's limits of the store, if that has others: they are part of the state (rule 20).
@@ -124,7 +117,7 @@ extension Replica {
 
     // Warnings ----------------------------------------------------------------------------------------------
 
-    private var differentLimitsWarning: MemberWarning? {
+    private var differentLimitsWarning: Trouble? {
         let reports = raft.membership.all.sorted().compactMap { id in pastReport(of: id).map { (id, $0) } }
         let flags: [(String, (PastReport) -> Int)] = [
             ("--versions-bytes", { $0.versionBytes }), ("--history-events", { $0.historyEvents }),
@@ -135,15 +128,15 @@ extension Replica {
             return "\(flag) is " + reports.map { "\(number($1)) on node \($0)" }.joined(separator: ", ")
         }
         guard !differences.isEmpty else { return nil }
-        return MemberWarning(
-            "past_limits_differ", nil,
+        return Trouble(
+            .pastLimitsDiffer, nil,
             "The members have different limits for versions and history: "
                 + differences.joined(separator: "; ")
-                + ". Give all the same flags, because the defaults follow their memory.")
+                + ".", "Give all the same flags, because the defaults follow their memory.")
     }
 
     /// Only once the lowered limits are about to matter.
-    private func shortenedWarning(from versions: Int, to space: Int) -> MemberWarning? {
+    private func shortenedWarning(from versions: Int, to space: Int) -> Trouble? {
         let (events, limits) = (store.history, past.history)
         guard raft.role == .leader,
             past.versionBytes < versions && store.versions.bytes > past.versionBytes / 2
@@ -151,36 +144,37 @@ extension Replica {
                     && (events.count > limits.historyEvents / 2 || events.bytes > limits.historyBytes / 2)
         else { return nil }
         let small = raft.membership.voters.sorted().filter { pastReport(of: $0)?.diskBytes ?? .max <= space }
-        return MemberWarning(
-            "past_shortened", nil,
+        return Trouble(
+            .pastShortened, nil,
             "The disks are too small for versions and history: they are limited to \(past.versionBytes) and "
-                + "\(limits.memoryBytes) bytes, so that writes continue. Free some space on "
+                + "\(limits.memoryBytes) bytes, so that writes continue.",
+            "Free some space on "
                 + small.map { "node \($0)" }.joined(separator: ", ") + ".")
     }
 
     /// The members whose disks have too little space for the past that the majority keeps.
-    private func smallDiskWarnings(beside space: Int) -> [MemberWarning] {
+    private func smallDiskWarnings(beside space: Int) -> [Trouble] {
         let kept = store.versions.bytes + store.history.memoryBytes
         return raft.membership.all.sorted().compactMap { id in
             guard let own = pastReport(of: id)?.diskBytes, own < space / 4 * 3,
                 max(own, PastLimits.spaceBytesMin) < kept
             else { return nil }
-            // Without numbers, all members have the same text, and `rast status` shows it once.
-            return MemberWarning(
-                "past_exceeds_disk", id,
-                "The disk of node \(id) is too small for versions and history: it may fill up. Free some "
+            return Trouble(
+                .pastExceedsDisk, id,
+                "The disk of node \(id) is too small for versions and history: it may fill up.",
+                "Free some "
                     + "space, or lower --versions-bytes and --history-bytes on all members.")
         }
     }
 
-    private func displacedWarning(isLimitedByDisks: Bool) -> MemberWarning? {
+    private func displacedWarning(isLimitedByDisks: Bool) -> Trouble? {
         guard let at = past.displaced.at, now - at < ReplicaTimes.droppedVersionsWarning,
             let bytesMax = store.versions.summary?.bytesMax, bytesMax > 0 || settings.versionBytesMax > 0
         else { return nil }
         let remedy = isLimitedByDisks ? "free some disk space" : "raise --versions-bytes"
-        return MemberWarning(
-            "versions_dropped", nil,
+        return Trouble(
+            .versionsDropped, nil,
             "Old versions were dropped in the last 10 minutes: they exceed their budget of "
-                + "\(bytesMax) bytes. To keep more, \(remedy).")
+                + "\(bytesMax) bytes.", "To keep more, \(remedy).")
     }
 }

@@ -280,13 +280,18 @@ extension Replica {
         if identity.state.isInConflict { return .otherCluster }
         guard let since = leaderlessSince else { return .election }
         let isLong = (now - since).nanoseconds > 2 * settings.electionTimeout.nanoseconds
-        return isLong && !awaitsVotes ? .noQuorum : .election
+        return isLong && !(now - since < ReplicaTimes.slowElection && isMajorityElecting)
+            ? .noQuorum : .election
     }
 
-    /// Whether a majority has agreed to an election, which may still wait for slow disks.
-    private var awaitsVotes: Bool {
-        raft.term > lastLeaderTerm && raft.hardState.vote != nil
-            && now - raft.hardStateChangedAt < ReplicaTimes.slowElection
-            && raft.membership.isQuorum { $0 == settings.node || survey.isAnswering($0) }
+    /// Whether a majority answers, can vote, and has no leader either. Its votes may wait for slow disks.
+    private var isMajorityElecting: Bool {
+        let survey = survey
+        return raft.membership.isQuorum { id in
+            guard id != settings.node else { return raft.votingStatus == .healthy }
+            guard let report = contacts[id]?.report, survey.isAnswering(id) else { return false }
+            return report.leadership?.isReady == false
+                && report.alarms.isDisjoint(with: [.corrupted, .noVote])
+        }
     }
 }

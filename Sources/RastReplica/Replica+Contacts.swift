@@ -122,7 +122,7 @@ extension Replica {
         }
     }
 
-    /// Sends `announce` to each contact once a second, and more often while it is unknown, silent or empty.
+    /// Sends `announce` to each contact once a second, and more often while something is unknown or missing.
     mutating func announce() {
         contacts.nextRoundAt = now + ReplicaTimes.greeting
         updateContacts()
@@ -131,7 +131,11 @@ extension Replica {
         askFormerAddress()
         if isCopy { return }
         var report = ownReport
-        for at in contacts.all.indices { contacts.all[at].ask(report, at: now, &effects) }
+        for at in contacts.all.indices {
+            // The reports tell whether an election is under way, and so whether requests wait for it.
+            if leaderlessSince != nil, activeFormat >= .vitals { contacts.all[at].nextAskAt = now }
+            contacts.all[at].ask(report, at: now, &effects)
+        }
         for at in contacts.probes.indices {
             // Without a configuration, this is no call. Only a node without a cluster gets foreign members.
             (report.configuration, report.cluster) = (
@@ -172,6 +176,7 @@ extension Replica {
         if isSameCluster, min(format, request.reads) >= .leaderPriorities {
             response.leadership = ownLeadershipReport
         }
+        if isSameCluster, min(format, request.reads) >= .vitals { response.vitals = ownVitals }
         if !isSameCluster, request.cluster != nil, request.reads >= .alarmReports, isRestored {
             response.restoredLogEnd = raft.log.lastIndex
         }
@@ -223,6 +228,8 @@ extension Replica {
             guard report.node == peer, !report.isSuperseded(in: raft), let at = contacts.position(of: peer),
                 report.cluster == nil || bootstrap.cluster == nil || report.cluster == bootstrap.cluster
             else { return }
+            var report = report
+            contacts.all[at].takeVitals(from: &report, at: now, clock: wallClock)
             let isNew = contacts.all[at].report != report
             contacts.all[at].answered(with: report)
             contacts.all[at].incarnations.noteReport(report, at: now)

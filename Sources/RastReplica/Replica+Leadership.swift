@@ -31,6 +31,7 @@ extension Replica {
         let candidacies = raft.membership.voters.compactMap(candidacy)
         raft.reviewLeadership(among: candidacies, mayPropose: mayProposeUpkeep, into: &outputs)
         carryOutOutputs()
+        probeSlowDisks()
     }
 
     private func candidacy(of id: NodeID) -> Candidacy? {

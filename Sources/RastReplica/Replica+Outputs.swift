@@ -230,7 +230,7 @@ extension Replica {
 
     private mutating func became(_ role: Role, _ term: Term, _ leader: NodeID?) {
         leaderlessSince = leader == nil ? leaderlessSince ?? now : nil
-        if let leader { (lastLeader, lastLeaderTerm) = (leader, term) }
+        lastLeader = leader ?? lastLeader
         formats.ofLeader = .first
         leaderExchanges = (nil, nil)
         // These reads were admitted for the former role.

@@ -48,6 +48,7 @@ public struct Replica: Sendable {
     var formats = FormatProgress()
     var freshness = Freshness()
     var health = ReplicationHealth()
+    public var gauges = NodeGauges()
     var verifier: StateVerifier
     public internal(set) var stateIntegrity = StateIntegrity.trusted
     var bootstrap: Bootstrap
@@ -64,8 +65,6 @@ public struct Replica: Sendable {
     var leaderlessSince: Instant?
     /// The last known leader, for display.
     var lastLeader: NodeID?
-    /// The last term that had a known leader, or that of the start.
-    var lastLeaderTerm: Term
     /// The last heartbeat and the last append of the current leader. Their connections show that it runs.
     public internal(set) var leaderExchanges: (heartbeat: Exchange?, append: Exchange?)
     /// Until this time, the last local read counts for ``hasReaders``.
@@ -110,7 +109,6 @@ public struct Replica: Sendable {
             hasLostData ? .lostData(until: nil) : recovered.isCorrupted ? .corrupted : .healthy
         var random = Random(seed: seed)
         let hardState = recovered.hardState ?? HardState(term: .zero, vote: nil, count: 0)
-        lastLeaderTerm = hardState.term
         raft = Raft(
             settings: raftSettings, configurations: recovered.configurations(naming: settings.peers),
             incarnation: recovered.incarnation,

@@ -14,7 +14,7 @@ public enum ReplicaTimes {
     /// The timeouts of waiting requests are checked this often.
     static let expiryCheck = Interval.milliseconds(10)
     /// Requests wait at most this long for the votes of an election. Each takes two syncs on two nodes.
-    static let slowElection = Interval.milliseconds(15_000)
+    static let slowElection = Interval.milliseconds(30_000)
 
     // Members ---------------------------------------------------------------------------------------------
 
@@ -36,6 +36,23 @@ public enum ReplicaTimes {
     static let catchUpWarning = Interval.milliseconds(10_000)
     /// A voter that is silent for longer is not restarting, so writes need the disks of the others.
     static let absence = Interval.milliseconds(30_000)
+
+    // Troubles --------------------------------------------------------------------------------------------
+
+    /// A measured trouble is shown once it has lasted this long.
+    public static let lastingTrouble = Interval.milliseconds(5_000)
+    /// While a disk seems slow, an idle leader appends an empty entry this often, to measure it.
+    static let syncProbe = Interval.milliseconds(2_000)
+    /// A disk is reported if most of its syncs take this long.
+    static let slowSync = Interval.milliseconds(100)
+    /// A leader is reported as far only if its majority is at least this round trip away.
+    static let farLeader = Interval.milliseconds(10)
+    /// A clock is reported if it differs by this much from that of most members.
+    static let clockSkew = Interval.milliseconds(2_000)
+    /// All members have reported a stopped peer as silent after this time.
+    static let silenceSpread = Interval.milliseconds(4_000)
+    /// A refusal of an idempotency key is reported for this time.
+    static let refusedReply = Interval.milliseconds(10_000)
 
     // Snapshots -------------------------------------------------------------------------------------------
 

@@ -84,13 +84,17 @@ struct StoreLimit: Sendable {
             && after.dataMemoryBytes - Self.digitBytesMax <= max(bytesMax, leastDataBytes)
     }
 
+    func replyPoolBytes(beside store: borrowing Store) -> Int {
+        replyBytes + max(0, bytesMax - store.dataMemoryBytes) / 2
+    }
+
     /// Whether a reply of this size may be stored, if the store grows by `proposed` bytes before.
     ///
     /// Replies get their own memory, and half of what keys leave free. A token gets no more of that than it
     /// leaves to the others.
     func admits(reply: Int, of owner: UInt64, in store: borrowing Store, plus proposed: Int = 0) -> Bool {
         let free = max(0, bytesMax - store.dataMemoryBytes)
-        let pool = replyBytes + free / 2
+        let pool = replyPoolBytes(beside: store)
         let taken = store.storedReplyBytes + proposed + reply
         let own = owner == 0 ? 0 : shares.bytes(of: owner) + reply
         if taken + own <= (owner == 0 ? pool : min(pool, IdempotencyKey.bytesMax)) { return true }

@@ -12,15 +12,13 @@ struct HealthRecord {
     /// Since when it has had an obstacle, until it has applied an entry of its leader's term.
     fileprivate var obstructedSince: Instant?
     fileprivate var wasLagging = false
-    /// The problems that the log has.
-    fileprivate var logged: [MemberWarning] = []
 
     /// Shorter trouble is a part of each start and election.
     fileprivate static let graceTime = Interval.milliseconds(2_000)
 }
 
 extension Service {
-    /// Logs new problems. Returns the reason why streams and waits end, if they do.
+    /// Reviews the troubles. Returns the reason why streams and waits end, if they do.
     mutating func reviewHealth() -> Unavailability? {
         let obstacle = replica.obstacle
         if obstacle != nil {
@@ -35,9 +33,7 @@ extension Service {
             if obstacle == .behind, !health.wasLagging { health.troubledSince = nil }
             health.wasLagging = obstacle == .behind || obstacle == .stalled
             health.troubledSince = isTroubled ? health.troubledSince ?? now : nil
-            let problems = isBrieflyTroubled ? health.logged : replica.problems
-            for problem in problems where !health.logged.contains(problem) { log(.warning, problem.text) }
-            health.logged = problems
+            reviewTroubles()
         }
         switch obstacle {
         case nil, .closing: return nil
@@ -49,26 +45,10 @@ extension Service {
     }
 
     /// A stall is only reported when it has lasted, and an old disk is certain.
-    private var isBrieflyTroubled: Bool {
+    var isBrieflyTroubled: Bool {
         guard let since = health.troubledSince, now - since < HealthRecord.graceTime else { return false }
         let isCertain = replica.obstacle == .otherCluster && replica.applied > .zero
         return !isCertain && replica.obstacle != .stalled && replica.obstacle != .outdatedDisk
-    }
-
-    /// This node's own problems and conditions, for `/status`.
-    var ownWarnings: [MemberWarning] {
-        if isBrieflyTroubled { return [] }
-        let (problems, condition) = (replica.problems, NodeCondition(replica.view))
-        var warnings = problems
-        let besides = ["behind", "leader_unreachable"]
-        if condition != .healthy, problems.allSatisfy({ $0.member != node || besides.contains($0.code) }) {
-            warnings.append(MemberWarning(condition.rawValue, node, "Node \(node): \(condition.detail)."))
-        }
-        if replica.isStoreFull {
-            let text = "The store is full on node \(node): delete keys, or raise --max-store-bytes."
-            warnings.append(MemberWarning("store_full", node, text))
-        }
-        return warnings
     }
 
     /// The frontend adds whether the node is shutting down.
@@ -78,7 +58,7 @@ extension Service {
         func add(_ name: String, isOK: Bool, _ detail: String, alarm: Alarm? = nil) {
             checks.append(Readiness.Check(name, isOK: isOK, detail: detail, alarm: alarm))
         }
-        func problem(_ codes: String...) -> String? {
+        func problem(_ codes: Trouble.Code?...) -> String? {
             replica.problems.first { codes.contains($0.code) }?.text
         }
         let hasLeader = view.leader != nil && !replica.isRemoved
@@ -86,7 +66,7 @@ extension Service {
             hasLeader ? (replica.cannotCallLeader ? .unreachable : nil) : NoLeaderReason(view.unavailability)
         add("leader", isOK: lack == nil, lack?.rawValue ?? "")
         let lag = view.commit > view.applied ? view.commit - view.applied : 0
-        var behind = lag > 1_000 ? "\(lag) committed entries are not applied yet" : problem("behind")
+        var behind = lag > 1_000 ? "\(lag) committed entries are not applied yet" : problem(.behind)
         // Until then, this node may lack writes that the former leader has acknowledged long ago.
         if obstacle == nil, replica.appliedTerm < view.term,
             now - (health.obstructedSince ?? now) > HealthRecord.graceTime
@@ -96,11 +76,13 @@ extension Service {
         add("applied", isOK: behind == nil, behind ?? "")
         if obstacle == .stalled || obstacle == .noStateMajority {
             let cause = "no majority of the members has the same state: compare their backups"
-            add("commit", isOK: false, problem("writes_stalled") ?? cause)
+            add("commit", isOK: false, problem(.writesStalled) ?? cause)
         }
         let condition = NodeCondition(view)
         if condition != .healthy {
-            let cause = condition == .lostData ? problem("not_admitted") : problem(condition.rawValue)
+            let cause =
+                condition == .lostData
+                ? problem(.notAdmitted, .majorityLost) : problem(Trouble.Code(rawValue: condition.rawValue))
             add(
                 condition.checkName, isOK: condition == .diskFull, cause ?? condition.detail,
                 alarm: condition.alarm)
@@ -119,10 +101,6 @@ extension Service {
         }
         return checks
     }
-}
-
-extension MemberWarning {
-    fileprivate var text: String { message + (command.map { " Run: \($0)" } ?? "") }
 }
 
 extension NodeCondition {
@@ -164,7 +142,7 @@ extension NodeCondition {
         }
     }
 
-    fileprivate var detail: String {
+    var detail: String {
         switch self {
         case .healthy, .outdatedDisk: ""
         case .corrupted:

@@ -158,6 +158,7 @@ extension Service {
     }
 
     public mutating func fail(_ ticket: SlotToken, _ failure: RequestFailure) {
+        if case .idempotencyFull = failure { replica.gauges.replyRefusedAt = now }
         reply(.failed(explain(failure)), to: ticket)
     }
 

@@ -36,6 +36,8 @@ extension Service {
         status.memoryBytes = UInt64(replica.store.memoryBytes)
         status.memoryBytesMax = UInt64(replica.settings.storeBytesMax)
         status.isStoreFull = replica.isStoreFull
+        status.replyBytes = UInt64(replica.replyMemory.bytes)
+        status.replyBytesMax = UInt64(replica.replyMemory.bytesMax)
         status.freeBytes = diskSpace.usage.freeBytes ?? 0
         status.reserveBytes = diskReserve
         status.logBytes = diskSpace.usage.logBytes
@@ -47,9 +49,7 @@ extension Service {
                 .init(id: $0.id.rawValue, reason: $0.cause.rawValue)
             })
         status.access = access
-        status.warnings = (ownWarnings + replica.warnings).map {
-            .init(code: $0.code, member: $0.member?.rawValue, message: $0.message, command: $0.command)
-        }
+        status.warnings = troubles.map(\.warning)
         return status
     }
 
@@ -86,6 +86,7 @@ extension Service {
         row.format = (row.isSelf ? FormatVersion.newest : replica.contacts[member.id]?.reads)?.rawValue
         let priority = replica.leaderPriority(of: member.id)
         row.leaderPriority = priority == LeadershipReport.defaultPriority ? nil : priority.map(UInt64.init)
+        row.syncMicroseconds = replica.syncMicroseconds(of: member.id)
         row.isHealthy = member.isHealthy
         row.isFull = member.isFull
         let alarms = replica.alarms(of: member.id)
@@ -112,7 +113,7 @@ extension Service {
                 .init(id: member.id.rawValue, isVoter: member.isVoter, isHealthy: isHealthy, lag: lag))
         }
         metrics.access = access
-        metrics.warnings = replica.warnings.map(\.code)
+        metrics.warnings = troubles.map(\.warning)
         metrics.clusterID = view.cluster?.description
         metrics.term = view.term.rawValue
         metrics.isLeader = view.role == .leader
@@ -130,6 +131,8 @@ extension Service {
         metrics.bytes = UInt64(replica.store.bytes)
         metrics.memoryBytes = UInt64(replica.store.memoryBytes)
         metrics.memoryBytesMax = UInt64(replica.settings.storeBytesMax)
+        metrics.replyBytes = UInt64(replica.replyMemory.bytes)
+        metrics.replyBytesMax = UInt64(replica.replyMemory.bytesMax)
         metrics.versionsMemoryBytes = UInt64(replica.store.versions.bytes)
         metrics.historyMemoryBytes = UInt64(replica.store.history.memoryBytes)
         metrics.freeBytes = diskSpace.usage.freeBytes ?? 0

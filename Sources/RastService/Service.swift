@@ -43,6 +43,7 @@ public struct Service: ~Copyable {
     var waitingReads = SlotMap<WaitingRead>()
     var transfer: RequestedTransfer?
     var health = HealthRecord()
+    var troubleRecord = TroubleRecord()
     var diskSpace: DiskSpaceRecord
     var forwards = PendingForwards()
     var receivedForwards = ReceivedForwards()

@@ -26,6 +26,6 @@ extension FormatVersion {
     package static var undo: Self { Self(6) }
     /// Reports have ``NodeReport/alarms`` and ``NodeReport/restoredLogEnd``.
     package static var alarmReports: Self { Self(5) }
-    /// Reports have ``MemberAlarms/leaderUnreachable``.
-    package static var pathAlarms: Self { Self(6) }
+    /// Reports have ``NodeReport/vitals``, and the alarms after ``MemberAlarms/corrupted``.
+    package static var vitals: Self { Self(6) }
 }

@@ -42,6 +42,10 @@ public struct MemberAlarms: OptionSet, Hashable, Sendable {
     public static let corrupted = MemberAlarms(rawValue: 4)
     /// It hears its leader, but cannot call it.
     public static let leaderUnreachable = MemberAlarms(rawValue: 8)
+    /// It has lost its data or its disk has failed, so it does not vote.
+    public static let noVote = MemberAlarms(rawValue: 16)
+    /// Its last sync was slow, or most of the last ones were.
+    public static let slowSync = MemberAlarms(rawValue: 32)
 }
 
 /// Request and response of `/raft/announce`. Its form is the same in all formats, because it negotiates them.
@@ -69,6 +73,8 @@ public struct NodeReport: Hashable, Sendable {
     public var alarms: MemberAlarms = []
     /// In a response, once format 6 is active.
     public var leadership: LeadershipReport?
+    /// In a response, once format 6 is active.
+    public var vitals: Vitals?
     /// The end of a restored cluster's log, in a response to a node of another cluster that reads format 5.
     public var restoredLogEnd: LogIndex?
 
@@ -119,6 +125,7 @@ public struct NodeReport: Hashable, Sendable {
                 storeBytesMax: Int(try reader.number(",\"storeMax\":", in: bytes)),
                 isReady: try reader.boolean(",\"ready\":", in: bytes))
         }
+        if reader.accept(",\"vitals\":[", in: bytes) { vitals = try Vitals(from: &reader, in: bytes) }
         if reader.accept(",\"restored\":", in: bytes) {
             restoredLogEnd = LogIndex(try reader.number(from: 1, in: bytes))
         }
@@ -151,6 +158,7 @@ public struct NodeReport: Hashable, Sendable {
             out.append(",\"storeMax\":", UInt64(leadership.storeBytesMax))
             out.append(",\"ready\":", leadership.isReady)
         }
+        vitals?.append(to: &out)
         if let restoredLogEnd { out.append(",\"restored\":", restoredLogEnd.rawValue) }
         if let members {
             out.append(literal: ",\"members\":")

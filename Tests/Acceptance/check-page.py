@@ -72,17 +72,20 @@ def members(visitor, leader, follower):
 
 
 def answers(visitor, node):
-    """The banner explains a start, lost data, a proxy without a node, and members whose progress is unknown."""
+    """The banner explains a start, warnings, a proxy without a node, and members whose progress is unknown."""
     page = visitor.visit(node, address="#/cluster")
     state = status(node)
-    wiped = state | {"node": state["node"] | {"condition": "wiped"}}
+    slow = {"code": "slow_disk", "severity": "warning", "member": node, "message": "A sync takes <b>400 ms."}
+    full = {"code": "store_full", "severity": "critical", "member": node, "message": "The store is full."}
+    even = {"code": "even_voters", "severity": "notice", "message": "Add one."}
     behind = {"code": "behind", "member": node, "message": "It is behind its leader."}
     cases = [
         (503, {"status": 503, "code": "not_ready", "detail": "41 % of the data is read."}, "Starting", "41 %"),
         (403, {"code": "client_certificate_required", "detail": "No certificate."}, "No access", "No certificate."),
-        (200, state | {"store": state["store"] | {"memoryBytes": 99, "maxBytes": 100}}, "Degraded", "nearly full"),
-        (200, wiped, "Degraded", "This node lost its data"),
-        (200, wiped | {"warnings": [behind]}, "Behind", "It is behind its leader. This node lost its data"),
+        (200, state | {"warnings": [slow]}, "Degraded", "A sync takes <b>400 ms."),
+        (200, state | {"warnings": [slow, full]}, "Degraded", "The store is full. The view Cluster has 1 more"),
+        (200, state | {"warnings": [even]}, "Healthy", "All 3 members answer."),
+        (200, state | {"warnings": [slow, behind]}, "Behind", "It is behind its leader."),
         (502, None, "Unreachable", "The proxy in front of this node gets no response"),
         (200, state | {"cluster": {"id": "another", "term": 1}}, "No leader", "A leader is being elected"),
     ]
@@ -108,7 +111,7 @@ def dead_leader(visitor, page, follower, leader):
     kill(leader)
     wait_until("a new leader", lambda: status(follower)["cluster"].get("leader", {}).get("id") not in (None, leader))
     expect(page.locator("#health")).to_have_text("Degraded", timeout=20000)
-    expect(page.locator("#health-text")).to_contain_text(f"Node {leader} does not answer.")
+    expect(page.locator("#health-text")).to_contain_text(f"Voter {leader} does not answer.")
     go(page, "#/cluster")
     row = page.locator("#members li", has_text=f"Node {leader}").first
     expect(row).to_contain_text("progress unknown", timeout=10000)
@@ -129,10 +132,10 @@ def lost_data(visitor, pages, node, leader_url):
             row = page.locator("#members li", has_text=f"Node {node}").first
             expect(row.locator(".pill.trouble")).to_have_text("disk full", timeout=20000)
             expect(row).to_contain_text("no vote until it has caught up")
-            expect(page.locator("#health-text")).to_contain_text(f"Node {node} is out of disk space.")
+            expect(page.locator("#health-text")).to_contain_text(f"The disk of node {node} is full.")
         own = visitor.visit(node, address="#/cluster")
         expect(own.locator("#role")).to_have_text("learner")
-        expect(own.locator("#health-text")).to_contain_text(re.compile("This node( lost its data|’s disk is full)"))
+        expect(own.locator("#health-text")).to_contain_text(re.compile("were lost|is full|is behind"))
         visitor.take_picture(own, "lost-data")
         own.context.close()
     finally:

@@ -70,7 +70,7 @@ struct CallerTests {
         var member = Member(1, of: peers, in: Self.other)
         member.advance(1_100)
         member.request(by: 2, term: 1, .heartbeat(commit: .zero, round: 1))
-        #expect(member.replica.problems.map(\.code) == ["other_cluster"])
+        #expect(member.replica.problems.map(\.code.rawValue) == ["other_cluster"])
         #expect(member.replica.localReadObstacle == (peers.count == 1 ? .otherCluster : nil))
     }
 
@@ -90,7 +90,7 @@ struct CallerTests {
         // The old cluster has lost its leader again.
         for _ in 0..<5 { call(&member, listing: "http://1") }
         #expect(member.replica.isReady == isRestored)
-        #expect(member.replica.problems.map(\.code) == ["other_cluster"])
+        #expect(member.replica.problems.map(\.code.rawValue) == ["other_cluster"])
     }
 
     @Test("a cluster of one serves while its --join is silent, and stops when that is another cluster")

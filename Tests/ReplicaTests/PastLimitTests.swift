@@ -24,8 +24,8 @@ struct PastLimitTests {
         net.advance(200)
         for member in net.members {
             #expect(member.replica.store.versions.summary?.bytesMax == Versions.defaultBytesMax)
-            #expect(member.replica.warnings.map(\.code) == ["past_limits_differ"])
-            #expect(member.replica.past.news.last?.contains("67108864 on node 2, 0 on node 3") == true)
+            #expect(member.replica.warnings.map(\.code.rawValue) == ["past_limits_differ"])
+            #expect(member.replica.warnings.last?.message.contains("67108864 on node 2, 0 on node 3") == true)
         }
     }
 
@@ -58,8 +58,9 @@ struct PastLimitTests {
         net.advance(2_500)
         for member in net.members {
             #expect(member.replica.store.settings == .standard)
-            #expect(member.replica.warnings.map(\.code) == ["past_exceeds_disk"])
-            #expect(member.replica.past.news.last?.hasPrefix("The disk of node \(leader + 1) is") == true)
+            #expect(member.replica.warnings.map(\.code.rawValue) == ["past_exceeds_disk"])
+            #expect(
+                member.replica.warnings.last?.message.hasPrefix("The disk of node \(leader + 1) is") == true)
         }
         net.isDown = [(leader + 1) % 3]
         net.advance(25_000)
@@ -79,7 +80,7 @@ struct PastLimitTests {
             net.advance(100)
         }
         net.advance(1_500)
-        let news = net.members[leader].replica.past.news
+        let news = net.members[leader].replica.warnings.map(\.message)
         #expect(news.contains { $0.hasSuffix("To keep more, free some disk space.") })
     }
 

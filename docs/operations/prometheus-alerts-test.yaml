@@ -16,24 +16,19 @@ tests:
       - {series: 'rast_member_healthy{job="rast", instance="b", peer="3"}', values: "_x20 1x42"}
       - {series: 'rast_member_lag{job="rast", instance="b", peer="1"}', values: "_x20 20000x2 0x40"}
       - {series: 'rast_condition{job="rast", instance="a", condition="whole"}', values: "1x62"}
-      - {series: 'rast_condition{job="rast", instance="a", condition="wiped"}', values: "0x62"}
-      - {series: 'rast_raft_states_differ{job="rast", instance="b"}', values: "0x62"}
       - {series: 'rast_disk_free_bytes{job="rast", instance="a"}', values: "50e9-1e4x62"}
       - {series: 'rast_disk_reserve_bytes{job="rast", instance="a"}', values: "67108864x62"}
-      - {series: 'rast_store_memory_bytes{job="rast", instance="a"}', values: "1e8x62"}
-      - {series: 'rast_store_max_bytes{job="rast", instance="a"}', values: "1e9x62"}
-      - {series: 'rast_http_connections{job="rast", instance="a"}', values: "500x62"}
       - {series: 'rast_http_requests_total{job="rast", instance="a", route="/kv/{key}", status="503"}', values: "0x62"}
       - {series: 'rast_http_requests_total{job="rast", instance="a", route="/readyz", status="503"}', values: "0+1x62"}
       - {series: 'rast_http_requests_total{job="rast", instance="a", route="/v3/{call}", status="500"}', values: "0+1x62"}
+      - {series: 'rast_http_requests_total{job="rast", instance="a", route="none", status="501"}', values: "0+1x62"}
+      - {series: 'rast_warning{job="rast", instance="a", code="slow_disk", severity="warning"}', values: "_x20 1 stale"}
+      - {series: 'rast_warning{job="rast", instance="a", code="even_voters", severity="notice"}', values: "1x62"}
       - {series: 'rast_cluster_info{job="rast", instance="a", id="1f"}', values: "1x62"}
       - {series: 'rast_cluster_info{job="rast", instance="b", id="1f"}', values: "1x62"}
       - {series: 'rast_cluster_info{job="rast-test", instance="c", id="2e"}', values: "1x62"}
-      - {series: 'rast_check_failed{job="rast", instance="a", check="commit"}', values: "0x20 1 0x40"}
       - {series: 'rast_scrub_bad_files_total{job="rast", instance="a"}', values: "1x62"}
       - {series: 'rast_scrub_repaired_files_total{job="rast", instance="a"}', values: "1x62"}
-      - {series: 'rast_disk_sync_duration_seconds_bucket{job="rast", instance="a", le="0.0512"}', values: "0+99x62"}
-      - {series: 'rast_disk_sync_duration_seconds_bucket{job="rast", instance="a", le="+Inf"}', values: "0+99x62"}
     promql_expr_test:
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 5m15s}
       - {expr: 'ALERTS{alertstate="firing"}', eval_time: 6m}
@@ -91,17 +86,8 @@ tests:
     input_series:
       - {series: 'up{job="rast", instance="z"}', values: "1x200"}
       - {series: 'rast_member_lag{job="rast", instance="a", peer="2"}', values: "50000x160"}
-      - {series: 'rast_condition{job="rast", instance="b", condition="damaged"}', values: "1x160"}
-      - {series: 'rast_condition{job="rast", instance="c", condition="disk_full"}', values: "1x160"}
-      - {series: 'rast_raft_states_differ{job="rast", instance="a"}', values: "1x160"}
       - {series: 'rast_disk_free_bytes{job="rast", instance="a"}', values: "10e9-5e6x160"}
       - {series: 'rast_disk_reserve_bytes{job="rast", instance="a"}', values: "67108864x160"}
-      - {series: 'rast_store_memory_bytes{job="rast", instance="a"}', values: "9e8x160"}
-      - {series: 'rast_store_max_bytes{job="rast", instance="a"}', values: "1e9x160"}
-      - {series: 'rast_http_connections{job="rast", instance="a"}', values: "9500x160"}
-      - {series: 'rast_disk_sync_duration_seconds_bucket{job="rast", instance="a", le="0.1024"}', values: "0+50x160"}
-      - {series: 'rast_disk_sync_duration_seconds_bucket{job="rast", instance="a", le="0.4096"}', values: "0+99x160"}
-      - {series: 'rast_disk_sync_duration_seconds_bucket{job="rast", instance="a", le="+Inf"}', values: "0+99x160"}
       - {series: 'rast_loop_seconds_bucket{job="rast", instance="a", le="0.1024"}', values: "0+50x160"}
       - {series: 'rast_loop_seconds_bucket{job="rast", instance="a", le="0.4096"}', values: "0+99x160"}
       - {series: 'rast_loop_seconds_bucket{job="rast", instance="a", le="+Inf"}', values: "0+99x160"}
@@ -110,29 +96,8 @@ tests:
         eval_time: 38m
         exp_samples:
           - {labels: '{alertname="RastMemberLags"}', value: 1}
-          - {labels: '{alertname="RastUnhealthyNode"}', value: 1}
-          - {labels: '{alertname="RastDiskFull"}', value: 1}
-          - {labels: '{alertname="RastStatesDiffer"}', value: 1}
           - {labels: '{alertname="RastDiskFillsUp"}', value: 1}
-          - {labels: '{alertname="RastStoreFillsUp"}', value: 1}
-          - {labels: '{alertname="RastConnections"}', value: 1}
-          - {labels: '{alertname="RastSlowDisk"}', value: 1}
           - {labels: '{alertname="RastBusyEventLoop"}', value: 1}
-
-  - name: certificates that end in 6 days, have ended, end in 8 days, and do not exist
-    interval: 15s
-    input_series:
-      - {series: 'up{job="rast", instance="z"}', values: "1x200"}
-      - {series: 'rast_certificate_expiry_timestamp_seconds{job="rast", instance="a"}', values: "518400x8"}
-      - {series: 'rast_certificate_expiry_timestamp_seconds{job="rast", instance="b"}', values: "1x8"}
-      - {series: 'rast_certificate_expiry_timestamp_seconds{job="rast", instance="c"}', values: "691200x8"}
-      - {series: 'rast_certificate_expiry_timestamp_seconds{job="rast", instance="d"}', values: "0x8"}
-    promql_expr_test:
-      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        eval_time: 1m
-        exp_samples:
-          - {labels: '{alertname="RastCertificateExpires", instance="a"}', value: 1}
-          - {labels: '{alertname="RastCertificateExpires", instance="b"}', value: 1}
 
   - name: tokens that expire in 6 days, in 8 days, and never
     interval: 15s
@@ -146,23 +111,6 @@ tests:
         eval_time: 1m
         exp_samples:
           - {labels: '{alertname="RastTokenExpires", job="rast"}', value: 1}
-
-  - name: members differ in their protection and tokens files, and one file is not valid
-    interval: 15s
-    input_series:
-      - {series: 'up{job="rast", instance="z"}', values: "1x200"}
-      - {series: 'rast_members_less_protected{job="rast", instance="a"}', values: "1x80"}
-      - {series: 'rast_tokens_files_differ{job="rast", instance="a"}', values: "1x80"}
-      - {series: 'rast_tokens_file_reload_failed{job="rast", instance="a"}', values: "0x80"}
-      - {series: 'rast_tokens_file_reload_failed{job="rast", instance="b"}', values: "1x80"}
-    promql_expr_test:
-      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 30s}
-      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
-        eval_time: 16m
-        exp_samples:
-          - {labels: '{alertname="RastMemberLessProtected"}', value: 1}
-          - {labels: '{alertname="RastTokensFilesDiffer"}', value: 1}
-          - {labels: '{alertname="RastTokensFileReloadFailed", instance="b"}', value: 1}
 
   - name: no node answers, and then the targets vanish
     interval: 15s
@@ -195,19 +143,6 @@ tests:
         eval_time: 5m
         exp_samples:
           - {labels: '{alertname="RastClusterDown", job="rast-test"}', value: 1}
-
-  - name: writes do not commit
-    interval: 15s
-    input_series:
-      - {series: 'up{job="rast", instance="z"}', values: "1x200"}
-      - {series: 'rast_check_failed{job="rast", instance="a", check="commit"}', values: "0x4 1x20"}
-      - {series: 'rast_raft_has_leader{job="rast", instance="a"}', values: "1x24"}
-      - {series: 'rast_raft_states_differ{job="rast", instance="a"}', values: "0x24"}
-    promql_expr_test:
-      - expr: count by (alertname, severity) (ALERTS{alertstate="firing"})
-        eval_time: 2m
-        exp_samples:
-          - {labels: '{alertname="RastWritesStalled", severity="critical"}', value: 1}
 
   - name: two healthy clusters in one job, and a node that has found another cluster
     interval: 15s
@@ -265,3 +200,17 @@ tests:
         exp_samples:
           - {labels: '{alertname="RastScrubFailed", instance="a"}', value: 1}
           - {labels: '{alertname="RastScrubFailed", instance="b"}', value: 1}
+
+  - name: each trouble fires once with its severity, though all nodes report it
+    interval: 15s
+    input_series:
+      - {series: 'up{job="rast", instance="z"}', values: "1x200"}
+      - {series: 'rast_warning{job="rast", instance="a", code="slow_disk", member="2", severity="warning"}', values: "1x9"}
+      - {series: 'rast_warning{job="rast", instance="b", code="slow_disk", member="2", severity="warning"}', values: "1x9"}
+      - {series: 'rast_warning{job="rast", instance="a", code="majority_lost", severity="critical"}', values: "1x9"}
+    promql_expr_test:
+      - expr: count by (alertname, code, severity) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="RastTrouble", code="slow_disk", severity="warning"}', value: 1}
+          - {labels: '{alertname="RastTrouble", code="majority_lost", severity="critical"}', value: 1}

@@ -13,13 +13,13 @@ groups:
           summary: 'No node of {{ or $labels.job "rast" }} answers Prometheus'
           action: "Start the nodes. If they run, read the error on Prometheus' page of targets."
 
-      - alert: RastWritesStalled
-        expr: max by (job) (rast_check_failed{check="commit"}) > 0 unless max by (job) (rast_raft_states_differ) > 0
-        for: 30s
-        labels: {severity: critical}
+      # The nodes' own list of troubles, with their severities. Two codes have alerts below of their own.
+      - alert: RastTrouble
+        expr: max by (job, code, member, severity) (rast_warning{severity!="notice", code!~"member_down|other_cluster"})
+        for: 1m
         annotations:
-          summary: "{{ $labels.job }} has a leader, but its writes do not commit"
-          action: "Run `rast status`. Check the network and the disks of the members that lag."
+          summary: "{{ $labels.job }} reports {{ $labels.code }}{{ with $labels.member }} for node {{ . }}{{ end }}"
+          action: "Run `rast status`. It has the measurement and the next step. See docs/operations/troubleshooting.md."
 
       # Two clusters that do not call each other both look healthy. Only their ids differ.
       - alert: RastTwoClusters
@@ -82,37 +82,6 @@ groups:
           summary: "{{ $labels.job }} has changed its leader {{ $value | humanize }} times in 10 minutes"
           action: "Look for a slow network or disk, or raise --election-timeout."
 
-      - alert: RastUnhealthyNode
-        expr: max by (job, instance, condition) (rast_condition{condition!~"whole|disk_full|other_cluster"}) > 0
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.job }} has the condition {{ $labels.condition }}"
-          action: "See docs/operations/recovery.md."
-
-      - alert: RastStatesDiffer
-        expr: max by (job) (rast_raft_states_differ) > 0
-        labels: {severity: critical}
-        annotations:
-          summary: "No majority of {{ $labels.job }} has the same state, so it accepts no writes"
-          action: "Compare backups: see docs/operations/recovery.md."
-
-      - alert: RastSlowDisk
-        expr: >
-          histogram_quantile(0.99, sum by (job, instance, le) (rate(rast_disk_sync_duration_seconds_bucket[5m]))) > 0.1
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.job }} needs {{ $value | humanizeDuration }} for a disk sync"
-          action: "Look for other users of the disk, or replace it. Each write waits for the disks of a majority."
-
-      - alert: RastDiskFull
-        expr: max by (job, instance) (rast_condition{condition="disk_full"}) > 0
-        labels: {severity: critical}
-        annotations:
-          summary: "The disk of {{ $labels.instance }} of {{ $labels.job }} is full"
-          action: "Free some space."
-
       - alert: RastDiskFillsUp
         expr: predict_linear(rast_disk_free_bytes[6h], 86400) < rast_disk_reserve_bytes
         for: 30m
@@ -121,14 +90,6 @@ groups:
           summary: "The disk of {{ $labels.instance }} of {{ $labels.job }} is full within a day"
           action: "Enlarge the disk, or free some space."
 
-      - alert: RastStoreFillsUp
-        expr: rast_store_memory_bytes > 0.8 * rast_store_max_bytes
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "The store of {{ $labels.instance }} of {{ $labels.job }} has used 80 % of its memory"
-          action: "Delete keys, or add memory to all nodes. A full store refuses writes."
-
       - alert: RastBusyEventLoop
         expr: histogram_quantile(0.999, sum by (job, instance, le) (rate(rast_loop_seconds_bucket[5m]))) > 0.1
         for: 5m
@@ -136,22 +97,6 @@ groups:
         annotations:
           summary: "Clients of {{ $labels.instance }} of {{ $labels.job }} wait {{ $value | humanizeDuration }}"
           action: "The node's log names the kind of work. Send smaller values and transactions, or add CPU time."
-
-      - alert: RastConnections
-        expr: rast_http_connections > 9000
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.job }} has {{ $value | humanize }} of 10,000 connections"
-          action: "Distribute the clients, or raise --max-connections."
-
-      # A node without certificates reports 0.
-      - alert: RastCertificateExpires
-        expr: (rast_certificate_expiry_timestamp_seconds > 0) - time() < 7 * 86400
-        labels: {severity: warning}
-        annotations:
-          summary: "A certificate or CA of {{ $labels.instance }} of {{ $labels.job }} ends within 7 days, or has ended"
-          action: "Find it with `rast cert list`, and renew it: see docs/operations/security.md."
 
       # All nodes have the cluster's tokens, so it fires once for each cluster.
       - alert: RastTokenExpires
@@ -181,36 +126,12 @@ groups:
           summary: "A scrub has found a bad file on {{ $labels.instance }} of {{ $labels.job }}"
           action: "The node's log says whether it has replaced the file. Replace a disk that does this twice."
 
-      # Members differ for a while when they are secured one at a time.
-      - alert: RastMemberLessProtected
-        expr: max by (job) (rast_members_less_protected) > 0
-        for: 15m
-        labels: {severity: warning}
-        annotations:
-          summary: "A member of {{ $labels.job }} lacks a protection that another one has"
-          action: "Run `rast status`. It names the member and the options to change."
-
-      - alert: RastTokensFilesDiffer
-        expr: max by (job) (rast_tokens_files_differ) > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "The members of {{ $labels.job }} have different tokens files"
-          action: "Run `rast status`. Copy one file to all members, or use `rast token import FILE`."
-
-      - alert: RastTokensFileReloadFailed
-        expr: max by (job, instance) (rast_tokens_file_reload_failed) > 0
-        for: 1m
-        labels: {severity: warning}
-        annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.job }} cannot use its changed tokens file"
-          action: "Correct the file: the node's log names the error. The old tokens stay valid until then."
-
       # In etcd's API, 500 is an ordinary answer, for example about an election that has no leader.
+      # Kubernetes gets 501 when it probes for newer methods.
       - alert: RastErrors
         expr: >
           sum by (job, instance, route, status)
-          (rate(rast_http_requests_total{status=~"5..", status!="500", route!="/readyz"}[5m])) > 0
+          (rate(rast_http_requests_total{status=~"5..", status!~"500|501", route!="/readyz"}[5m])) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} answers {{ $labels.route }} with {{ $labels.status }}"

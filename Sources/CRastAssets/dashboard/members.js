@@ -82,7 +82,8 @@ function showRow(row, member, role, isCut, { low, high }) {
   if (!row.link.hidden && row.link.getAttribute('href') !== member.url) row.link.href = member.url;
   setText(row.link, member.url.replace(/^https?:\/\//, ''));
   const text = member.self ? ownText(raft) : memberText(member, isCut);
-  const says = member.role === 'learner' ? `${text} · ${learnerText(member)}` : text;
+  const sync = member.syncMs !== undefined && !isCut && `${duration(member.syncMs / 1000)} a sync`;
+  const says = [text, sync, member.role === 'learner' && learnerText(member)].filter(Boolean).join(' · ');
   setText(row.says, says);
   row.says.className = isCut ? 'says bad' : 'says';
   const got = member.self ? { applied: raft.appliedIndex, stored: raft.lastIndex } : { stored: progressOf(member) };

@@ -79,24 +79,24 @@ const conditions = {
   disk_full: 'disk full', disk_failed: 'disk failed', wiped: 'lost disk', damaged: 'corrupted log',
   wrong_state: 'wrong state', other_cluster: 'other cluster', outdated_disk: 'outdated disk',
 };
-const unreadyHeads = {
-  writes_stalled: 'Writes stalled', behind: 'Behind', outdated_disk: 'Ignored', other_cluster: 'Other cluster',
-  not_admitted: 'Not admitted',
+const clusterWide = { writes_stalled: 'Writes stalled', majority_lost: 'Majority lost', states_differ: 'States differ' };
+const blockingHeads = {
+  ...clusterWide, behind: 'Behind', outdated_disk: 'Ignored', other_cluster: 'Other cluster',
+  not_admitted: 'Not admitted', leader_unreachable: 'Leader unreachable',
 };
 /** The health of the cluster: its kind selects the colour and the sign. */
 function health() {
   if (isSignedOut) return { kind: 'wait', head: 'Signed out', text: 'This node requires a token.' };
   if (!status && lostAt === null) return { kind: 'wait', head: 'Connecting', text: '' };
   if (lostAt !== null) return lostHealth(lostAnswer);
-  const { node, cluster, store, members } = status;
+  const { node, cluster, members } = status;
   if (node.role === 'removed') return { kind: 'bad', head: 'Removed', text: reasons.removed, isLost: true };
-  // The node has a cause for not being ready.
-  const isOwn = ({ code, member }) => code === 'writes_stalled' || (member === node.id && code in unreadyHeads);
-  const cause = (status.warnings || []).find(isOwn);
-  if (cause && (cause.code !== 'other_cluster' || node.condition === cause.code)) {
-    const why = cause.code === 'behind' && conditions[node.condition] ? ` ${reasons[node.condition]}` : '';
-    return { kind: 'bad', head: unreadyHeads[cause.code], text: cause.message + why };
-  }
+  const troubles = (status.warnings || []).filter(({ severity }) => severity !== 'notice');
+  // This node serves nothing for such a cause.
+  const isBlocking = ({ code, member }) => code in blockingHeads && (member === node.id || code in clusterWide)
+    && (code !== 'other_cluster' || node.condition === code);
+  const cause = troubles.find(isBlocking);
+  if (cause) return { kind: 'bad', head: blockingHeads[cause.code], text: cause.message };
   if (!cluster.leader) {
     const isShort = !absence || ['election', 'starting'].includes(absence.reason);
     const text = absence ? absenceText(absence) : 'A leader is being elected.';
@@ -104,31 +104,19 @@ function health() {
     const effect = 'Writes and linearizable reads are refused. Keys on this page may be stale.';
     return { kind, head: 'No leader', text: `${effect} ${text}` };
   }
-  const idsOf = holds => members.filter(holds).map(member => member.id);
-  const missing = idsOf(member => member.healthy === false);
-  const full = idsOf(member => member.full && !(member.self && node.condition === 'disk_full'));
-  const learning = idsOf(member => isRising(member) && !(member.self && node.condition === 'wiped'));
-  const texts = [];
-  if (conditions[node.condition]) texts.push(reasons[node.condition]);
-  if (store.full) texts.push('The store is full: delete keys.');
-  // Only the leader knows that it has refused a write.
-  else if (store.memoryBytes >= .95 * store.maxBytes) texts.push('The store is nearly full: delete keys.');
-  const say = (ids, one, many, text) => {
-    if (ids.length) texts.push(`${capitalized(nodes(ids))} ${ids.length === 1 ? one : many} ${text}.`);
-  };
-  const stuck = (status.warnings || []).filter(({ code }) => code === 'member_stuck').map(({ member }) => member);
-  say(missing.filter(id => !stuck.includes(id)), 'does', 'do', 'not answer');
-  say(stuck, 'takes', 'take', 'no entries');
-  say(full, 'is', 'are', 'out of disk space');
-  say(learning, 'has', 'have', 'no vote until it has caught up');
-  if (texts.length) {
-    const isBad = store.full || ['disk_failed', 'damaged', 'wrong_state', 'other_cluster'].includes(node.condition);
-    if (!isBad && missing.length + full.length + learning.length) texts.push(reserveText(members));
-    return { kind: isBad ? 'bad' : 'warn', head: 'Degraded', text: texts.join(' ') };
+  if (troubles.length) {
+    const critical = troubles.find(({ severity }) => severity === 'critical');
+    const texts = [(critical ?? troubles[0]).message];
+    if (troubles.length > 1) texts.push(`The view Cluster has ${count(troubles.length - 1, 'more warning', 'more warnings')}.`);
+    if (!critical && members.some(member => member.healthy === false)) texts.push(reserveText(members));
+    return { kind: critical ? 'bad' : 'warn', head: 'Degraded', text: texts.join(' ') };
   }
   if (members.some(member => !member.self && member.healthy === undefined)) {
     if (!isAdmin()) return { kind: 'good', head: 'Has a leader', text: `Node ${cluster.leader.id} leads.` };
     return { kind: 'wait', head: 'Has a leader', text: 'The leader’s view of the other members is missing.' };
+  }
+  if (members.some(member => member.healthy === false || isRising(member))) {
+    return { kind: 'warn', head: 'Degraded', text: `A member is missing or catching up. ${reserveText(members)}` };
   }
   const text = members.length === 1 ? 'A single node, without replicas.' : `All ${members.length} members answer.`;
   return { kind: 'good', head: 'Healthy', text };

@@ -75,6 +75,8 @@ public struct Metrics: Sendable {
     public var memoryBytesMax: UInt64 = 0
     public var historyMemoryBytes: UInt64 = 0
     public var versionsMemoryBytes: UInt64 = 0
+    public var replyBytes: UInt64 = 0
+    public var replyBytesMax: UInt64 = 0
     public var leases: UInt64 = 0
     public var watchers: UInt64 = 0
     public var freeBytes: UInt64 = 0
@@ -90,8 +92,7 @@ public struct Metrics: Sendable {
     /// The next end of a valid token, in seconds since 1970.
     public var tokenExpiry: UInt64 = 0
     public var access = AccessStatus()
-    /// The codes of the warnings about members.
-    public var warnings: [String] = []
+    public var warnings: [Status.StatusWarning] = []
     public var process = ProcessMetrics()
 
     public init(version: String, requests: RequestCounts) {
@@ -119,7 +120,7 @@ public struct Metrics: Sendable {
         appendPeers(to: &text)
         appendCondition(to: &text)
         appendNumbers(to: &text)
-        access.append(to: &text, warnings: warnings)
+        access.append(to: &text, warnings: warnings.map(\.code))
         append(process, to: &text)
         swap(&text.bytes, &out)
     }
@@ -142,6 +143,11 @@ public struct Metrics: Sendable {
         text.family("rast_condition", "1 for the current condition of this node's disk and state.", "gauge")
         for each in NodeCondition.allCases {
             text.sample("condition=\"\(each.rawValue)\"", each == condition ? 1 : 0)
+        }
+        text.family("rast_warning", "1 for each warning in /status.", "gauge")
+        for warning in warnings {
+            let member = warning.member.map { ",member=\"\($0)\"" } ?? ""
+            text.sample("code=\"\(warning.code)\",severity=\"\(warning.severity)\"\(member)", 1)
         }
         text.gauge("rast_ready", "1 if this node passes the checks of /readyz.", failedChecks.isEmpty ? 1 : 0)
         text.family("rast_check_failed", "1 for each check of /readyz that fails.", "gauge")
@@ -191,6 +197,10 @@ public struct Metrics: Sendable {
             "rast_history_memory_bytes", "Maximum memory of the event history.",
             historyMemoryBytes)
         text.gauge("rast_versions_memory_bytes", "Memory of the kept versions of keys.", versionsMemoryBytes)
+        text.gauge("rast_idempotency_bytes", "Memory of the responses for idempotency keys.", replyBytes)
+        text.gauge(
+            "rast_idempotency_max_bytes", "Memory that idempotency keys may take now; then they get 429.",
+            replyBytesMax)
         text.gauge("rast_leases", "Number of leases.", leases)
         text.gauge("rast_watchers", "Number of open watches on this node.", watchers)
         text.gauge("rast_disk_free_bytes", "Free space of the data directory's file system.", freeBytes)

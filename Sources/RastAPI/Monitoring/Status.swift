@@ -52,6 +52,8 @@ public struct Status: Sendable, Equatable {
         /// The number of entries that it lacks, if `matchIndex` is known.
         public var lag: UInt64?
         public var roundTripMicroseconds: UInt64?
+        /// The median of its last syncs.
+        public var syncMicroseconds: UInt64?
         /// A learner that becomes a voter when it has caught up, and the member that leaves then.
         public var isRising = false
         public var replaces: UInt64?
@@ -105,6 +107,9 @@ public struct Status: Sendable, Equatable {
     public var memoryBytesMax: UInt64?
     /// Whether the store is too large for further writes. Only the leader refuses them.
     public var isStoreFull: Bool?
+    /// The memory of the responses that are stored for idempotency keys, and its maximum.
+    public var replyBytes: UInt64?
+    public var replyBytesMax: UInt64?
 
     public var logBytes: UInt64 = 0
     public var snapshotBytes: UInt64 = 0

@@ -48,12 +48,14 @@ extension Status {
     /// A condition that an operator should correct.
     public struct StatusWarning: Sendable, Equatable {
         let code: String
+        let severity: String
         let member: UInt64?
         let message: String
         let command: String?
 
-        public init(code: String, member: UInt64?, message: String, command: String?) {
+        public init(code: String, severity: String, member: UInt64?, message: String, command: String?) {
             self.code = code
+            self.severity = severity
             self.member = member
             self.message = message
             self.command = command
@@ -61,6 +63,7 @@ extension Status {
 
         func write(to json: inout JSONWriter) {
             json.field("code", code)
+            json.field("severity", severity)
             json.field("member", member)
             json.field("message", message)
             json.field("command", command)

@@ -55,8 +55,8 @@ extension NoLeader {
     fileprivate var quorumDetail: String {
         if hasQuorum {
             return """
-                No leader contacts this node, though a majority of the members answers it: --peers of the \
-                other nodes may lack its address. Nothing was applied.
+                No leader contacts this node, though a majority of the members answers it. Nothing was \
+                applied. `rast status` names the cause.
                 """
         }
         let names = missing.map(String.init).joined(separator: ", ")
@@ -113,7 +113,7 @@ extension ResponseWriter {
                 "The cluster starts after all members in --peers have answered; nothing was applied."
             case .diskFailed: "A write to this node's disk has failed; restart the node. Nothing was applied."
             case .lostData:
-                "This node has lost its data, and its leader has not readmitted it yet; nothing was applied."
+                "This node has lost its data, and is not readmitted; nothing was applied. See /readyz."
             case .corrupted:
                 "This node's data are corrupted. It needs a leader or `rast recover`; nothing was applied."
             case .divergedState:

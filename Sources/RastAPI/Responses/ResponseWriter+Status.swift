@@ -82,6 +82,8 @@ extension Status {
             $0.field("memoryBytes", memoryBytes)
             $0.field("maxBytes", memoryBytesMax)
             $0.field("full", isStoreFull)
+            $0.field("idempotencyBytes", replyBytes)
+            $0.field("idempotencyMaxBytes", replyBytesMax)
         }
         json.object("disk") {
             $0.field("logBytes", logBytes)
@@ -114,6 +116,7 @@ extension Status.Member {
         json.field("matchIndex", matchIndex)
         json.field("lag", lag)
         json.field("rttMs", encoded: roundTripMicroseconds.map { fixedPoint($0, per: 1_000).utf8 })
+        json.field("syncMs", encoded: syncMicroseconds.map { fixedPoint($0, per: 1_000).utf8 })
         if isRising { json.field("rising", true) }
         json.field("replaces", replaces)
         if !hasStarted { json.field("started", false) }

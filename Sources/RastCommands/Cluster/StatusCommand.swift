@@ -12,9 +12,9 @@ struct StatusCommand: ParsableCommand {
         discussion: """
             Asks the endpoints, and all members that they list. One node that this client can reach is \
             enough: it forwards the leader's report. Each node reports its own CONDITION. The leader reports \
-            HEALTHY, LAG (the entries that a member lacks) and RTT (in milliseconds); - means unknown. \
-            Warnings follow the table, each with the command that helps. Nodes of different clusters get a \
-            table for each cluster.
+            HEALTHY, LAG (the entries that a member lacks) and RTT. SYNC is the median of a member's last \
+            syncs. Times are in milliseconds; - means unknown. Warnings follow the table, each with its \
+            next step. Nodes of different clusters get a table for each cluster.
 
             On a terminal, or with COLUMNS set, the table fits its width: long URLs are shortened, then \
             columns left out. Colours appear on a terminal only, and not if NO_COLOR is set. Programs should \
@@ -61,11 +61,16 @@ struct StatusCommand: ParsableCommand {
         }
     }
 
+    /// The options that the user has typed to select the cluster. Variables and contexts apply again.
+    private var clusterOptions: [String] {
+        credentials.words(endpoints: endpoints, context: credentials.contextName)
+    }
+
     private func once(_ view: ClusterView, timeoutNanoseconds: UInt64) throws {
         if output == .json {
             try writeOutput(lines(of: view))
         } else if view.denial == nil {
-            let table = StatusTable(view, isColoured: StatusTable.mayColour)
+            let table = StatusTable(view, options: clusterOptions, isColoured: StatusTable.mayColour)
             try writeOutput(Array(table.lines(width: outputWidth()).map { $0 + "\n" }.joined().utf8))
         }
         if let denial = view.denial {
@@ -101,13 +106,15 @@ struct StatusCommand: ParsableCommand {
     /// Overwrites the previous table without flicker. Returns the number of lines drawn.
     private func redraw(_ view: ClusterView, over drawnLines: Int) throws -> Int {
         guard isatty(1) == 1 else {
-            let table = StatusTable(view, isColoured: false).lines(width: outputWidth())
+            let table = StatusTable(view, options: clusterOptions, isColoured: false).lines(
+                width: outputWidth())
             try writeOutput(Array((table + [""]).map { $0 + "\n" }.joined().utf8))
             return 0
         }
         let (columns, rows) = terminalSize()
-        let table = StatusTable(view, isColoured: StatusTable.mayColour).lines(width: columns)
-        let lines = (table + ["Ctrl-C exits."]).prefix(max(1, rows - 1))
+        let table = StatusTable(view, options: clusterOptions, isColoured: StatusTable.mayColour).lines(
+            width: columns)
+        let lines = (table.map { String($0.prefix(columns)) } + ["Ctrl-C exits."]).prefix(max(1, rows - 1))
         // Hide the cursor, move it up, and clear the rest of each line and of the screen.
         let start = "\u{1B}[?25l\r" + (drawnLines > 0 ? "\u{1B}[\(drawnLines)A" : "")
         let body = lines.map { $0 + "\u{1B}[K\n" }.joined()

@@ -28,14 +28,15 @@ struct StatusGrid {
         case applied = "APPLIED"
         case lag = "LAG"
         case roundTrip = "RTT"
+        case syncTime = "SYNC"
 
         /// The columns that a narrow terminal can lack.
-        static let leastImportantFirst = [Column.roundTrip, .term, .applied, .commit, .url, .lag]
+        static let leastImportantFirst = [Column.term, .applied, .roundTrip, .syncTime, .commit, .url, .lag]
 
         var isNumber: Bool {
             switch self {
             case .id, .health, .role, .condition, .url: false
-            case .term, .commit, .applied, .lag, .roundTrip: true
+            case .term, .commit, .applied, .lag, .roundTrip, .syncTime: true
             }
         }
     }

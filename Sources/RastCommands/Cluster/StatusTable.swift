@@ -9,8 +9,11 @@ struct StatusTable {
     /// Without the endpoints that no member names.
     private let members: [ClusterView.MemberRow]
     private let isColoured: Bool
+    /// The options that select the cluster, for suggested commands.
+    private let options: [String]
 
-    init(_ view: ClusterView, isColoured: Bool) {
+    init(_ view: ClusterView, options: [String], isColoured: Bool) {
+        self.options = options
         self.view = view
         members = view.rows.filter { $0.id != nil }
         self.isColoured = isColoured
@@ -29,10 +32,10 @@ struct StatusTable {
     ///
     /// - Parameter width: the width of the terminal. Without one (nil), programs may read the text: each row
     ///   is complete, and only the space between columns depends on the usual width.
-    /// - Returns: the lines, at most `width` wide.
+    /// - Returns: the lines. Only suggested commands are wider than `width`.
     func lines(width: Int?) -> [String] {
         let others = view.others.flatMap {
-            [""] + StatusTable($0, isColoured: isColoured).paragraph(width: width)
+            [""] + StatusTable($0, options: [], isColoured: isColoured).paragraph(width: width)
         }
         let advice = mixedClusters.flatMap { Self.wrap($0, width: width ?? .max) }
         return paragraph(width: width) + (others.isEmpty ? [] : others + [""]) + advice
@@ -46,7 +49,10 @@ struct StatusTable {
             members.isEmpty
             ? [] : grid.lines(separator: separator, width: width ?? .max, isColoured: isColoured)
         func cut(_ text: String) -> String { width.map { String(text.prefix($0)) } ?? text }
-        let advice = ([cluster] + warnings).flatMap { Self.wrap($0, width: width ?? .max) }
+        // A command in pieces could run without its last options.
+        let advice = ([cluster] + store + priorities + warnings).flatMap {
+            $0.hasPrefix("  ") ? [$0] : Self.wrap($0, width: width ?? .max)
+        }
         return [cut(summary)] + table + view.rows.compactMap(note).map(cut) + advice
     }
 
@@ -82,8 +88,10 @@ struct StatusTable {
         let leader =
             (full > 0 ? "\(full) with a full disk, " : "")
             + (view.leaderID.map { "led by node \($0)" } ?? "NO LEADER")
-        return
-            "\(health), \(leader), term \(latest.term), revision \(latest.revision), \(keyCount(latest.keys))"
+        let count = view.warnings.count
+        let warned = count == 0 ? "" : count == 1 ? ", 1 warning" : ", \(count) warnings"
+        return "\(health), \(leader), term \(latest.term), revision \(latest.revision), "
+            + keyCount(latest.keys) + warned
     }
 
     private var cluster: String {
@@ -92,6 +100,25 @@ struct StatusTable {
         let names = Set(view.rows.compactMap(\.status?.clusterName)).sorted().map { "\"\($0)\"" }
         let label = names.isEmpty ? id : "\(names.joined(separator: " or ")), id \(id)"
         return clean("Cluster \(label)" + (view.format.map { ", \($0)" } ?? ""))
+    }
+
+    private var store: [String] {
+        guard let latest, let (bytes, bytesMax) = latest.storeMemory else { return [] }
+        var parts = ["Store \(readable(bytes: bytes)) of \(readable(bytes: bytesMax))"]
+        if latest.leases > 0 { parts.append(latest.leases == 1 ? "1 lease" : "\(latest.leases) leases") }
+        if let (bytes, bytesMax) = latest.idempotencyMemory, bytes > 0 {
+            parts.append("idempotency keys \(readable(bytes: bytes)) of \(readable(bytes: bytesMax))")
+        }
+        return [parts.joined(separator: ", ")]
+    }
+
+    private var priorities: [String] {
+        let reports = members.compactMap(\.member)
+        guard reports.contains(where: { $0.leaderPriority != 1 }) else { return [] }
+        return [
+            "Leader priority "
+                + reports.map { "\($0.leaderPriority) on node \($0.id)" }.joined(separator: ", ")
+        ]
     }
 
     /// Only the operator knows which cluster has the right data.
@@ -109,8 +136,15 @@ struct StatusTable {
 
     private var warnings: [String] {
         view.warnings.flatMap { warning in
-            ["Warning: \(clean(warning.message))"] + (warning.command.map { ["  \(clean($0))"] } ?? [])
+            ["Warning: \(clean(warning.message))"] + (warning.command.map { ["  \(clean(aimed($0)))"] } ?? [])
         }
+    }
+
+    /// Adds the options of this command to one that acts on a cluster.
+    private func aimed(_ command: String) -> String {
+        let names = ["members", "status", "token", "transfer-leader", "usage"]
+        guard names.contains(where: { command.hasPrefix("rast \($0)") }) else { return command }
+        return ([command] + options.map(KeySelection.pasted)).joined(separator: " ")
     }
 
     /// Why a member, or an endpoint that no member names, has not responded to this client.
@@ -137,7 +171,10 @@ struct StatusTable {
         case .commit: number(row.status?.commitIndex)
         case .applied: number(row.status?.appliedIndex)
         case .lag: lag(row)
-        case .roundTrip: Cell(text: roundTrip(row) ?? "-")
+        // The last round trip of a member that does not respond to the leader is out of date.
+        case .roundTrip: milliseconds(row.member?.isHealthy == false ? nil : row.member?.roundTrip)
+        case .syncTime:
+            milliseconds(row.status?.members.first { $0.id == row.id }?.syncTime ?? row.member?.syncTime)
         }
     }
 
@@ -175,13 +212,12 @@ struct StatusTable {
         return number(lag, colour: (lag ?? 0) > 0 ? .yellow : .none)
     }
 
-    /// Milliseconds, with one decimal below 10. Nil if the member does not respond to the leader, because the
-    /// last value is out of date.
-    private func roundTrip(_ row: ClusterView.MemberRow) -> String? {
-        guard row.member?.isHealthy != false, let digits = row.member?.roundTrip else { return nil }
-        guard let time = Double(digits), time >= 0, time < 1e9 else { return clean(digits) }
+    /// With one decimal below 10.
+    private func milliseconds(_ digits: String?) -> Cell {
+        guard let digits else { return Cell(text: "-") }
+        guard let time = Double(digits), time >= 0, time < 1e9 else { return Cell(text: clean(digits)) }
         let tenths = Int((time * 10).rounded())
-        return tenths < 100 ? "\(tenths / 10).\(tenths % 10)" : "\(Int(time.rounded()))"
+        return Cell(text: tenths < 100 ? "\(tenths / 10).\(tenths % 10)" : "\(Int(time.rounded()))")
     }
 
     private func number(_ number: UInt64?, colour: StatusGrid.Colour = .none) -> Cell {

@@ -8,14 +8,7 @@ extension ClientOptions {
     var words: [String] {
         let context = (try? credentials.context(for: endpoints))?.name
         let urls = (try? nodes())?.map(\.description).joined(separator: ",")
-        let given: KeyValuePairs = [
-            "--endpoints": context == nil ? urls : endpoints, "--token-file": credentials.tokenFile,
-            "--cacert": credentials.cacert, "--cert": credentials.cert, "--cert-key": credentials.certKey,
-            "--context": context,
-        ]
-        return given.flatMap { name, value -> [String] in
-            value.map { $0.hasPrefix("-") ? ["\(name)=\($0)"] : [name, $0] } ?? []
-        }
+        return credentials.words(endpoints: context == nil ? urls : endpoints, context: context)
     }
 
     /// Names the cluster on standard error, before a command deletes or reverts many keys.
@@ -35,5 +28,18 @@ extension ClientOptions {
         let cluster = name.map { "the cluster \(quoted($0))" } ?? "the cluster"
         let url = response?.endpoint ?? client.endpoints[0]
         printError("\(action) in \(cluster) at \(url)\(context.map { " (context \($0))" } ?? "").")
+    }
+}
+
+extension CredentialOptions {
+    /// These options as words of a command line.
+    func words(endpoints: String?, context: String?) -> [String] {
+        let given: KeyValuePairs = [
+            "--endpoints": endpoints, "--token-file": tokenFile, "--cacert": cacert, "--cert": cert,
+            "--cert-key": certKey, "--context": context,
+        ]
+        return given.flatMap { name, value -> [String] in
+            value.map { $0.hasPrefix("-") ? ["\(name)=\($0)"] : [name, $0] } ?? []
+        }
     }
 }

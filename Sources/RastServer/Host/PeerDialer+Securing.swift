@@ -70,10 +70,8 @@ extension PeerDialer {
             }
             if let failure = result.failure {
                 if failure.isRejection {
-                    log.log(
-                        level: member.id.failureLevel,
-                        "no secure connection to \(member.id.logName) at \(member.peerURL): \(failure.reason)"
-                    )
+                    probe.isDue = true
+                    member.logRejection(failure, to: log)
                 }
                 connectionFailed(link, failure.reason, &exchanges)
                 continue

@@ -50,6 +50,7 @@ struct PeerDialer: ~Copyable {
     /// By link.
     var dials: [Dial] = []
     var timers = Timers()
+    var probe = HandshakeProbe()
     /// Links whose new sockets are to be polled.
     var unpolled: [Int] = []
     let node: NodeID

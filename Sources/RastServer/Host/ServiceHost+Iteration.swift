@@ -45,7 +45,10 @@ extension ServiceHost {
     mutating func takeOutcomes() {
         disk.takeOutcomes(into: &buffers.outcomes)
         for outcome in buffers.outcomes {
-            if outcome.syncNanoseconds > 0 { meters.diskSyncs.observe(nanoseconds: outcome.syncNanoseconds) }
+            if outcome.syncNanoseconds > 0 {
+                meters.diskSyncs.observe(nanoseconds: outcome.syncNanoseconds)
+                service.replica.gauges.noteSync(Interval(nanoseconds: outcome.syncNanoseconds))
+            }
             service.completed(outcome.id, failure: outcome.failure)
         }
         buffers.outcomes.removeAll(keepingCapacity: true)

@@ -48,7 +48,7 @@ extension ServiceHost {
             log.warning(
                 "disks are still full after deletes: the history before revision \(revision) is dropped")
         }
-        while let text = service.replica.past.news.popLast() { log.warning("\(text)") }
+        probeHandshakes()
         let membership = service.replica.raft.membership
         health.members.keepOnly(membership.all)
         for id in membership.all where id != configuration.node {
@@ -152,8 +152,8 @@ extension ServiceHost {
             log.log(
                 .warning,
                 """
-                no leader contacts this node, though a majority of the members can be reached: does --peers \
-                of the other nodes have this node's address, \(configuration.advertise)?
+                no leader contacts this node, though a majority of the members can be reached: \
+                `rast status` names the cause
                 """, limitedAs: kind)
         case .back(let leader): log.log(.notice, "the quorum is back: node \(leader) leads", limitedAs: kind)
         case nil: return

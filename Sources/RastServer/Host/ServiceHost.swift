@@ -2,6 +2,7 @@
 internal import Logging
 internal import RaftCore
 internal import RastAPI
+internal import RastAccess
 internal import RastFrontend
 internal import RastIO
 internal import RastJournal
@@ -62,6 +63,7 @@ struct ServiceHost: ~Copyable {
             settings: configuration.replicaSettings, recovered: recovered.origin,
             seed: .random(in: 0 ... .max))
         replica.protection.report = configuration.protection(with: credentials.current)
+        replica.gauges.certificatePaths = credentials.current.certificateTerms
         replica.progress.stopwatch = { monotonicNanoseconds() }
         let now = monotonicNanoseconds()
         service = Service(
@@ -85,6 +87,13 @@ struct ServiceHost: ~Copyable {
     mutating func reload(from changed: NodeConfiguration) {
         configuration.reload(from: changed)
         service.settings = configuration.serviceSettings
+    }
+
+    mutating func reload(_ credentials: NodeCredentials) {
+        service.replica.protection.report = configuration.protection(with: credentials)
+        service.replica.gauges.certificatePaths = credentials.certificateTerms
+        exchanges.disconnect(unlessSecuredBy: credentials.secrets?.all ?? [])
+        peers.probe.isDue = true
     }
 
     /// Whether there is something to do though no event comes.

@@ -85,8 +85,7 @@ struct Node: ~Copyable {
         frontend.beginIteration(at: now, host.service.state)
         if let changed = reloads.takeCredentials() {
             frontend.reload(changed.access)
-            host.service.replica.protection.report = configuration.protection(with: changed)
-            host.exchanges.disconnect(unlessSecuredBy: changed.secrets?.all ?? [])
+            host.reload(changed)
         }
         frontend.adopt(&ioThreads.peers, polledBy: poller, log)
         frontend.reviewAccess()

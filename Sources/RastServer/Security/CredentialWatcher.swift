@@ -30,7 +30,6 @@ final class CredentialWatcher: Sendable {
 
     private static let pollTime: UInt64 = 200_000_000
     private static let retryTime: UInt64 = 5_000_000_000
-    private static let secondsPerDay: Int64 = 86_400
 
     /// Reads the files, and starts a thread if there are any.
     ///
@@ -65,13 +64,10 @@ final class CredentialWatcher: Sendable {
 
     private func watch(_ files: [WatchedFiles]) {
         var files = files
-        var warnedAt: Int64 = 0
         var signals: [Bool] = []
         while hangUps.take(into: &signals, until: monotonicNanoseconds() + Self.pollTime) {
             for index in files.indices { poll(&files[index], isForced: !signals.isEmpty) }
             signals.removeAll()
-            let now = Int64(wallClockSeconds())
-            if now >= warnedAt + Self.secondsPerDay, warnsOfExpiry(at: now) { warnedAt = now }
         }
     }
 
@@ -100,21 +96,5 @@ final class CredentialWatcher: Sendable {
         credentials.withLock { $0 = changed }
         version.add(1, ordering: .releasing)
         log.notice("reloaded the \(files.group.rawValue) from \(files.paths.joined(separator: ", "))")
-    }
-
-    /// Warns in the last quarter of a certificate's validity, but at most 30 days ahead. Automatic renewals
-    /// come earlier. A CA gets at least the lead time of the certificate that it signs.
-    private func warnsOfExpiry(at now: Int64) -> Bool {
-        let due = current.certificatePaths.flatMap { path in
-            path.filter { certificate in
-                let validity = max(certificate.expires - certificate.starts, path[0].expires - path[0].starts)
-                return certificate.expires - now < min(validity / 4, 30 * Self.secondsPerDay)
-            }
-        }
-        guard let ending = due.min(by: { $0.expires < $1.expires }) else { return false }
-        let name = ending.isAuthority ? "the CA '\(ending.name)'" : ending.name
-        let end = Certificate.dateText(ending.expires)
-        log.warning("the certificate of \(name) is valid until \(end): renew it")
-        return true
     }
 }

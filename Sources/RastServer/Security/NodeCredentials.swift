@@ -5,6 +5,7 @@ internal import RastFrontend
 internal import RastKeyValue
 internal import RastNetwork
 internal import RastProgram
+internal import RastReplica
 internal import RastTLS
 internal import RastWire
 
@@ -65,6 +66,16 @@ struct NodeCredentials: Sendable {
         (access.tokens, access.secrets, access.verifiesPeers) = (tokens, secrets, peerTrust != nil)
         access.certificateExpiry = certificatePaths.joined().map { UInt64(clamping: $0.expires) }.min() ?? 0
         return access
+    }
+
+    var certificateTerms: [[CertificateTerm]] {
+        certificatePaths.map { path in
+            path.map {
+                CertificateTerm(
+                    of: $0.isAuthority ? "the CA '\($0.name)'" : $0.name, starts: $0.starts,
+                    expires: $0.expires)
+            }
+        }
     }
 
     /// Reads the files of a group. After an error, nothing has changed.

@@ -1,4 +1,5 @@
 // Secures a new connection to a peer: TLS, and the challenge for the shared secret. It blocks.
+internal import Glibc
 internal import RastAccess
 internal import RastHTTP
 internal import RastIO
@@ -31,6 +32,35 @@ final class PeerHandshake: @unchecked Sendable {
         self.socket = socket
         self.url = url
         self.deadline = deadline
+    }
+
+    /// Looks the host up, and connects to it.
+    convenience init(
+        dialing url: BaseURL, from source: SocketAddress?, until deadline: UInt64
+    ) throws(HandshakeFailure) {
+        self.init(try Self.connect(to: url, from: source, until: deadline), to: url, until: deadline)
+    }
+
+    private static func connect(
+        to url: BaseURL, from source: SocketAddress?, until deadline: UInt64
+    ) throws(HandshakeFailure) -> Descriptor {
+        var reason = "the name \(url.place.host) is not known"
+        let addresses = url.place.literal.map { [$0] } ?? Resolver.lookUp(url.place)
+        // A name may stand for all members, and one of them may be down, or be this node.
+        for address in addresses.shuffled() {
+            do throws(SystemError) {
+                let socket = try Descriptor.dial(
+                    address, from: source.flatMap { $0.isLoopback == address.isLoopback ? $0 : nil })
+                guard socket.waitUntilReady(toWrite: true, deadline: deadline) else {
+                    throw SystemError("connect", code: ETIMEDOUT)
+                }
+                if let failure = socket.connectFailure() { throw failure }
+                return socket
+            } catch {
+                reason = error.reason
+            }
+        }
+        throw HandshakeFailure(reason: reason)
     }
 
     func takeSocket() -> Descriptor { Swift.exchange(&socket, with: .none) }

@@ -79,7 +79,7 @@ struct ClusterJoin {
     private func ask(_ url: BaseURL) throws(HandshakeFailure) -> JoinResult {
         let deadline =
             monotonicNanoseconds() + max(3_000_000_000, 4 * configuration.electionTimeout.nanoseconds)
-        let connection = PeerHandshake(try connect(to: url, until: deadline), to: url, until: deadline)
+        let connection = try PeerHandshake(dialing: url, from: nil, until: deadline)
         try connection.run(configuration.security, credentials.current)
         let urls = MemberURLs(
             client: configuration.advertise.description, peer: configuration.peerURL.description)
@@ -106,24 +106,5 @@ struct ClusterJoin {
         case .notYet(let reason): throw HandshakeFailure(reason: reason ?? detail)
         case .refused: throw HandshakeFailure(reason: detail, isRejection: true)
         }
-    }
-
-    private func connect(to url: BaseURL, until deadline: UInt64) throws(HandshakeFailure) -> Descriptor {
-        var reason = "the name \(url.place.host) is not known"
-        let addresses = url.place.literal.map { [$0] } ?? Resolver.lookUp(url.place)
-        // A name may stand for all members, and one of them may be down, or be this node.
-        for address in addresses.shuffled() {
-            do throws(SystemError) {
-                let socket = try Descriptor.dial(address, from: nil)
-                guard socket.waitUntilReady(toWrite: true, deadline: deadline) else {
-                    throw SystemError("connect", code: ETIMEDOUT)
-                }
-                if let failure = socket.connectFailure() { throw failure }
-                return socket
-            } catch {
-                reason = error.reason
-            }
-        }
-        throw HandshakeFailure(reason: reason)
     }
 }

@@ -103,7 +103,11 @@ public final class MemoryHost: FrontendHost, Clocks {
         return time
     }
     public var threadNanoseconds: UInt64 { monotonicNanoseconds }
-    public var wallClockMilliseconds: UInt64 { 1_800_000_000_000 + (trueTime ?? time) / 1_000_000 }
+    public var wallClockMilliseconds: UInt64 {
+        1_800_000_000_000 + clockLead + (trueTime ?? time) / 1_000_000
+    }
+    /// The milliseconds by which its time of day is ahead.
+    var clockLead: UInt64 = 0
 
     public func log(_ message: LogMessage) { logged.append(message.text) }
     public func audit(_ line: [UInt8], from sender: String) {

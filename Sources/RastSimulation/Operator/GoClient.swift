@@ -138,7 +138,7 @@ final class GoClient {
 
     /// A node answers at once. The network takes at most 12 ms.
     private func checkPing(_ channel: GoChannel) {
-        guard channel.isReady, channel.process != nil, channel.awaitsPingAnswer,
+        guard channel.isReady, channel.process != nil, !channel.machine.isFrozen, channel.awaitsPingAnswer,
             site.now > channel.pings.sentAt + 25 * millisecond
         else { return }
         site.fail("http2: n\(channel.machine.number) does not answer a ping")

@@ -40,7 +40,7 @@ final class GoWatches {
 
     func observe() {
         for machine in site.machines {
-            guard let process = machine.process else { continue }
+            guard let process = machine.process, !machine.isFrozen else { continue }
             let (state, turns) = (process.service.state, process.frontend.turnCount)
             let earlier = observations[machine.number].flatMap {
                 $0.generation == machine.generation ? $0 : nil

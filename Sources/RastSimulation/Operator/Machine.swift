@@ -201,6 +201,9 @@ final class Machine {
             hasWritten = !ended.isEmpty
             for operation in ended {
                 disk.perform(operation.action)
+                if operation.action.syncs {
+                    process.replica.gauges.noteSync(Interval(nanoseconds: syncs.time))
+                }
                 process.service.completed(operation.id, failure: nil)
             }
             process.service.takeCompletions()

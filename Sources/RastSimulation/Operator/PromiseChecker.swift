@@ -39,6 +39,7 @@ final class PromiseChecker {
     private var pending: (term: Term, since: UInt64)?
     private var observations: [Observation]
     private var pausesWatches = false
+    var pausesWrites = false
     private let site: Site
 
     private static let reviewInterval = 250 * millisecond
@@ -90,7 +91,7 @@ final class PromiseChecker {
     private func call() {
         site.after(site.random.draw(1...400 * millisecond)) { [self] in call() }
         let running = site.machines.filter { $0.process != nil }
-        guard !running.isEmpty else { return }
+        guard !running.isEmpty, !pausesWrites else { return }
         let machine = running[site.random.index(running.count)]
         let generation = machine.generation
         if site.random.happens(200_000) {

@@ -55,6 +55,8 @@ final class Site {
     var bytesPerSecond = Site.fullBandwidth
     /// The further time that bytes take between two machines. Later ones follow without waiting.
     var distance: UInt64 = 0
+    /// If it is set, only this machine has that distance from the others.
+    var remote: Machine?
     /// Of a million forwarded requests, a proxy answers this many with an error after it has passed them on.
     var proxyErrors: UInt64 = 0
     /// Whether the cluster has no fault, so that every node must keep up with the leader.
@@ -265,7 +267,8 @@ final class Site {
             connection.ends[1 - end].hasClientEnded = isLast
             notify(1 - end, of: connection)
         }
-        let delay = connection.dialer == nil ? 0 : distance
+        let isNear = remote.map { $0 !== connection.dialer && $0 !== connection.acceptor } ?? false
+        let delay = connection.dialer == nil || isNear ? 0 : distance
         if delay == 0, connection.arrivesAt[end] < now { return arrive() }
         connection.arrivesAt[end] = max(connection.arrivesAt[end], now + delay)
         after(connection.arrivesAt[end] - now, arrive)

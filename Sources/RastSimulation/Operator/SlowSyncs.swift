@@ -45,7 +45,7 @@ struct SlowSyncs {
 }
 
 extension DiskAction {
-    fileprivate var syncs: Bool {
+    var syncs: Bool {
         switch self {
         case .write(_, _, _, let isSynced): isSynced
         case .prepare, .syncFolder: true

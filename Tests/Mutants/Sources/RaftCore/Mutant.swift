@@ -462,6 +462,16 @@ public enum Mutant: String, CaseIterable, Sendable {
     case newLeaderReadyEarly
     /// A client starts no further attempt beside one that a node behind a balancer does not answer.
     case silentNodeAwaited
+    /// An idle leader does not measure a disk that seems slow (rule 46).
+    case idleDiskUnmeasured
+    /// A node advises to replace a member that only it cannot call (rule 46).
+    case runningMemberReplaced
+    /// Voters without data count toward the majority in the diagnosis (rule 46).
+    case emptyVotersCount
+    /// A node with a wrong clock blames the clocks of the others (rule 46).
+    case ownClockTrusted
+    /// No node reports a leader that is far from the others (rule 46).
+    case farLeaderUnreported
 
     /// The active mutant of this process. It is set before a run, and does not change during it.
     nonisolated(unsafe) public static var active: Mutant?

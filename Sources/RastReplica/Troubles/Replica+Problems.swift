@@ -3,11 +3,14 @@ public import RaftCore
 public import RastWire
 
 extension Replica {
-    /// The texts are constant while a problem lasts, so that each is logged once.
-    public var problems: [MemberWarning] {
+    /// The troubles that keep this node from serving, or that only it knows.
+    public var problems: [Trouble] {
         if let copyProblem { return [copyProblem] }
-        return [otherClusterProblem, admissionProblem, refusedNodeProblem, progressProblem, pathProblem]
-            .compactMap { $0 } + duplicateProblems
+        let problems = [
+            otherClusterProblem, lostMajorityProblem, admissionProblem, refusedNodeProblem, progressProblem,
+            pathProblem,
+        ]
+        return problems.compactMap { $0 } + duplicateProblems
     }
 
     /// The alarms of this node, or those that a peer has reported within the last second or so.
@@ -18,27 +21,30 @@ extension Replica {
         var alarms: MemberAlarms = isStoreFull ? .storeFull : []
         if raft.diskSpace != .plenty { alarms.insert(.diskFull) }
         if raft.votingStatus == .corrupted || stateIntegrity != .trusted { alarms.insert(.corrupted) }
-        if activeFormat >= .pathAlarms, cannotCallLeader { alarms.insert(.leaderUnreachable) }
+        guard activeFormat >= .vitals else { return alarms }
+        if cannotCallLeader { alarms.insert(.leaderUnreachable) }
+        if raft.votingStatus != .healthy || disk.hasFailed { alarms.insert(.noVote) }
+        if gauges.seemsSlow { alarms.insert(.slowSync) }
         return alarms
     }
 
-    private var copyProblem: MemberWarning? {
+    private var copyProblem: Trouble? {
         guard let url = identity.duplicates.originalURL else { return nil }
-        return MemberWarning(
-            "other_cluster", settings.node,
+        return Trouble(
+            .otherCluster, settings.node,
             "The node at \(settings.urls.peer) runs on a copy of the data of node \(settings.node), which "
-                + "has answered at \(shellWord(url)). The copy serves nothing: stop it. "
-                + "For a second cluster, restore a backup. "
+                + "has answered at \(shellWord(url)). The copy serves nothing.",
+            "Stop it. For a second cluster, restore a backup. "
                 + "To move the member, stop it before you copy its data directory.")
     }
 
-    private var duplicateProblems: [MemberWarning] {
-        func warning(_ node: NodeID, at url: String, _ otherURL: String?) -> MemberWarning? {
+    private var duplicateProblems: [Trouble] {
+        func warning(_ node: NodeID, at url: String, _ otherURL: String?) -> Trouble? {
             guard let otherURL else { return nil }
-            return MemberWarning(
-                "duplicate_node", node,
+            return Trouble(
+                .duplicateNode, node,
                 "Two processes run as node \(node): one at \(shellWord(url)), and another that advertises "
-                    + "\(shellWord(otherURL)). Stop the one with the copied data directory.")
+                    + "\(shellWord(otherURL)).", "Stop the one with the copied data directory.")
         }
         let peers = contacts.all.map {
             warning($0.id, at: $0.peerURL ?? "", $0.incarnations.copyURL(at: now))
@@ -46,28 +52,28 @@ extension Replica {
         return ([warning(settings.node, at: settings.urls.peer, duplicateURL)] + peers).compactMap { $0 }
     }
 
-    private var otherClusterProblem: MemberWarning? {
+    private var otherClusterProblem: Trouble? {
         guard let (other, isBlocking) = identity.otherCluster(for: self) else { return nil }
         let (node, url) = (settings.node, shellWord(other.url ?? ""))
-        var text =
+        let text =
             other.calledAt == nil
             ? "Node \(node) holds data of another cluster than \(other.id), which --join names at \(url)."
             : "Cluster \(other.id) expects node \(node) as its member"
                 + (other.url == nil ? "." : ", and calls from \(url).")
         let correction = other.calledAt == nil ? "correct --join" : "stop that cluster if it is outdated"
         guard isBlocking || identity.state.isInConflict else {
-            return MemberWarning(
-                "other_cluster", node, text + " This node goes on in its own cluster: \(correction).")
+            return Trouble(
+                .otherCluster, node, text, "This node goes on in its own cluster: \(correction).")
         }
         let step = bootstrap.cluster == nil ? "restart it" : "move its data directory away, and restart it"
-        text +=
-            " This node serves nothing. To join that cluster, \(step) with --join. Otherwise \(correction)."
-        return MemberWarning(
-            "other_cluster", node, text, command: settings.urls.joinCommand(at: url) + survey.serveOptions)
+        return Trouble(
+            .otherCluster, node, text + " This node serves nothing.",
+            "To join that cluster, \(step) with --join. Otherwise \(correction).",
+            command: settings.urls.joinCommand(at: url) + survey.serveOptions)
     }
 
     /// This node has no data, and the members that it has learned do not lead to it.
-    private var admissionProblem: MemberWarning? {
+    private var admissionProblem: Trouble? {
         guard bootstrap.hasLostData, !bootstrap.isComplete, !isRemoved, let reported = contacts.reported
         else {
             return nil
@@ -83,7 +89,7 @@ extension Replica {
     }
 
     /// On the leader: a node without data keeps asking in vain.
-    private var refusedNodeProblem: MemberWarning? {
+    private var refusedNodeProblem: Trouble? {
         guard let (hello, since, until) = leading.admissions.refused,
             until - since >= ReplicaTimes.refusedAdmission, now - until <= ReplicaTimes.refusedAdmission
         else { return nil }
@@ -92,60 +98,85 @@ extension Replica {
         return .notAdmitted(hello.node, at: String(decoding: hello.url, as: UTF8.self), insteadOf: known)
     }
 
-    private var pathProblem: MemberWarning? {
+    private var pathProblem: Trouble? {
         guard cannotCallLeader, let leader = knownLeader else { return nil }
-        let url = shellWord(contacts[leader]?.peerURL ?? "")
-        return MemberWarning(
-            "leader_unreachable", settings.node,
-            "Node \(settings.node) hears leader \(leader), but gets no answers from it at \(url). So its "
-                + "writes and linearizable reads fail. Check that address, and the firewall on the way."
-        )
+        return .leaderUnreachable(from: settings.node, leader, at: contacts[leader]?.peerURL)
     }
 
-    private var progressProblem: MemberWarning? {
+    /// No leader can ever be elected, because too many voters run without their data.
+    private var lostMajorityProblem: Trouble? {
+        guard knownLeader == nil, knownConfiguration.index > .zero, !isRemoved else { return nil }
+        let (members, survey) = (latestMembership, survey)
+        let running = members.voters.filter { $0 == settings.node || survey.isAnswering($0) }
+        let empty = running.filter { id in
+            guard id != settings.node else { return bootstrap.hasLostData && !bootstrap.isComplete }
+            return contacts[id]?.report.map { $0.cluster == nil } ?? false
+        }
+        guard !members.isQuorum(where: { !empty.contains($0) }) else { return nil }
+        func names(_ ids: [NodeID]) -> String { ids.map { "node \($0)" }.joined(separator: ", ") }
+        let rest = members.voters.filter { !empty.contains($0) }
+        let survivor =
+            rest.count == 1
+            ? "\(names(rest))," : "the node with the newest entry, empty the other directories,"
+        return Trouble(
+            .majorityLost, nil,
+            "No leader can be elected: these voters run without their data: \(names(empty)).",
+            "If their volumes still exist, mount them, and restart these nodes. Otherwise stop all nodes, "
+                + "run `rast recover --data DIR --yes` on \(survivor) and start all nodes again.",
+            command: "rast recover --data DIR")
+    }
+
+    private var progressProblem: Trouble? {
         let (node, leader) = (settings.node, knownLeader)
         let obstacle = obstacle
         if obstacle == .outdatedDisk {
             let url = contacts.all.first { $0.id == leader ?? $0.id }?.peerURL ?? "URL"
-            return MemberWarning(
-                "outdated_disk", node,
+            return Trouble(
+                .outdatedDisk, node,
                 "Node \(node) runs with a data directory that another one has replaced, so the cluster "
-                    + "ignores it. Restart it with the newer directory, or with an empty one.",
+                    + "ignores it.", "Restart it with the newer directory, or with an empty one.",
                 command: settings.urls.joinCommand(at: shellWord(url)) + survey.serveOptions)
         }
         if obstacle == .stalled {
-            return MemberWarning(
-                "writes_stalled", leader,
-                "Writes do not commit on leader \(leader ?? node). Check its warnings, and the network and "
+            return Trouble(
+                .writesStalled, leader,
+                "Writes do not commit on leader \(leader ?? node).",
+                "Check its warnings, and the network and "
                     + "the disks of the members that lag.", command: "rast status")
         }
+        if obstacle == .noStateMajority {
+            return Trouble(
+                .statesDiffer, nil, "No majority of the members has the same state, so writes are refused.",
+                "Take a local backup of each node, compare them, and restore the correct one.")
+        }
         guard obstacle == .behind else { return nil }
-        return MemberWarning(
-            "behind", node,
-            "Node \(node) is behind its leader. If it does not catch up, check its network and its disk.")
+        return Trouble(
+            .behind, node,
+            "Node \(node) is behind its leader.", "If it does not catch up, check its network and its disk.")
     }
 }
 
-extension MemberWarning {
+extension Trouble {
     fileprivate static func notAdmitted(
         _ node: NodeID, at text: String, insteadOf known: String?
-    ) -> MemberWarning {
+    ) -> Trouble {
         let url = shellWord(text)
         let start = "An empty node at \(url) runs as node \(node), and gets no data: "
         guard let known else {
-            return MemberWarning(
-                "not_admitted", node, start + "it is no member. Add it, or stop it.",
+            return Trouble(
+                .notAdmitted, node, start + "it is no member.", "Add it, or stop it.",
                 command: "rast members add \(node) --url \(url) --role voter")
         }
         guard known != text else {
-            return MemberWarning(
-                "not_admitted", node,
-                start + "the leader cannot reach it there. Check the name and the network.")
+            return Trouble(
+                .notAdmitted, node,
+                start + "the leader cannot reach it there.", "Check the name and the network.")
         }
-        return MemberWarning(
-            "not_admitted", node,
-            start + "it does not answer at that member's address, \(shellWord(known)). Correct its --id. Or "
-                + "replace the member, and restart the node with --join in place of --id and --peers.",
+        return Trouble(
+            .notAdmitted, node,
+            start + "it does not answer at that member's address, \(shellWord(known)).",
+            "Correct its --id. Or replace the member, and restart the node with --join in place of --id "
+                + "and --peers.",
             command: "rast members replace \(node) --url \(url)")
     }
 }
@@ -155,10 +186,4 @@ extension MemberURLs {
     fileprivate func joinCommand(at url: String) -> String {
         "rast serve --join \(url) --listen \(client.drop { $0 != "/" }.dropFirst(2)) --data DIR"
     }
-}
-
-/// URLs come from other nodes, and end up in commands that people paste.
-private func shellWord(_ url: String) -> String {
-    let isPlain = url.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || ":/.-_[]".contains($0)) }
-    return isPlain && !url.isEmpty ? url : "URL"
 }

@@ -1,0 +1,135 @@
+// The troubles of members that are missing, outdated or too few, each with the step that helps (rule 46).
+internal import RaftCore
+internal import RastWire
+
+extension Replica {
+    /// The troubles of the cluster, as far as this node knows them. ``problems`` has the node's own.
+    public var warnings: [Trouble] {
+        if isRemoved {
+            let (node, urls) = (settings.node, settings.urls)
+            let peer = urls.peer == urls.client ? "" : " --peer-url \(urls.peer)"
+            return [
+                Trouble(
+                    .removed, node, "Node \(node) was removed from the cluster.", "Stop it, or add it again.",
+                    command: "rast members add \(node) --url \(urls.client)\(peer) --role voter")
+            ]
+        }
+        guard isRunning, knownConfiguration.index > .zero else { return vitalSurvey.troubles }
+        let (survey, members) = (survey, latestMembership)
+        let stuck = stuckMembers.filter { raft.membership.isVoter($0) && survey.isAnswering($0) }.map {
+            Trouble(
+                .memberStuck, $0, "Voter \($0) answers, but takes no entries.",
+                "Check its log, disk and network.")
+        }
+        let mayChange = knownLeader != nil && !cannotCallLeader
+        let absent = members.all.filter { !gauges.refusedPeers.contains($0) }
+            .compactMap { survey.trouble(of: $0, in: members, mayChange: mayChange) }
+        return absent + survey.troubles(of: members) + survey.protectionWarnings(about: members) + stuck
+            + vitalSurvey.troubles + past.warnings
+    }
+}
+
+extension MemberSurvey {
+    fileprivate func troubles(of members: Membership) -> [Trouble] {
+        var troubles: [Trouble] = []
+        let count = members.voters.count
+        let isGrowing = members.rising.contains { members.roster[$0]?.replaces == nil && isAnswering($0) }
+        // The trouble of a voter that is down has the step.
+        if count % 2 == 0, members.outgoing.isEmpty, !isGrowing {
+            let isComplete = members.voters.allSatisfy { $0 == raft.id || isAnswering($0) }
+            let learner = members.learners.first(where: isAnswering)
+            let addition = learner.map { "rast members promote \($0)" } ?? joinCommand + " --role voter"
+            troubles.append(
+                Trouble(
+                    .evenVoters, nil,
+                    "An even number of voters, \(count), tolerates no more failures than \(count - 1).",
+                    isComplete ? "Add or remove one." : "Attend to the voter that does not answer first.",
+                    command: isComplete ? addition : nil))
+        }
+        for holder in holders(of: own.reads) {
+            let step =
+                switch holder.cause {
+                case .oldVersion: "Upgrade it."
+                case .holdFormat: "Restart it without that flag to complete the upgrade."
+                case .unreachable: "Start it, or remove it."
+                }
+            troubles.append(
+                Trouble(
+                    .formatHeldBack, holder.id, "Format \(own.reads) is not active, because \(holder).", step)
+            )
+        }
+        return troubles
+    }
+
+    private var joinCommand: String {
+        "rast serve --join \(own.urls.peer) --listen HOST:PORT --data DIR" + serveOptions
+    }
+
+    /// `mayChange`: this node has a leader that could change the members.
+    fileprivate func trouble(of id: NodeID, in members: Membership, mayChange: Bool) -> Trouble? {
+        guard id != raft.id else { return nil }
+        if let reads = contacts[id]?.reads, reads < members.roster.format {
+            let fact = "Member \(id) cannot read format \(members.roster.format), and gets no data."
+            return Trouble(.memberOutdated, id, fact, "Upgrade it.")
+        }
+        if let record = members.roster[id], !record.hasStarted {
+            let fact = "Member \(id) was added, but has never answered at \(record.urls.peer)."
+            return Trouble(.memberNotStarted, id, fact, "Start it.", command: joinCommand + " --id \(id)")
+        }
+        // The path to a leader that this node hears has a trouble of its own.
+        let isHeard =
+            id == raft.leader && now - (raft.lastLeaderContact ?? now) <= raft.settings.electionTimeout
+        if !isAnswering(id), !isHeard { return trouble(ofSilent: id, in: members, mayChange: mayChange) }
+        guard !members.isVoter(id), raft.leadership != nil,
+            let since = contacts[id]?.lag?.since, now - since > ReplicaTimes.catchUpWarning
+        else { return nil }
+        return Trouble(
+            .learnerBehind, id,
+            "Learner \(id) has not caught up for \((now - since).milliseconds / 1_000) s.",
+            "Check its log, disk and network, or remove it.", command: "rast members remove \(id)")
+    }
+
+    private func trouble(ofSilent id: NodeID, in members: Membership, mayChange: Bool) -> Trouble {
+        if isRunningBehindFault(id) { return .linkDown(from: raft.id, to: id, at: contacts[id]?.peerURL) }
+        let fact = "Member \(id) does not answer."
+        if let new = members.roster.records.first(where: { $0.replaces == id })?.id {
+            return Trouble(.memberDown, id, fact, "Member \(new) will replace it.")
+        }
+        guard mayChange, members.isQuorum(where: { $0 == raft.id || isAnswering($0) }) else {
+            return Trouble(.memberDown, id, fact, "Start it. If a majority is lost, see `rast recover`.")
+        }
+        let isNeeded = members.isVoter(id) && members.voters.count % 2 == 1
+        let action = isNeeded ? "replace" : "remove"
+        return Trouble(
+            .memberDown, id, "\(members.isVoter(id) ? "Voter" : "Learner") \(id) does not answer.",
+            "Start it, or \(action) it.",
+            command: "rast members \(action) \(id)" + (isNeeded ? " --url URL" : ""))
+    }
+
+    /// Whether a member that does not answer this node still calls it, or answers another one.
+    private func isRunningBehindFault(_ id: NodeID) -> Bool {
+        guard let contact = contacts[id] else { return false }
+        if contact.callsWithoutAnswering(at: now) { return true }
+        return contact.isSilent(at: now, for: ReplicaTimes.silenceSpread)
+            && contacts.all.contains {
+                $0.id != id && isAnswering($0.id) && $0.vitals?.silent.contains(id) == false
+            }
+    }
+}
+
+extension Trouble {
+    static func linkDown(from caller: NodeID, to member: NodeID, at url: String?) -> Trouble {
+        Trouble(
+            .linkDown, member,
+            "Member \(member) runs, but node \(caller) gets no answer at \(shellWord(url ?? "")).",
+            "Check that address, the network between them, and their peer certificates or secret.")
+    }
+
+    static func leaderUnreachable(from node: NodeID, _ leader: NodeID, at url: String?) -> Trouble {
+        Trouble(
+            .leaderUnreachable, node,
+            "Node \(node) hears leader \(leader), but gets no answers from it at \(shellWord(url ?? "")). "
+                + "So its writes and linearizable reads fail.",
+            "Check that address, and the firewall on the way.")
+    }
+}

@@ -1,0 +1,232 @@
+// The troubles that follow from the members' measurements: disks, distances, clocks and limits (rule 46).
+internal import RaftCore
+internal import RastKeyValue
+internal import RastWire
+
+/// One member's last report.
+struct MemberVitals {
+    let id: NodeID
+    let vitals: Vitals
+    let alarms: MemberAlarms
+    let leadership: LeadershipReport?
+    let isVoter: Bool
+    let url: String?
+    /// The milliseconds by which its clock is ahead of this node's.
+    let clockLead: Int64?
+    /// The owner of the certificate that is due. Only the node itself knows it.
+    var certificateName: String?
+
+    var hasSlowDisk: Bool { vitals.syncMicroseconds * 1_000 >= ReplicaTimes.slowSync.nanoseconds }
+}
+
+/// The measurements of this node, and of the members that answer it.
+struct VitalSurvey {
+    /// Sorted by id.
+    let members: [MemberVitals]
+    let node: NodeID
+    let leader: NodeID?
+    /// This node's time of day, in seconds since 1970.
+    let seconds: UInt64
+
+    private static let nearPercent: UInt64 = 80
+    /// A leader is far if its majority is this many times as far as another voter's.
+    private static let farFactor: UInt64 = 3
+
+    var troubles: [Trouble] {
+        let kinds = [slowDisk, fullStore, fullDisk, connections, replies, certificate, handshake]
+        return kinds.flatMap { members.compactMap($0) } + [farLeader, nearStoreLimit].compactMap { $0 }
+            + links
+            + clocks
+    }
+
+    private subscript(id: NodeID?) -> MemberVitals? { members.first { $0.id == id } }
+
+    // Speed -------------------------------------------------------------------------------------------------
+
+    private func slowDisk(_ member: MemberVitals) -> Trouble? {
+        guard member.hasSlowDisk else { return nil }
+        let voters = members.filter(\.isVoter)
+        let isNeeded = member.isVoter && voters.count { !$0.hasSlowDisk } <= voters.count / 2
+        return Trouble(
+            .slowDisk, member.id,
+            "The disk of node \(member.id) is slow: "
+                + "a sync takes \(member.vitals.syncMicroseconds / 1_000) ms. "
+                + (isNeeded ? "Writes and elections wait for it." : "Writes do not wait for it yet."),
+            "Look for other users of that disk, or move the data directory to a faster one."
+        ).onceLasting
+    }
+
+    /// A higher priority shows that the operator wants this leader.
+    private var farLeader: Trouble? {
+        guard let leader = self[leader], let priority = leader.leadership?.priority,
+            case let distance = leader.vitals.majorityMicroseconds,
+            distance * 1_000 >= ReplicaTimes.farLeader.nanoseconds
+        else { return nil }
+        let fitter = members.filter { member in
+            guard let offer = member.leadership, offer.isReady, offer.priority >= priority else {
+                return false
+            }
+            return member.isVoter && !member.hasSlowDisk && member.alarms.isEmpty
+                && percent(ofStoreAt: member) <= max(percent(ofStoreAt: leader) + 5, Self.nearPercent - 5)
+                && (1...distance / Self.farFactor).contains(member.vitals.majorityMicroseconds)
+        }
+        guard let best = fitter.first else { return nil }
+        return Trouble(
+            .farLeader, leader.id,
+            "Leader \(leader.id) is far from the others: it reaches a majority in \(distance / 1_000) ms, "
+                + "and node \(best.id) in \((best.vitals.majorityMicroseconds + 999) / 1_000) ms.",
+            "Transfer leadership. To make that last, give node \(leader.id) a lower --leader-priority.",
+            command: "rast transfer-leader \(best.id)"
+        ).onceLasting
+    }
+
+    // Limits ------------------------------------------------------------------------------------------------
+
+    private func percent(ofStoreAt member: MemberVitals) -> UInt64 {
+        member.leadership.map { member.vitals.storeBytes * 100 / UInt64(max(1, $0.storeBytesMax)) } ?? 0
+    }
+
+    /// No keys need to go if the other members have room for them.
+    private func storeStep(for member: MemberVitals) -> String {
+        guard members.contains(where: { $0.isVoter && percent(ofStoreAt: $0) < Self.nearPercent - 5 }),
+            !members.allSatisfy({ $0.alarms.contains(.storeFull) }),
+            percent(ofStoreAt: member) >= Self.nearPercent
+        else {
+            return "Find the largest folders, and delete keys. Or raise --max-store-bytes and the memory."
+        }
+        return "Other members have room: raise --max-store-bytes and the memory of node \(member.id)."
+    }
+
+    private func fullStore(_ member: MemberVitals) -> Trouble? {
+        guard member.alarms.contains(.storeFull) else { return nil }
+        return Trouble(
+            .storeFull, member.id, "The store is full on node \(member.id).", storeStep(for: member),
+            command: "rast usage")
+    }
+
+    /// All members have the same store, so only the first with the smallest limit is named.
+    private var nearStoreLimit: Trouble? {
+        let limits = members.compactMap { member in member.leadership.map { (member, $0.storeBytesMax) } }
+        guard let (member, limit) = limits.min(by: { $0.1 < $1.1 }),
+            percent(ofStoreAt: member) >= Self.nearPercent,
+            !members.contains(where: { $0.alarms.contains(.storeFull) })
+        else { return nil }
+        return Trouble(
+            .storeNearLimit, member.id,
+            "The store takes \(percent(ofStoreAt: member)) % of the \(limit) bytes that it may on node "
+                + "\(member.id).",
+            storeStep(for: member), command: "rast usage")
+    }
+
+    /// A node describes its own disk in more detail.
+    private func fullDisk(_ member: MemberVitals) -> Trouble? {
+        guard member.id != node, member.alarms.contains(.diskFull) else { return nil }
+        return Trouble(.diskFull, member.id, "The disk of node \(member.id) is full.", "Free some space.")
+    }
+
+    private func connections(_ member: MemberVitals) -> Trouble? {
+        let (count, limit) = (member.vitals.connections, member.vitals.connectionsMax)
+        guard limit > 0, count * 100 >= limit * Self.nearPercent else { return nil }
+        return Trouble(
+            .connectionsNearLimit, member.id,
+            "Node \(member.id) has \(min(count, limit)) of \(limit) connections, and refuses clients "
+                + "beyond that.",
+            "Find the client that has most of them, or raise --max-connections.",
+            command: "rast usage --clients"
+        ).onceLasting
+    }
+
+    /// Only the leader's limit counts.
+    private func replies(_ member: MemberVitals) -> Trouble? {
+        let percent = member.vitals.replyPercent
+        guard member.id == leader, percent >= Self.nearPercent, !member.alarms.contains(.storeFull) else {
+            return nil
+        }
+        return Trouble(
+            .idempotencyNearLimit, member.id,
+            percent >= 100
+                ? "Leader \(member.id) refuses writes with an Idempotency-Key, for lack of memory."
+                : "Idempotency keys take \(percent) % of their memory on leader \(member.id).",
+            "Each is kept for 10 minutes. Send fewer of them, or give all nodes more memory.",
+            command: "rast usage --clients")
+    }
+
+    // Connections between members ---------------------------------------------------------------------------
+
+    private func certificate(_ member: MemberVitals) -> Trouble? {
+        let end = member.vitals.certificateEnd
+        guard end > 0 else { return nil }
+        let subject = member.certificateName.map { "the certificate of \($0)" } ?? "a certificate"
+        let date = Timestamp(seconds: Int(end))
+        return Trouble(
+            .certificateExpires, member.id,
+            "On node \(member.id), \(subject) \(end > seconds ? "is" : "was") valid until \(date).",
+            "Find it in the folder of certificates, and renew it. The node needs no restart.",
+            command: "rast cert list DIR")
+    }
+
+    private func handshake(_ member: MemberVitals) -> Trouble? {
+        guard !member.vitals.refused.isEmpty else { return nil }
+        let others = member.vitals.refused.map { "node \($0)" }.joined(separator: ", ")
+        return Trouble(
+            .handshakeRefused, member.id,
+            "New connections from node \(member.id) to \(others) are refused, because their certificates or "
+                + "secrets do not match. Open connections still work, until a node restarts.",
+            "Restart no node. Put the old and the new CA into --peer-tls-ca of all members, or both secrets "
+                + "into --peer-secret-file. The log of node \(member.id) has the reason.")
+    }
+
+    /// Another member gets no answers from a node that is running.
+    private var links: [Trouble] {
+        members.filter { $0.id != node }.flatMap { caller in
+            caller.vitals.silent.compactMap { id -> Trouble? in
+                guard let callee = self[id], !caller.vitals.refused.contains(id) else { return nil }
+                guard id == leader, caller.alarms.contains(.leaderUnreachable) else {
+                    return Trouble.linkDown(from: caller.id, to: id, at: callee.url).onceLasting
+                }
+                return .leaderUnreachable(from: caller.id, id, at: callee.url)
+            }
+        }
+    }
+
+    // Clocks ------------------------------------------------------------------------------------------------
+
+    private var clocks: [Trouble] {
+        let leads = members.compactMap(\.clockLead).sorted()
+        guard leads.count > 1 else { return [] }
+        let usual = leads[(leads.count - 1) / 2]
+        return members.compactMap { member in
+            guard let lead = member.clockLead.map({ $0 - usual }),
+                lead.magnitude >= ReplicaTimes.clockSkew.milliseconds
+            else { return nil }
+            return Trouble(
+                .clockSkew, member.id,
+                "The clock of node \(member.id) is \((lead.magnitude + 500) / 1_000) s "
+                    + "\(lead > 0 ? "ahead of" : "behind") the others.",
+                "Synchronise the clocks by NTP. The times of writes, tokens and certificates depend on them."
+            ).onceLasting
+        }
+    }
+}
+
+extension Replica {
+    var vitalSurvey: VitalSurvey {
+        let (members, survey) = (latestMembership, survey)
+        var patients = contacts.all.compactMap { contact -> MemberVitals? in
+            guard members.contains(contact.id), survey.isAnswering(contact.id), let vitals = contact.vitals,
+                !contact.isSilent(at: now, for: settings.electionTimeout), let report = contact.report
+            else { return nil }
+            return MemberVitals(
+                id: contact.id, vitals: vitals, alarms: report.alarms, leadership: report.leadership,
+                isVoter: members.isVoter(contact.id), url: contact.peerURL, clockLead: contact.clockLead)
+        }
+        patients.append(
+            MemberVitals(
+                id: settings.node, vitals: ownVitals, alarms: alarms(of: settings.node),
+                leadership: ownLeadershipReport, isVoter: members.isVoter(settings.node),
+                url: settings.urls.peer, clockLead: 0, certificateName: ownDueCertificate?.name))
+        return VitalSurvey(
+            members: patients.sorted { $0.id < $1.id }, node: settings.node, leader: knownLeader,
+            seconds: (wallClock ?? 0) / 1_000)
+    }
+}

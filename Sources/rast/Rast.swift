@@ -50,6 +50,11 @@ struct Rast: ParsableCommand {
 
     /// Replaces the parser's own `main`: usage errors exit with 2, and each error takes one line.
     static func main() {
+        // Swift's runtime searches for them before the environment, which `setenv` moves.
+        if CommandLine.arguments.isEmpty {
+            printError("cannot read its arguments: a library in LD_PRELOAD has changed the environment.")
+            Glibc.exit(1)
+        }
         do {
             var arguments = HelpText.replacingLongOption(in: words)
             try SimulatorLauncher.launchIfNamed(in: arguments)

@@ -99,6 +99,9 @@ public struct Frontend: ~Copyable {
     /// The number of turns that subscribers have had. Each stands for new events of its keys.
     public var turnCount: Int { calls.watches.feed.turnCount }
 
+    /// The memory of the backlogs that subscribers do not share.
+    public var copiedBacklogBytes: Int { calls.watches.feed.memory.copiedBytes }
+
     /// Takes the events that the store has applied since the last call, up to the service's last state.
     public mutating func take(_ events: [Event]) { calls.watches.take(events, calls) }
 

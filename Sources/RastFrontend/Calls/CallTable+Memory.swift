@@ -33,6 +33,8 @@ struct ConnectionMemory {
     fileprivate var spareBytes = 0
     /// The part of ``bytesHeld`` that is taken by events which watchers share.
     fileprivate var eventBytes = 0
+    /// The part that is taken by events which are not sent yet.
+    fileprivate(set) var backlogBytes = 0
     /// ``FrontendGroup/revocations`` when revoked pins were last looked for.
     private var revocations = 0
     /// When slow connections were last looked for.
@@ -197,6 +199,10 @@ extension CallTable {
     mutating func updateEventMemory() {
         let bytes = largePortions.bytesHeld
         memory.add(bytes - exchange(&memory.eventBytes, with: bytes))
+    }
+
+    mutating func countBacklogs(_ bytes: Int) {
+        memory.add(bytes - exchange(&memory.backlogBytes, with: bytes))
     }
 
     /// Ends a response for which there is no memory.

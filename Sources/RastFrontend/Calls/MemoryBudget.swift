@@ -16,7 +16,10 @@ struct MemoryBudget {
     var spareBytesMax: Int { bytesMax / 8 }
 
     /// Beyond this size, new events that wait for live watchers are left to the history, which shares them.
-    var queuedEventBytesMax: Int { max(bytesMax / 4, 16 << 20) }
+    var queuedEventBytesMax: Int { max(bytesMax / 4, min(bytesMax / 2, 16 << 20)) }
+
+    /// The most that waiting events count. A larger revision must leave memory to send it.
+    var backlogBytesMax: Int { bytesMax / 4 }
 
     /// The most streams of HTTP/2 on all connections together.
     var streamsMax: Int { bytesMax / HTTP2Stream.overheadBytes }

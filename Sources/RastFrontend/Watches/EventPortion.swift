@@ -21,14 +21,50 @@ enum EventGrouping: Equatable {
     case revisions(areJoined: Bool, fragmentBytes: Int)
 }
 
+/// The memory of the events that wait for the subscribers of one frontend.
+final class EventMemory {
+    /// Of all ``MatchedEvent``s. Each counts once, however many subscribers wait for it.
+    fileprivate var eventBytes = 0
+    /// The sum of ``Subscription/copiedBytes``.
+    var copiedBytes = 0
+    /// This frontend's part of ``MemoryBudget/backlogBytesMax``.
+    var shareBytes = Int.max
+
+    /// Such an array is no larger than its subscription.
+    private static let smallCopyEventsMax = 16
+
+    var bytes: Int { eventBytes + copiedBytes }
+
+    /// Whether a subscriber may have its own array for its backlog and `count` further events.
+    func mayCopy(_ count: Int, for subscription: Subscription) -> Bool {
+        let total = subscription.backlog.count + count
+        let growth = Subscription.copiedBytes(ofEvents: total) - subscription.copiedBytes
+        return total <= Self.smallCopyEventsMax || copiedBytes + growth <= shareBytes
+    }
+}
+
 /// An event that has subscribers. It is encoded once for each coding, when the first of them needs that.
 final class MatchedEvent {
     let event: Event
     /// Reading it from the event would copy that.
     let id: EventID
+    /// Its size before it is encoded. The history may have dropped its records.
+    let recordBytes: Int
+    let waitingBytes: Int
     private var encodings: [(key: Int, bytes: [UInt8])] = []
+    private let memory: EventMemory
+    private var encodedBytes = 0
 
-    init(_ event: Event) { (self.event, id) = (event, event.id) }
+    /// The two arrays of an encoding, without its bytes.
+    private static let encodingOverheadBytes = 96
+
+    init(_ event: Event, countedIn memory: EventMemory) {
+        (self.event, id, self.memory) = (event, event.id, memory)
+        (recordBytes, waitingBytes) = (event.limitedBytes(withPrevious: true), event.waitingBytes)
+        memory.eventBytes += recordBytes
+    }
+
+    deinit { memory.eventBytes -= recordBytes + encodedBytes }
 
     func encoded(in coding: any EventCoding, isLast: Bool, now: ClusterTime) -> [UInt8] {
         let key = 2 * coding.number + (isLast ? 1 : 0)
@@ -37,6 +73,8 @@ final class MatchedEvent {
         bytes.reserveCapacity(event.limitedBytes(withPrevious: coding.hasPrevious))
         coding.append(event, isLast: isLast, now: now, to: &bytes)
         encodings.append((key, bytes))
+        encodedBytes += bytes.capacity + Self.encodingOverheadBytes
+        memory.eventBytes += bytes.capacity + Self.encodingOverheadBytes
         return bytes
     }
 }
@@ -74,11 +112,15 @@ final class EventPortion {
     }
 
     func encoded(in coding: any EventCoding, now: ClusterTime) -> [UInt8] {
-        let first = events.startIndex
-        var bytes = events[first].encoded(in: coding, isLast: isLast(first), now: now)
-        for index in events.indices.dropFirst() {
-            bytes += events[index].encoded(in: coding, isLast: isLast(index), now: now)
+        func part(_ index: Int) -> [UInt8] {
+            events[index].encoded(in: coding, isLast: isLast(index), now: now)
         }
+        if events.count == 1 { return part(events.startIndex) }
+        // No spare capacity, because a send buffer counts only the bytes.
+        let parts = events.indices.map(part)
+        var bytes: [UInt8] = []
+        bytes.reserveCapacity(parts.reduce(0) { $0 + $1.count })
+        for part in parts { bytes += part }
         return bytes
     }
 }

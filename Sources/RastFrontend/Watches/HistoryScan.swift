@@ -4,6 +4,7 @@ internal import RastKeyValue
 /// Walks from the oldest cursor towards the served revision. Each subscriber joins when the walk reaches its
 /// cursor, and leaves when its backlog is full. So ten thousand watches that resume cost one walk.
 struct HistoryScan {
+    private let memory: EventMemory
     /// The subscribers of the next pass, and those that join this one later, with the oldest cursor last.
     private var queued: [Subscription] = []
     private var upcoming: [Subscription] = []
@@ -17,6 +18,8 @@ struct HistoryScan {
     private static let effortMax = 16_384
     /// A backlog is full at the end of the revision that reaches this size.
     private static let backlogBytesMax = 48 << 10
+
+    init(_ memory: EventMemory) { self.memory = memory }
 
     var hasWork: Bool { !queued.isEmpty || !upcoming.isEmpty || scanningCount > 0 }
 
@@ -93,7 +96,7 @@ struct HistoryScan {
             event.record.withKey { key in
                 index.forEachTopic(of: key) { topic in
                     if topic.scanning.all.isEmpty { return }
-                    let shared = matched ?? MatchedEvent(event)
+                    let shared = matched ?? MatchedEvent(event, countedIn: memory)
                     matched = shared
                     if topic.scanned.isEmpty { touched.append(topic) }
                     topic.scanned.append(shared)
@@ -109,21 +112,23 @@ struct HistoryScan {
 
     /// Gives the events of a revision to their subscribers, and moves past it. Returns the effort.
     ///
-    /// Subscribers share a large revision. One that has a backlog already leaves before it.
+    /// Subscribers share a large revision. One that has a backlog already leaves before it, and
+    /// when memory is short.
     private mutating func pass(_ revision: Revision, to topics: [Topic], _ left: inout [Subscription]) -> Int
     {
         var (full, effort) = ([Subscription](), 0)
         for topic in topics {
             var events = SharedEvents(exchange(&topic.scanned, with: [])[...])
-            let bytes = events.all.reduce(0) { $0 + $1.event.waitingBytes }
+            let bytes = events.all.reduce(0) { $0 + $1.waitingBytes }
             for subscription in topic.scanning.all {
                 let wanted = events.wanted(by: subscription)
                 effort += 8
                 if wanted.isEmpty { continue }
                 if subscription.backlog.isEmpty {
                     subscription.backlog = wanted
-                } else if bytes < Self.backlogBytesMax {
+                } else if bytes < Self.backlogBytesMax, memory.mayCopy(wanted.count, for: subscription) {
                     subscription.backlog += wanted
+                    subscription.countCopy(ofEvents: subscription.backlog.count, in: memory)
                     effort += wanted.count
                 } else {
                     remove(subscription)

@@ -4,8 +4,30 @@ internal import RaftCore
 internal import RastIO
 internal import RastKeyValue
 
-/// Passes new events to their topics, and gives the subscribers of those topics their turns, in rounds.
+/// Passes new events to their topics, and gives the subscribers of each topic their turns, in rounds.
+///
+/// The feed never waits for a topic, and small rounds come before those of crowds. So a crowd delays only
+/// its own keys.
 struct LiveFeed {
+    /// One turn for each live subscriber of a topic.
+    private struct Round {
+        let topic: Topic
+        let turns: [Subscription]
+        var turnsTaken = 0
+        /// The position that all its subscribers reach in it, and the size of the events before that.
+        let end: Int
+        let bytes: Int
+
+        var isCrowded: Bool { turns.count * (bytes + LiveFeed.bytesPerSend) > LiveFeed.smallRoundBytesMax }
+
+        mutating func nextTurn() -> Subscription? {
+            guard turnsTaken < turns.count else { return nil }
+            turnsTaken += 1
+            return turns[turnsTaken - 1]
+        }
+    }
+
+    let memory = EventMemory()
     /// The topics have all events through this revision.
     private(set) var served = Revision.empty
     /// The events that follow, as the store has applied them. So nothing that shortens the history takes them
@@ -14,29 +36,29 @@ struct LiveFeed {
     private var queueBytes = 0
     /// The events that this iteration may still look at.
     private var effortLeft = Self.effortMax
-    /// The topics with events for the next round, and the size of these events.
-    private var touched: [Topic] = []
-    private var touchedBytes = 0
-    /// The topics of the present round, each with the position that all its subscribers reach in it.
-    private var round: [(topic: Topic, end: Int)] = []
-    private var roundBytes = 0
-    private var turns: [Subscription] = []
-    private var turnsTaken = 0
+    /// The topics that wait for their next round.
+    private var touched: Deque<Topic> = []
+    /// The rounds that have begun. Each slice of time continues another crowded one.
+    private var smallRound: Round?
+    private var crowdedRounds: Deque<Round> = []
+    /// The sum of ``Topic/plannedTurns``.
+    private(set) var plannedTurns = 0
+    /// The sum of ``Topic/deferredBytes``.
+    private var deferredBytes = 0
     /// The number of turns in all rounds so far.
     private(set) var turnCount = 0
     /// Writes keep their share of the loop.
     private var throttle = Throttle(onePartIn: 5, credit: FrontendTimes.fanOutCredit.nanoseconds)
 
     private static let effortMax = 8_192
-    /// No further revision is passed on while the topics hold this many bytes.
-    private static let heldBytesMax = 256 << 10
+    /// Several rounds of this size fit into a slice. A send costs as much as copying `bytesPerSend`.
+    private static let smallRoundBytesMax = 64 << 10
+    private static let bytesPerSend = 4 << 10
 
     // Events ----------------------------------------------------------------------------------------------
 
-    private var isFull: Bool { touchedBytes + roundBytes >= Self.heldBytesMax }
-
-    /// Whether events up to the store's revision wait, and can be passed on.
-    func hasWork(through revision: Revision) -> Bool { served < revision && !isFull }
+    /// Whether events up to the store's revision wait to be passed on.
+    func hasWork(through revision: Revision) -> Bool { served < revision }
 
     /// Whether the next events are only in the history.
     func hasGap(through revision: Revision) -> Bool {
@@ -66,20 +88,19 @@ struct LiveFeed {
 
     /// Returns false if the event begins a revision that must wait.
     private mutating func match(_ event: Event, _ index: TopicIndex) -> Bool {
-        if event.revision > served, isFull || effortLeft <= 0 { return false }
+        if event.revision > served, effortLeft <= 0 { return false }
         served = event.revision
         effortLeft -= 1
         var matched: MatchedEvent?
         event.record.withKey { key in
             index.forEachTopic(of: key) { topic in
                 if topic.live.all.isEmpty { return }
-                let shared = matched ?? MatchedEvent(event)
+                let shared = matched ?? MatchedEvent(event, countedIn: memory)
                 matched = shared
-                topic.events.append(shared)
-                if !exchange(&topic.isTouched, with: true) { touched.append(topic) }
+                deferredBytes += topic.add(shared)
+                if topic.plannedTurns == 0 { planRound(of: topic) }
             }
         }
-        if matched != nil { touchedBytes += event.waitingBytes }
         return true
     }
 
@@ -95,39 +116,59 @@ struct LiveFeed {
         if !queue.isEmpty { (queue, queueBytes) = ([], 0) }
     }
 
+    /// The topic with the most deferred events, if those of all topics exceed `bytesMax`.
+    func laggingTopic(beyond bytesMax: Int) -> Topic? {
+        // Both sums are upper bounds: topics may share an event, and the memory includes the backlogs.
+        guard min(deferredBytes, memory.bytes) > bytesMax else { return nil }
+        let topics = Array(touched) + crowdedRounds.map(\.topic) + [smallRound?.topic].compactMap(\.self)
+        return topics.max { $0.deferredBytes < $1.deferredBytes }
+    }
+
+    /// None of the topic's subscribers may be live.
+    mutating func dropDeferredEvents(of topic: Topic) { deferredBytes -= topic.dropDeferred() }
+
     // Turns -----------------------------------------------------------------------------------------------
 
-    var hasTurns: Bool { !turns.isEmpty || !touched.isEmpty }
-    /// The number of turns in the present round.
-    var roundLength: Int { turns.count }
+    var hasTurns: Bool { plannedTurns > 0 }
+    var hasCrowdedRounds: Bool { !crowdedRounds.isEmpty }
 
-    /// The next subscriber that may lack events; nil after each round. It may have stopped being live.
-    mutating func nextTurn() -> Subscription? {
-        if round.isEmpty { beginRound() }
-        if turnsTaken < turns.count {
-            turnsTaken += 1
-            return turns[turnsTaken - 1]
+    private mutating func planRound(of topic: Topic) {
+        topic.plannedTurns = max(1, topic.live.all.count)
+        plannedTurns += topic.plannedTurns
+        touched.append(topic)
+    }
+
+    /// The next subscriber of a small round; nil if there is none. It may have stopped being live.
+    mutating func nextSmallTurn() -> Subscription? {
+        while true {
+            if let turn = smallRound?.nextTurn() { return turn }
+            if let round = smallRound.take() { finish(round) }
+            guard let topic = touched.popFirst() else { return nil }
+            let round = Round(topic: topic, turns: topic.live.all, end: topic.end, bytes: topic.eventBytes)
+            turnCount += round.turns.count
+            if round.isCrowded { crowdedRounds.append(round) } else { smallRound = round }
         }
-        for (topic, end) in round {
-            // A new array, because the backlog of a slow subscriber may share the old one.
-            topic.events = Array(topic.events[(end - topic.takenCount)...])
-            topic.takenCount = end
+    }
+
+    /// The same for the crowded rounds.
+    mutating func nextCrowdedTurn() -> Subscription? {
+        while !crowdedRounds.isEmpty {
+            if let turn = crowdedRounds[0].nextTurn() { return turn }
+            finish(crowdedRounds.removeFirst())
         }
-        round.removeAll(keepingCapacity: true)
-        turns.removeAll(keepingCapacity: true)
-        (turnsTaken, roundBytes) = (0, 0)
         return nil
     }
 
-    private mutating func beginRound() {
-        for topic in touched {
-            topic.isTouched = false
-            round.append((topic, topic.end))
-            turns += topic.live.all
-        }
-        turnCount += turns.count
-        touched.removeAll(keepingCapacity: true)
-        roundBytes = exchange(&touchedBytes, with: 0)
+    /// Lets the next crowded round continue.
+    mutating func rotateCrowdedRounds() {
+        if crowdedRounds.count > 1 { crowdedRounds.append(crowdedRounds.removeFirst()) }
+    }
+
+    private mutating func finish(_ round: Round) {
+        let topic = round.topic
+        deferredBytes -= topic.removeEvents(before: round.end, bytes: round.bytes)
+        plannedTurns -= exchange(&topic.plannedTurns, with: 0)
+        if !topic.events.isEmpty { planRound(of: topic) }
     }
 
     /// When the next turns are due though nothing else happens.
@@ -139,7 +180,7 @@ struct LiveFeed {
     ///   - spent: the processor time of the slice.
     ///   - moment: when it began.
     ///   - turns: the number of turns in it.
-    ///   - length: the number of turns in a round.
+    ///   - length: the number of planned turns.
     mutating func pause(after spent: UInt64, from moment: UInt64, turns: Int, of length: Int) {
         let share = UInt64(turns) * FrontendTimes.fanOutRound.nanoseconds / UInt64(max(length, 1))
         throttle.charge(spent, from: moment, periodMax: max(2 * spent, share))

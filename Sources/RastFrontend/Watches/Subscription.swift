@@ -75,6 +75,8 @@ final class Subscription {
     var backlog: ArraySlice<MatchedEvent> = []
     /// The size of the events that were added while the backlog was not empty, or in the present scan.
     var backlogBytes = 0
+    /// The memory of the backlog's array, unless other subscribers share that.
+    private(set) var copiedBytes = 0
     /// It is in ``Waiter/stalled``, and in the hub's list of backlogs that expire.
     var isStalled = false
     var hasExpiry = false
@@ -95,11 +97,24 @@ final class Subscription {
         event.id > cursor && (event.kind == .put ? delivery?.omitsPuts : delivery?.omitsDeletes) != true
     }
 
+    /// The memory of an own array with this many events, which may have doubled.
+    static func copiedBytes(ofEvents count: Int) -> Int { 2 * count * MemoryLayout<MatchedEvent>.stride }
+
+    func countCopy(ofEvents count: Int, in memory: EventMemory) {
+        let bytes = Self.copiedBytes(ofEvents: count)
+        memory.copiedBytes += bytes - exchange(&copiedBytes, with: bytes)
+    }
+
+    func clearBacklog(in memory: EventMemory) {
+        backlog = []
+        if copiedBytes > 0 { countCopy(ofEvents: 0, in: memory) }
+    }
+
     /// The position through which its backlog has everything. The feed has served this revision.
     func takenPosition(served: Revision) -> EventID {
         guard mode == .live else { return cursor }
-        guard position < topic.end else { return max(cursor, .end(of: served)) }
-        return max(cursor, .end(of: topic.events[position - topic.takenCount].event.id.completeRevision))
+        let next = position < topic.end ? topic.events[position - topic.takenCount] : topic.deferred.first
+        return max(cursor, .end(of: next?.id.completeRevision ?? served))
     }
 
     /// The position through which everything is sent.

@@ -1,4 +1,5 @@
 // The watched ranges of keys, so that an event finds its subscribers without looking at the others.
+internal import DequeModule
 internal import RastKeyValue
 
 /// The subscribers of one key, one prefix or one range.
@@ -8,12 +9,20 @@ final class Topic {
     var live = SubscriptionSet()
     var scanning = SubscriptionSet()
     /// The new events that not all live subscribers have taken, and the number of those before them.
-    var events: [MatchedEvent] = []
-    var takenCount = 0
+    private(set) var events: [MatchedEvent] = []
+    private(set) var takenCount = 0
+    /// Their ``Event/waitingBytes``.
+    private(set) var eventBytes = 0
+    /// The whole revisions that follow a full ``events``, and their memory.
+    private(set) var deferred: Deque<MatchedEvent> = []
+    private(set) var deferredBytes = 0
     /// Its events in the revision that the scan is reading.
     var scanned: [MatchedEvent] = []
-    /// It has events that came after the present round of turns began.
-    var isTouched = false
+    /// The size of its next or present round of turns; 0 if it has no events.
+    var plannedTurns = 0
+
+    /// A turn takes no further revision beyond this size.
+    private static let eventBytesMax = 256 << 10
 
     /// The number of all its subscribers.
     fileprivate var count = 0
@@ -30,6 +39,45 @@ final class Topic {
 
     /// The position after its last event.
     var end: Int { takenCount + events.count }
+
+    private func hasRoom(for event: MatchedEvent) -> Bool {
+        eventBytes < Self.eventBytesMax || events.last?.id.revision == event.id.revision
+    }
+
+    /// Adds a new event. Returns the growth of ``deferredBytes``.
+    func add(_ event: MatchedEvent) -> Int {
+        guard deferred.isEmpty, hasRoom(for: event) else {
+            deferred.append(event)
+            deferredBytes += event.recordBytes
+            return event.recordBytes
+        }
+        events.append(event)
+        eventBytes += event.waitingBytes
+        return 0
+    }
+
+    /// Replaces the events that all have taken by deferred ones. Returns the decrease of ``deferredBytes``.
+    func removeEvents(before end: Int, bytes: Int) -> Int {
+        // A new array, because the backlog of a slow subscriber may share the old one.
+        events = Array(events[(end - takenCount)...])
+        takenCount = end
+        eventBytes -= bytes
+        if deferred.isEmpty { return 0 }
+        let before = deferredBytes
+        while let event = deferred.first, hasRoom(for: event) {
+            events.append(deferred.removeFirst())
+            eventBytes += event.waitingBytes
+            deferredBytes -= event.recordBytes
+        }
+        if deferred.isEmpty { deferred = [] }
+        return before - deferredBytes
+    }
+
+    /// Returns the decrease of ``deferredBytes``.
+    func dropDeferred() -> Int {
+        deferred = []
+        return exchange(&deferredBytes, with: 0)
+    }
 }
 
 /// An interval tree: an AVL tree by the start of each range, whose nodes know how far their subtrees reach.

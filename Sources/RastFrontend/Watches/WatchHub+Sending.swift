@@ -15,14 +15,17 @@ extension WatchHub {
     /// Sends the new events, and ends the streams that must end. It is called once in each iteration.
     func serve(_ calls: inout CallTable) {
         health.follow(calls.service, at: calls.now, electionTimeout: calls.settings.electionTimeout)
-        guard waiterCount > 0 || feed.hasTurns || !expiring.isEmpty else { return }
+        guard waiterCount > 0 || feed.hasTurns || !expiring.isEmpty || calls.memory.backlogBytes > 0
+        else { return }
+        feed.memory.shareBytes = calls.shares.backlogBytesMax / max(1, calls.identity.group.shares.count - 1)
         endUnserved(&calls)
         feed.match(index)
         if calls.now >= feed.serveAt { serveSlice(&calls) }
-        expireBacklogs(&calls)
+        limitMemory(&calls)
         reportProgress(&calls)
         if calls.phase.isStopping { endServed(&calls) }
         lastPortion = nil
+        calls.countBacklogs(min(feed.memory.bytes, feed.memory.shareBytes))
     }
 
     // Turns -----------------------------------------------------------------------------------------------
@@ -36,16 +39,30 @@ extension WatchHub {
     private func serveSlice(_ calls: inout CallTable) {
         let clocks = calls.clocks
         let (began, processorTime) = (clocks.monotonicNanoseconds, clocks.threadNanoseconds)
-        let end = began + max(FrontendTimes.fanOutSlice.nanoseconds, began - calls.budget.beganAt)
-        var (turns, length) = (0, 0)
-        while feed.hasTurns {
-            guard let subscription = feed.nextTurn() else { continue }
-            (turns, length) = (turns + 1, max(length, feed.roundLength))
+        let time = max(FrontendTimes.fanOutSlice.nanoseconds, began - calls.budget.beganAt)
+        let (half, end) = (began + time / 2, began + time)
+        var (turns, length) = (0, feed.plannedTurns)
+        /// Returns whether the time allows a further turn. So at least one is taken, also if the thread has
+        /// lost the processor for the whole slice.
+        func serve(_ subscription: Subscription, until end: UInt64) -> Bool {
+            turns += 1
             takeTurn(subscription, &calls)
-            // At least one is served, also if the thread has lost the processor for the whole slice.
             // A turn without a send takes little more time than reading the clock.
-            if unflushed.isEmpty || turns % 16 == 0, clocks.monotonicNanoseconds >= end { break }
+            return !unflushed.isEmpty && turns % 16 != 0 || clocks.monotonicNanoseconds < end
         }
+        var hasTime = true
+        while hasTime, feed.hasTurns {
+            length = max(length, feed.plannedTurns)
+            // Crowds get at least half of the slice.
+            while hasTime, let subscription = feed.nextSmallTurn() {
+                hasTime = serve(subscription, until: feed.hasCrowdedRounds ? half : end)
+            }
+            while let subscription = feed.nextCrowdedTurn() {
+                hasTime = serve(subscription, until: end)
+                if !hasTime { break }
+            }
+        }
+        feed.rotateCrowdedRounds()
         flushWritten(&calls)
         // Time in which other processes had the processor does not count.
         feed.pause(after: clocks.threadNanoseconds - processorTime, from: began, turns: turns, of: length)
@@ -54,7 +71,10 @@ extension WatchHub {
     private func takeTurn(_ subscription: Subscription, _ calls: inout CallTable) {
         guard subscription.mode == .live, subscription.position < subscription.topic.end else { return }
         let waiter = subscription.waiter
-        takeNewEvents(subscription)
+        guard takeNewEvents(subscription) else {
+            endLive(subscription)
+            return continueLater(subscription, &calls)
+        }
         if subscription.backlogBytes > Self.backlogBytesMax { endLive(subscription) }
         guard !subscription.backlog.isEmpty, !subscription.isStalled, calls.isOpen(waiter.id) else { return }
         // The stalled ones come first. Otherwise small events could keep a large one waiting for ever.
@@ -76,23 +96,32 @@ extension WatchHub {
         }
     }
 
-    /// Moves the new events of a live subscriber's topic to its backlog.
-    func takeNewEvents(_ subscription: Subscription) {
+    /// Moves the new events of a live subscriber's topic to its backlog. Returns false, and moves none, if
+    /// that needs a copy for which there is no memory.
+    func takeNewEvents(_ subscription: Subscription) -> Bool {
         let topic = subscription.topic
         var events = topic.events[(subscription.position - topic.takenCount)...]
-        subscription.position = topic.end
-        guard let first = events.first else { return }
-        if first.id <= subscription.cursor || subscription.delivery?.omitsPuts == true
+        guard let first = events.first else { return true }
+        let mayOmit =
+            first.id <= subscription.cursor || subscription.delivery?.omitsPuts == true
             || subscription.delivery?.omitsDeletes == true
-        {
-            events = ArraySlice(events.filter { subscription.wants($0.event) })
+        let wantedCount = mayOmit ? events.count { subscription.wants($0.event) } : events.count
+        if subscription.backlog.isEmpty, wantedCount == events.count {
+            (subscription.backlog, subscription.backlogBytes, subscription.position) = (events, 0, topic.end)
+            return true
         }
-        guard !subscription.backlog.isEmpty else {
+        guard wantedCount == 0 || feed.memory.mayCopy(wantedCount, for: subscription) else { return false }
+        subscription.position = topic.end
+        if wantedCount == 0 { return true }
+        if wantedCount < events.count { events = ArraySlice(events.filter { subscription.wants($0.event) }) }
+        if subscription.backlog.isEmpty {
             (subscription.backlog, subscription.backlogBytes) = (events, 0)
-            return
+        } else {
+            subscription.backlog += events
+            subscription.backlogBytes += events.reduce(0) { $0 + $1.waitingBytes }
         }
-        subscription.backlog += events
-        subscription.backlogBytes += events.reduce(0) { $0 + $1.event.waitingBytes }
+        subscription.countCopy(ofEvents: subscription.backlog.count, in: feed.memory)
+        return true
     }
 
     // Backlogs --------------------------------------------------------------------------------------------
@@ -123,7 +152,11 @@ extension WatchHub {
                 else { return false }
             }
             let end = portion.events.endIndex
-            subscription.backlog = end == subscription.backlog.endIndex ? [] : subscription.backlog[end...]
+            if end == subscription.backlog.endIndex {
+                subscription.clearBacklog(in: feed.memory)
+            } else {
+                subscription.backlog = subscription.backlog[end...]
+            }
             let position = subscription.sentPosition(served: feed.served)
             calls.withCall(id) { delivery.receiver.send(portion, through: position, $0) }
         }
@@ -182,13 +215,13 @@ extension WatchHub {
 
     // Stalled subscribers ---------------------------------------------------------------------------------
 
-    private func stall(_ subscription: Subscription, at now: UInt64, isNext: Bool = false) {
+    func stall(_ subscription: Subscription, at now: UInt64, isNext: Bool = false) {
         if !exchange(&subscription.isStalled, with: true) {
             let waiter = subscription.waiter
             if isNext { waiter.stalled.prepend(subscription) } else { waiter.stalled.append(subscription) }
         }
         if subscription.backlog.isEmpty || exchange(&subscription.hasExpiry, with: true) { return }
-        expiring.append((subscription, now + FrontendTimes.watchBacklog))
+        expiring.append((subscription, now))
     }
 
     /// Has a later iteration send the backlog of a subscriber, or look for its next events.
@@ -207,6 +240,7 @@ extension WatchHub {
             let count = subscription.backlog.count
             guard sendBacklog(subscription, &calls) else {
                 stall(subscription, at: calls.now, isNext: subscription.backlog.count == count)
+                dropBacklogIfMemoryIsShort(subscription, calls)
                 break
             }
             guard subscription.mode == .behind else { continue }
@@ -219,26 +253,6 @@ extension WatchHub {
         }
         if !calls[waiter.id].sink.isEmpty, calls[waiter.id].sink.blockedSince == nil {
             _ = flushInTurn(waiter.id, &calls)
-        }
-    }
-
-    /// Drops the backlogs that have waited too long for their clients, or for memory.
-    private func expireBacklogs(_ calls: inout CallTable) {
-        while let (subscription, due) = expiring.first, due <= calls.now {
-            expiring.removeFirst()
-            subscription.hasExpiry = false
-            let id = subscription.waiter.id
-            guard subscription.isStalled, !subscription.backlog.isEmpty, calls.isOpen(id) else { continue }
-            let blockedSince = calls[id].sink.blockedSince ?? calls.now
-            guard
-                blockedSince + FrontendTimes.watchBacklog <= calls.now || calls[id].memory.bytesAwaited != nil
-            else {
-                stall(subscription, at: calls.now)
-                continue
-            }
-            endLive(subscription)
-            subscription.cursor = subscription.sentPosition(served: feed.served)
-            subscription.backlog = []
         }
     }
 
@@ -283,7 +297,9 @@ extension WatchHub {
             takeTurn(subscription, &calls)
             let isAhead = !allowsAhead && subscription.cursor > .end(of: served)
             if subscription.mode == .ended { continue }
-            guard subscription.mode == .live, subscription.backlog.isEmpty, !isAhead else {
+            guard subscription.mode == .live, subscription.backlog.isEmpty, !isAhead,
+                subscription.takenPosition(served: served) >= .end(of: served)
+            else {
                 waiter.laggard = index
                 return nil
             }

@@ -8,7 +8,7 @@ internal import RastService
 final class WatchHub {
     var index = TopicIndex()
     var feed = LiveFeed()
-    var scan = HistoryScan()
+    var scan: HistoryScan
     /// The subscriptions that the history has overtaken, oldest first. Some may have ended.
     private var overtaken: Deque<Subscription> = []
     /// The number of subscriptions.
@@ -18,8 +18,10 @@ final class WatchHub {
     private(set) var waiterCount = 0
     /// The waiters that are to report their progress.
     var reporting: [Waiter] = []
-    /// The subscriptions whose calls did not take their backlog, with the moment at which it is dropped.
-    var expiring: Deque<(subscription: Subscription, at: UInt64)> = []
+    /// The subscriptions whose calls did not take their backlog, and since when.
+    var expiring: Deque<(subscription: Subscription, since: UInt64)> = []
+    /// How long a backlog may wait. It is shorter while the events take too much memory.
+    var backlogTime = FrontendTimes.watchBacklog
     /// The waiters with unflushed events of the present slice.
     var unflushed: [Waiter] = []
     /// The last small portion, whose slice keeps its whole backlog alive. The next subscriber mostly needs
@@ -28,11 +30,14 @@ final class WatchHub {
     var lastBacklog: BacklogKey?
     var health = StreamHealth()
 
+    init() { scan = HistoryScan(feed.memory) }
+
     /// Subscriptions refer to their topics and waiters, and these to them.
     deinit { for waiter in waiters { leave(waiter) } }
 
     var wakeAt: UInt64 {
-        min(feed.serveAt, expiring.first?.at ?? .max, waiterCount > 0 ? health.wakeAt : .max)
+        let expiry = expiring.first.map { $0.since + backlogTime } ?? .max
+        return min(feed.serveAt, expiry, waiterCount > 0 ? health.wakeAt : .max)
     }
 
     /// Whether events wait that only the history has.
@@ -94,6 +99,13 @@ final class WatchHub {
         subscription.topic.live.remove(subscription)
     }
 
+    /// A live subscriber falls behind after the events that its topic has ready.
+    func continueFromHistory(_ subscription: Subscription, _ calls: inout CallTable) {
+        _ = takeNewEvents(subscription)
+        endLive(subscription)
+        continueLater(subscription, &calls)
+    }
+
     // Events ----------------------------------------------------------------------------------------------
 
     /// Takes the events that the store has applied since the last call.
@@ -110,9 +122,7 @@ final class WatchHub {
         } else if feed.hasGap(through: revision) {
             // A newer state has replaced the store's. The subscribers learn that when they catch up.
             for subscription in waiters.flatMap(\.subscriptions) where subscription.mode == .live {
-                takeNewEvents(subscription)
-                endLive(subscription)
-                continueLater(subscription, &calls)
+                continueFromHistory(subscription, &calls)
             }
             feed.skip(to: revision)
         }
@@ -163,11 +173,12 @@ final class WatchHub {
         if subscription.mode == .ended { return }
         endLive(subscription)
         scan.remove(subscription)
-        (subscription.mode, subscription.backlog, subscription.delivery) = (.ended, [], nil)
+        (subscription.mode, subscription.delivery) = (.ended, nil)
+        subscription.clearBacklog(in: feed.memory)
         index.leave(subscription.topic)
         count -= 1
         if count == 0 {
-            (scan, overtaken) = (HistoryScan(), [])
+            (scan, overtaken) = (HistoryScan(feed.memory), [])
             feed.skip(to: feed.served)
         }
         let waiter = subscription.waiter

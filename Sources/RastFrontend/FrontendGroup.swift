@@ -38,6 +38,7 @@ public final class FrontendGroup: Sendable {
     let bytesHeld = Atomic(0)
     /// The part of it that requests hold while they wait for changes.
     let lastingBytes = Atomic(0)
+    let http2Connections = Atomic(0)
     /// The calls of HTTP/2 streams.
     let streams = Atomic(0)
     /// The number of pins that the service has revoked so far.

@@ -15,6 +15,24 @@ public enum HTTP2Mode: String, Sendable {
     case no
 }
 
+/// The memory that connections take without their buffers: in the kernel, in OpenSSL and in nghttp2.
+public struct ConnectionOverhead: Hashable, Sendable {
+    /// For all connections together.
+    public let bytesMax: Int
+    /// For each connection.
+    public let bytesEach: Int
+
+    /// A connection of HTTP/2 takes this much more.
+    public static let http2Bytes = 30 << 10
+
+    public init(bytesMax: Int, bytesEach: Int) { (self.bytesMax, self.bytesEach) = (bytesMax, bytesEach) }
+
+    /// The most connections, if `http2Count` of them use HTTP/2.
+    public func connectionsMax(http2Count: Int = 0) -> Int {
+        (bytesMax - http2Count * Self.http2Bytes) / bytesEach
+    }
+}
+
 /// The part of a node's flags that concerns its clients. The defaults are those of `rast serve`.
 public struct FrontendSettings: Sendable {
     public var node: NodeID
@@ -22,6 +40,8 @@ public struct FrontendSettings: Sendable {
     public var valueBytesMax = RequestLimits.defaultValueBytesMax
     public var storeBytesMax = Int.max
     public var connectionsMax = 10_000
+    /// Nil if only ``connectionsMax`` limits the number of connections.
+    public var connectionOverhead: ConnectionOverhead?
     /// The memory that bodies and responses of all connections may take together.
     public var connectionBytesMax = 256 << 20
     /// How long a request's head may take to arrive.

@@ -40,7 +40,23 @@ struct GRPCEdgeTests {
         #expect(try connectBeyondLimit().call("KV/Put", [1: "a"]).resetCode == 7)
     }
 
-    @Test("such a connection ends soon without a call")
+    @Test("connections of HTTP/2 take the memory of several others, until they end")
+    func memoryOfConnections() throws {
+        var settings = FrontendSettings(node: NodeID(1))
+        let bytesEach = ConnectionOverhead.http2Bytes / 5
+        settings.connectionOverhead = ConnectionOverhead(bytesMax: 13 * bytesEach, bytesEach: bytesEach)
+        let node = try LocalNode.leader(settings)
+        let connections = (0..<3).map { _ in LocalHTTP2(node) }
+        #expect(connections.map { $0.ask("GET", "/kv/a").status } == [404, 404, 503])
+        for connection in connections.dropFirst() {
+            (connection.pipe.hasClientEnded, connection.pipe.capacity) = (true, 0)
+            node.send([], on: connection.pipe)
+        }
+        let statuses = try (0..<8).map { _ in try LocalClient(node).ask("GET /kv/a").status }
+        #expect(statuses == Array(repeating: 404, count: 7) + [503])
+    }
+
+    @Test("a connection beyond the limit ends soon without a call")
     func silentBeyondLimit() throws {
         let connection = try connectBeyondLimit()
         connection.node.wait(for: .milliseconds(1_100))

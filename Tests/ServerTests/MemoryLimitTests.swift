@@ -1,6 +1,7 @@
 // The memory and cores that a node may take, from kernel files as containers and services see them.
 import Foundation
 import RaftCore
+import RastFrontend
 import RastKeyValue
 import RastNetwork
 import RastServer
@@ -130,10 +131,14 @@ private final class Root {
                 #expect((plan.history == usual.store) == (megabytes > 512))
                 #expect(plan.storeBytes > memory / 8, "\(megabytes) MiB: \(plan)")
             }
+            #expect(plan.connectionBytes + plan.connectionOverhead.bytesMax <= memory / 8)
+            let connectionsMax = plan.connectionOverhead.connectionsMax()
+            #expect((connectionsMax >= usual.connectionsMax) == (megabytes >= 1_024))
             before = plan.storeBytes
         }
         let large = MemoryPlan(memory: 64 << 30, for: usual)
         #expect(large.connectionBytes == usual.connectionBytesMax)
+        #expect(large.connectionOverhead.connectionsMax(http2Count: 10_000) == usual.connectionsMax)
         for bytes: UInt64 in [0, 1, .max] {
             #expect(MemoryPlan(memory: bytes, for: usual).storeBytes >= 1 << 20)
         }

@@ -51,7 +51,7 @@ extension CallTable {
     /// Only peers and probes are served beyond the limits of connections and streams.
     private mutating func admitBeyondLimit(_ id: CallID) throws(Refusal) {
         // A client's next connection can be accepted before an I/O thread has closed its last one.
-        if identity.group.connections <= settings.connectionsMax { calls[id].sender.isReserved = false }
+        if excessConnections <= 0 { calls[id].sender.isReserved = false }
         let request = calls[id].request
         if request.action.traits.contains(.servedBeyondLimit) || request.route == .health { return }
         if calls[id].sender.isReserved {

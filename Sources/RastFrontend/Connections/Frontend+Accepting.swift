@@ -13,6 +13,15 @@ public struct Connection: ~Copyable {
     public var transport: any Transport { http.transport }
 }
 
+extension CallTable {
+    /// The number of connections beyond the limit; negative below it. With HTTP/2, fewer fit into the memory.
+    var excessConnections: Int {
+        let http2Count = identity.group.http2Connections.load(ordering: .relaxed)
+        let affordable = settings.connectionOverhead?.connectionsMax(http2Count: http2Count) ?? .max
+        return identity.group.connections - min(settings.connectionsMax, affordable)
+    }
+}
+
 extension Frontend {
     /// The host ends a connection whose other machine acknowledges nothing for this long.
     public var idleMilliseconds: UInt64 { calls.settings.idleTime.milliseconds }
@@ -21,7 +30,7 @@ extension Frontend {
     ///
     /// `caller` is nil on a node without security flags.
     public mutating func admit(_ transport: any Transport, _ caller: Caller?) -> Connection? {
-        let excess = identity.group.connections - calls.settings.connectionsMax
+        let excess = calls.excessConnections
         if excess >= FrontendSettings.reservedConnections, !closeSilent() { return nil }
         var call = Call(
             sender: Call.Sender(isReserved: excess >= 0), caller: caller, sink: ResponseSink(transport))

@@ -159,7 +159,8 @@ struct HTTP1Connection: ~Copyable {
 
     /// Leaves the connection to HTTP/2, whose streams have calls of their own.
     private mutating func switchToHTTP2(_ calls: inout CallTable) -> NextStep {
-        if let session = HTTP2Session(), let token = calls[id].connection.take() {
+        let fits = calls.excessConnections <= FrontendSettings.reservedConnections
+        if fits, let session = HTTP2Session(), let token = calls[id].connection.take() {
             let bytes = exchange(&inbound, with: ReceiveBuffer())
             successor = HTTP2Connection(token, transport, session, bytes, replacing: id, &calls)
         }

@@ -5,6 +5,7 @@ internal import RastHTTP
 internal import RastHTTP2
 internal import RastIO
 internal import RastService
+internal import Synchronization
 
 /// The HTTP/2 connections of a frontend.
 final class HTTP2Connections {
@@ -99,6 +100,9 @@ final class HTTP2Connection {
         owner = calls.multiplexed
         index = owner.all.count
         owner.all.append(self)
+        calls.identity.group.http2Connections.add(1, ordering: .relaxed)
+        // A burst of connections is admitted before any of them shows its protocol.
+        if calls.settings.connectionOverhead != nil, calls.excessConnections > 0 { sender.isReserved = true }
         if calls.refusesClients { liveness = .mute }
         setDeadline(liveness == .mute ? calls.now + FrontendTimes.farewell : calls[id].deadline.at, &calls)
         makeRunnable(&calls)
@@ -185,7 +189,7 @@ final class HTTP2Connection {
         if awaitsFarewell || liveness == .mute { return }
         var moment = deadline.at
         if sender.isReserved, session.frameCount > 0 {
-            sender.isReserved = calls.identity.group.connections > calls.settings.connectionsMax
+            sender.isReserved = calls.excessConnections > 0
         }
         if exchange(&frameCount, with: session.frameCount) != frameCount, !sender.isReserved {
             moment = calls.now + calls.settings.idleTime.nanoseconds
@@ -234,7 +238,7 @@ final class HTTP2Connection {
     /// settings takes a connection beyond the limit for a usable one.
     func turnsAway(_ start: StreamStart, _ calls: borrowing CallTable) -> Bool {
         guard sender.isReserved, frameCount > 0, start.grpc != nil,
-            calls.identity.group.connections > calls.settings.connectionsMax
+            calls.excessConnections > 0
         else { return false }
         return !session.heads[start.head].starts(with: "POST /grpc.health.v1.Health/".utf8)
     }
@@ -276,6 +280,7 @@ final class HTTP2Connection {
         closeStreams(&calls)
         sink.discard()
         calls.memory.add(-exchange(&bytesCounted, with: 0))
+        calls.identity.group.http2Connections.subtract(1, ordering: .relaxed)
         let last = owner.all.removeLast()
         if last !== self { (owner.all[index], last.index) = (last, index) }
         calls.schedule.closed.append(name)

@@ -2,6 +2,7 @@
 internal import Glibc
 internal import Logging
 internal import RastAPI
+public import RastFrontend
 public import RastKeyValue
 internal import RastReplica
 
@@ -19,11 +20,21 @@ public struct MemoryPlan: Hashable, Sendable {
     public let versionBytes: Int
     /// For the bodies and responses of all connections.
     public let connectionBytes: Int
+    /// For the connections themselves.
+    public let connectionOverhead: ConnectionOverhead
+    /// The most unfinished TLS handshakes.
+    public let handshakesMax: Int
     /// For entries that are kept for peers, or not applied yet.
     public let logCacheBytes: Int
 
     /// The memory of a node without keys.
     private static let programBytes = 24 << 20
+    /// An idle connection with its socket, and with its TLS session.
+    private static let plainConnectionBytes = 6 << 10
+    private static let tlsConnectionBytes = 26 << 10
+    private static let handshakeBytes = 64 << 10
+    /// Fewer would let a few distant clients keep the others waiting.
+    private static let handshakesMin = 16
     private static let logCacheBytesMax = Replica.Options.defaultCacheBytesMax
     /// A snapshot's chunk may have an event and its previous value as Base64, in an array that has doubled.
     private static let snapshotBufferValues = 6
@@ -35,15 +46,30 @@ public struct MemoryPlan: Hashable, Sendable {
 
     /// - Parameters:
     ///   - memory: the memory of the process.
-    ///   - configuration: the limits of its flags. With little memory, connections get less: an eighth.
+    ///   - configuration: the limits of its flags. Clients get at most an eighth of the memory. If that is
+    ///     short, half of it is for their connections, and half for bodies and responses.
     public init(memory: UInt64, for configuration: NodeConfiguration) {
         let memory = Int(clamping: min(memory, 1 << 50))
+        let usesTLS = configuration.security.acceptsTLS
+        let bytesEach = usesTLS ? Self.tlsConnectionBytes : Self.plainConnectionBytes
+        let bytesOfHandshake = usesTLS ? Self.handshakeBytes : 0
+        let neededOverhead =
+            min(configuration.connectionsMax, 1 << 30) * (bytesEach + ConnectionOverhead.http2Bytes)
+            + configuration.handshakesMax * bytesOfHandshake
+        let overhead = min(
+            neededOverhead, max(memory / 16, memory / 8 - configuration.connectionBytesMax, 2 << 20))
+        let affordableHandshakes = max(overhead / 8 / Self.handshakeBytes, Self.handshakesMin)
+        handshakesMax = min(
+            configuration.handshakesMax, overhead < neededOverhead ? affordableHandshakes : .max)
+        connectionOverhead = ConnectionOverhead(
+            bytesMax: overhead - handshakesMax * bytesOfHandshake, bytesEach: bytesEach)
         let leastForConnections = NodeConfiguration.connectionBytesMin(values: configuration.valueBytesMax)
-        connectionBytes = min(configuration.connectionBytesMax, max(memory / 8, leastForConnections))
+        connectionBytes = min(
+            configuration.connectionBytesMax, max(memory / 8 - overhead, leastForConnections))
         logCacheBytes = min(Self.logCacheBytesMax, memory / 16)
         // The kernel needs a part for sockets, page tables, and files that are being written.
         let left =
-            memory - memory / 16 - Self.programBytes - connectionBytes - logCacheBytes
+            memory - memory / 16 - Self.programBytes - connectionBytes - overhead - logCacheBytes
             - Self.snapshotBufferValues * configuration.valueBytesMax
         let oneCopy = max(0, left / Self.storeTenths * 10)
         versionBytes = configuration.versionBytesMax ?? min(Versions.defaultBytesMax, memory / 32)
@@ -104,6 +130,7 @@ extension NodeConfiguration {
                 """)
             connectionBytesMax = plan.connectionBytes
         }
+        fitConnections(to: plan, limit, log)
         if plan.history != store {
             log.warning(
                 """
@@ -124,5 +151,25 @@ extension NodeConfiguration {
         }
         storeBytesMax = storeBytesMax ?? plan.storeBytes
         log.info("the store may take \(storeBytesMax ?? 0) bytes of memory; the process has \(limit)")
+    }
+
+    /// Lowers the default of `--max-connections`. Another value stays.
+    private mutating func fitConnections(to plan: MemoryPlan, _ limit: MemoryLimit, _ log: Logger) {
+        handshakesMax = plan.handshakesMax
+        let overhead = plan.connectionOverhead
+        let affordable = overhead.connectionsMax()
+        let withHTTP2 = overhead.bytesMax / (overhead.bytesEach + ConnectionOverhead.http2Bytes)
+        guard withHTTP2 < connectionsMax else { return }
+        let counts = "\(min(affordable, connectionsMax)) connections, or \(withHTTP2) with HTTP/2"
+        if connectionsMax == Defaults.connectionsMax {
+            (connectionsMax, connectionOverhead) = (min(affordable, connectionsMax), overhead)
+            log.info("this node has memory for \(counts)")
+        } else if affordable < connectionsMax {
+            log.warning(
+                """
+                --max-connections \(connectionsMax) is more than this node has memory for (\(limit)): beyond \
+                \(counts), it may be ended
+                """)
+        }
     }
 }

@@ -39,6 +39,7 @@ extension NodeConfiguration {
         (settings.electionTimeout, settings.slowRequest) = (electionTimeout, slowRequest)
         (settings.valueBytesMax, settings.storeBytesMax) = (valueBytesMax, storeBytesMax ?? .max)
         (settings.connectionsMax, settings.connectionBytesMax) = (connectionsMax, connectionBytesMax)
+        settings.connectionOverhead = connectionOverhead
         (settings.headTime, settings.idleTime) = (headTime, idleTime)
         (settings.mayRedirect, settings.originPolicy, settings.http2) = (mayRedirect, acceptedPlaces, http2)
         (settings.servesEtcdEverywhere, settings.etcdPort) = (etcd.isOnNormalPort, etcd.listen?.port)

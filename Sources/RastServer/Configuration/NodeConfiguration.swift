@@ -74,6 +74,8 @@ public struct NodeConfiguration: Sendable {
     public var security: SecuritySettings
     /// The most TLS handshakes that may be unfinished.
     var handshakesMax = 1_024
+    /// Set at the start, if the memory limits the number of connections.
+    var connectionOverhead: ConnectionOverhead?
     public var process = ProcessSettings()
 
     /// The defaults of `rast serve`.

@@ -75,10 +75,10 @@ extension Node {
                 isSecure: configuration.advertise.isSecure)
         }
         configuration.process.ioThreads = configuration.ioThreadCount
-        fitDescriptorLimit(&configuration, mayRaise: embedding == nil, log)
         configuration.fitMemory(
             threads: threads + configuration.ioThreadCount + min(1, configuration.ioThreadCount)
                 + (configuration.security.isActive ? securityThreads : 0), log)
+        fitDescriptorLimit(&configuration, mayRaise: embedding == nil, log)
         let source: ConnectionSource
         do throws(SystemError) {
             source = try ConnectionSource(listener, configuration, reloader.security.credentials, log)

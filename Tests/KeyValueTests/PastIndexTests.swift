@@ -106,6 +106,52 @@ struct PastIndexTests {
         #expect(select(query, in: store, scansMax: 400)?.count == 3)
     }
 
+    @Test("reverts and purges have the same result with any index", arguments: 1...3)
+    func revertsAndPurges(seed: UInt64) throws {
+        var random = SplitMix64(seed: seed)
+        var plain = store(events: 2_500)
+        for _ in 0..<3_000 { write(to: &plain, &random) }
+        var indexed = plain
+        while indexed.indexHistory(chunks: Int(seed)) {}
+        for round in 0..<60 {
+            let range = round % 2 == 0 ? KeyRange(key: key(&random)) : KeyRange(prefix: key(&random))
+            let past = Revision(plain.revision.rawValue - UInt64(random.below(1_500)))
+            var command: [UInt8] = []
+            if round % 3 == 0 {
+                Command.appendForget(range, through: past, at: .zero, to: &command)
+            } else {
+                Command.appendRevert(range, to: .revision(past), at: .zero, to: &command)
+            }
+            var (one, other) = (plain, indexed)
+            try #require(one.apply(command) == other.apply(command))
+            try #require(one.hash == other.hash)
+            try #require(one.history.floor == other.history.floor)
+        }
+    }
+
+    @Test("a purge reads no indexed events of other keys")
+    func purgeEffort() {
+        var store = store()
+        for number in 0..<8_000 { _ = store.put("new \(number)", "") }
+        while store.indexHistory(chunks: 2) {}
+        var command: [UInt8] = []
+        Command.appendForget(KeyRange(key: [UInt8]("secret")), at: .zero, to: &command)
+        let before = store.effort
+        _ = store.apply(command)
+        #expect(store.effort - before < 200)
+    }
+
+    @Test("the plan of a revert ends with the first write beyond its limit, and counts no unchanged key")
+    func oversizedRevert() throws {
+        var store = store()
+        for number in 0..<50 { _ = store.put("same \(number)", "old") }
+        let past = PastPoint.revision(store.revision)
+        for number in 0..<50 { _ = store.put("same \(number)", "old") }
+        for number in 0..<30 { _ = store.put("new \(number)", "") }
+        #expect(try RevertPlan(.all, to: past, in: store, writesMax: 30).count == 30)
+        #expect(try RevertPlan(.all, to: past, in: store, writesMax: 10).count == 11)
+    }
+
     @Test("moved records are new allocations with the same content, and events still share them")
     func relocation() {
         var store = store()

@@ -140,7 +140,7 @@ extension Refusal {
         Refusal(
             422, .tooManyKeys,
             "A revert changes at most \(Transaction.rangeChangesMax) keys, and this one would change "
-                + "\(count). Revert it in parts. Nothing was changed.")
+                + "at least \(count). Revert it in parts. Nothing was changed.")
     }
 }
 

@@ -199,6 +199,30 @@ extension EventHistory {
         }
     }
 
+    /// The same for the events of a range of keys. It skips the ``runs`` that have none of them.
+    ///
+    /// - Returns: the number of events that it has visited.
+    @discardableResult
+    func forEach(after id: EventID, in range: KeyRange, _ body: (Event) -> Bool) -> Int {
+        var (at, visits) = (firstChunk(after: id), 0)
+        var runs = self.runs.drop { $0.chunks.upperBound <= at + releasedChunks }
+        while at <= fullChunks.count {
+            if runs.first?.chunks.contains(at + releasedChunks) == true, let run = runs.popFirst(),
+                !run.hasKeys(in: range, of: self)
+            {
+                at = run.chunks.upperBound - releasedChunks
+                continue
+            }
+            let chunk = chunk(at)
+            for index in max(at == 0 ? trimmedCount : 0, Self.index(after: id, in: chunk))..<chunk.count {
+                visits += 1
+                if chunk[index].record.withKey({ range.contains($0) }), !body(chunk[index]) { return visits }
+            }
+            at += 1
+        }
+        return visits
+    }
+
     /// The revision of the last event that is early enough; nil if there is none. O(log n).
     func lastRevision(where isEarly: (Event) -> Bool) -> Revision? {
         var (low, high) = (floor.rawValue, last.rawValue)

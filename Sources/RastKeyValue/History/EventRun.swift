@@ -75,6 +75,10 @@ struct EventRun: Sendable {
         return Int(growths[keys.upperBound]) - Int(growths[keys.lowerBound])
     }
 
+    func hasKeys(in range: KeyRange, of history: borrowing EventHistory) -> Bool {
+        !keys(in: range, of: history).isEmpty
+    }
+
     /// The first `limit` records of a range that existed at a revision, and that these events replace.
     func replacedRecords(
         at past: Revision, in range: KeyRange, reversed: Bool, limit: Int, of history: borrowing EventHistory

@@ -30,11 +30,11 @@ public struct RevertPlan: Sendable {
     init(at revision: Revision) { reply = RevertReply(revision: revision) }
 
     /// `now` is the time in seconds since 1970 for a dry run, because a store has only that of its last
-    /// entry.
+    /// entry. The plan ends with the write that exceeds `writesMax`.
     ///
     /// - Throws: if the point lies in the future, or if its state is not known exactly.
     public init(
-        _ range: KeyRange, to point: PastPoint, in store: Store, now: Int = 0
+        _ range: KeyRange, to point: PastPoint, in store: Store, now: Int = 0, writesMax: Int = .max
     ) throws(OperationFailure) {
         if case .time(let milliseconds) = point, store.versions.summary != nil,
             store.versions.repeatedPeriod(at: milliseconds) == nil,
@@ -44,7 +44,7 @@ public struct RevertPlan: Sendable {
             throw .futureRevision
         }
         self.init(at: store.revision)
-        for key in try store.changes(in: range, since: point) {
+        for key in try store.changes(in: range, since: point, writesMax: writesMax) {
             let current = key.name.withKey { store.record($0) }
             switch key.past {
             case _ where store.isLock(current), .expiring: skip(key.name)
@@ -111,7 +111,15 @@ extension Store {
         record.map { $0.expiry != .none || versions.isPerFolder && $0.isTerraformLock } ?? false
     }
 
-    /// The same where the key's past state is lost. A lock changes twice as often as its state.
+    /// Whether a revert writes or deletes this key.
+    func revertWrites(_ key: ChangedKey) -> Bool {
+        let current = key.name.withKey { record($0) }
+        guard !isLock(current) else { return false }
+        guard case .record(let past) = key.past else { return key.past.isAbsent && current != nil }
+        return !isLock(past) && current?.hasContent(of: past) != true
+    }
+
+    /// ``isLock(_:)`` where the key's past state is lost. A lock changes twice as often as its state.
     func isLock(_ current: Record?, withUnknownPast versions: [Record]) -> Bool {
         current == nil ? versions.contains { isLock($0) } : isLock(current)
     }
@@ -154,7 +162,7 @@ extension Store {
         effort += (history.count + tree.count(in: range)) / 8
         let plan: RevertPlan
         do throws(OperationFailure) {
-            plan = try RevertPlan(range, to: point, in: self)
+            plan = try RevertPlan(range, to: point, in: self, writesMax: Transaction.rangeChangesMax)
         } catch {
             return finish(.refused, .failed(error, at: nil))
         }
@@ -179,18 +187,30 @@ extension Store {
     /// Drops the kept values of a range, and all events before its last change up to a point.
     mutating func forget(_ range: KeyRange, through point: PastPoint, _ at: ClusterTime) -> Reply {
         advance(to: at)
+        let end = firstRevision(after: point)
         var last: Revision?
-        history.forEach(after: .end(of: Revision(0))) { event in
-            guard point.includes(event.record.moment) else { return false }
-            if event.record.withKey({ range.contains($0) }) { last = event.revision }
+        let visits = history.forEach(after: .end(of: Revision(0)), in: range) { event in
+            guard event.revision < end else { return false }
+            last = event.revision
             return true
         }
-        effort += history.count / 8
+        effort += visits / 8
         if let last, history.previousFloor != nil { history.compact(before: last) }
         let count = versions.forget(range)
         effort += count
         stateHash.mix(UInt64(count))
         return finish(.forget, .deleted(count: count, revision: revision))
+    }
+
+    private func firstRevision(after point: PastPoint) -> Revision {
+        if case .revision(let last) = point { return min(last, revision).next }
+        // Times can go back, so a binary search could miss it.
+        var first = revision.next
+        history.forEach(after: .end(of: Revision(0))) { event in
+            if !point.includes(event.record.moment) { first = event.revision }
+            return first != event.revision
+        }
+        return first
     }
 }
 

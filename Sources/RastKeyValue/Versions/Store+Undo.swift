@@ -157,11 +157,14 @@ extension Store {
         return !changes.isEmpty && isEachKnown && keptCount >= versions.sizes.keyCount(of: revision) ?? 0
     }
 
-    /// The last write of each key after its revision in `since`, without those of the ascending `revisions`.
+    /// The last write of each key after its revision in `since`, without those of the `revisions`. Both
+    /// lists are in ascending order.
     fileprivate func lastWrites(
         after since: [(key: [UInt8], revision: Revision)], besides revisions: [Revision]
     ) -> [[UInt8]: WriteMoment] {
-        guard let first = revisions.first else { return [:] }
+        guard let first = revisions.first, let lowest = since.first?.key, let highest = since.last?.key else {
+            return [:]
+        }
         let undone = Set(revisions)
         let starts = Dictionary(uniqueKeysWithValues: since.map { ($0.key, $0.revision) })
         var writes: [[UInt8]: WriteMoment] = [:]
@@ -178,7 +181,7 @@ extension Store {
             }
             if let current = record(key.span) { note(current, of: key) }
         }
-        history.forEach(after: .end(of: first)) { event in
+        history.forEach(after: .end(of: first), in: KeyRange(start: lowest, end: highest + [0])) { event in
             note(event.record, of: event.record.key)
             return true
         }

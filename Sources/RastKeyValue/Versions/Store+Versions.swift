@@ -7,6 +7,29 @@ struct ChangedKey {
     let past: PastState
 }
 
+/// Collects changed keys, until a revert of them would be refused for its size.
+private struct ChangedKeys {
+    private let writesMax: Int
+    private(set) var all: [ChangedKey] = []
+    /// The writes among the first `checkedCount` keys.
+    private var writeCount = 0
+    private var checkedCount = 0
+
+    init(writesMax: Int) { self.writesMax = writesMax }
+
+    var hasRoom: Bool { writeCount <= writesMax }
+    var inKeyOrder: [ChangedKey] { all.sorted { $0.name.precedes($1.name) } }
+
+    mutating func append(_ key: ChangedKey, of store: borrowing Store) {
+        all.append(key)
+        // Fewer keys cannot exceed the limit, so a usual revert looks each one up only once.
+        while all.count > writesMax, checkedCount < all.count {
+            if store.revertWrites(all[checkedCount]) { writeCount += 1 }
+            checkedCount += 1
+        }
+    }
+}
+
 /// The keys that one revision has changed.
 public struct RevisionChanges: Sendable {
     public let moment: WriteMoment
@@ -76,7 +99,7 @@ extension Store {
         return store
     }
 
-    /// Like ``keptChanges(in:since:_:)``, but each key was a known record or absent, and no key is missing.
+    /// Like `keptChanges`, but each key was a known record or absent, and no key is missing.
     private func readableChanges(
         in range: KeyRange, since point: PastPoint, _ budget: inout ScanBudget
     ) throws(OperationFailure) -> (changed: [ChangedKey], last: Revision) {
@@ -112,9 +135,10 @@ extension Store {
 
     /// The changes for a revert beyond the events.
     private func revertibleChanges(
-        in range: KeyRange, since point: PastPoint, _ budget: inout ScanBudget
+        in range: KeyRange, since point: PastPoint, writesMax: Int
     ) throws(OperationFailure) -> [ChangedKey] {
-        let changed = try keptChanges(in: range, since: point, &budget).changed
+        var budget = ScanBudget(limit: Self.revertScansMax)
+        let changed = try keptChanges(in: range, since: point, writesMax: writesMax, &budget).changed
         // A key that seems absent at that point may have had a TTL or a lease.
         guard versions.isPerFolder else {
             guard isKnownKey(range, changed) || !versions.ended.hasAny(in: range, after: point) else {
@@ -133,28 +157,32 @@ extension Store {
     }
 
     /// The keys of a range that have changed since a point, in byte order. All members get the same result.
-    func changes(in range: KeyRange, since point: PastPoint) throws(OperationFailure) -> [ChangedKey] {
+    ///
+    /// It may leave out keys once a revert would write more than `writesMax`.
+    func changes(
+        in range: KeyRange, since point: PastPoint, writesMax: Int
+    ) throws(OperationFailure) -> [ChangedKey] {
         let past = try revision(at: point)
         guard let past, past >= oldestReadable else {
-            var budget = ScanBudget(limit: Self.revertScansMax)
             var unlimited = ScanBudget(limit: .max)
             if let past, let listed = try? listedVersion(of: range, at: past, &unlimited) { return listed }
-            return try revertibleChanges(in: range, since: past.map(PastPoint.revision) ?? point, &budget)
+            let point = past.map(PastPoint.revision) ?? point
+            return try revertibleChanges(in: range, since: point, writesMax: writesMax)
         }
-        var (seen, changed) = (Tree(), [ChangedKey]())
-        history.forEach(after: .end(of: past)) { event in
-            if event.record.withKey({ range.contains($0) }), seen.put(event.record) == nil {
+        var (seen, changed) = (Tree(), ChangedKeys(writesMax: writesMax))
+        history.forEach(after: .end(of: past), in: range) { event in
+            if seen.put(event.record) == nil {
                 let state = event.previous.map(PastState.record) ?? .absent
-                changed.append(ChangedKey(name: event.record, past: state))
+                changed.append(ChangedKey(name: event.record, past: state), of: self)
             }
-            return true
+            return changed.hasRoom
         }
-        return changed.sorted { $0.name.precedes($1.name) }
+        return changed.inKeyOrder
     }
 
     /// Also returns a revision at which the range had that state.
     private func keptChanges(
-        in range: KeyRange, since point: PastPoint, _ budget: inout ScanBudget
+        in range: KeyRange, since point: PastPoint, writesMax: Int = .max, _ budget: inout ScanBudget
     ) throws(OperationFailure) -> (changed: [ChangedKey], last: Revision) {
         guard let summary = versions.summary else { throw .compacted }
         let start = versions.latest(.imported, in: range, or: summary.start)
@@ -163,45 +191,45 @@ extension Store {
         guard point.includes(start), point.includes(floor) || range == KeyRange(key: range.start) else {
             throw .compacted
         }
-        var changed: [ChangedKey] = []
+        // A range that is too large is refused before any work.
+        try budget.spend(4 * tree.count(in: range) + 8 * versions.slots.count(in: range))
+        var changed = ChangedKeys(writesMax: writesMax)
         var last = point.includes(floor) ? floor.revision : start.revision
         func add(_ name: Record, _ list: VersionList, current: Record?) {
             let entry = list.entries.last { point.includes($0.moment) }
             last = max(last, entry?.revision ?? last)
             let past = list.state(at: point, current: current, floor: floor)
-            changed.append(ChangedKey(name: name, past: past))
+            changed.append(ChangedKey(name: name, past: past), of: self)
         }
-        try tree.forEach(in: range) { record throws(OperationFailure) in
-            try budget.spend(4)
+        tree.forEach(in: range) { record in
             if point.includes(record.moment) {
                 last = max(last, record.revision)
             } else {
                 add(record, record.withKey { versions.list(of: $0) }, current: record)
             }
-            return true
+            return changed.hasRoom
         }
-        try versions.forEachList(in: range) { list throws(OperationFailure) in
-            try budget.spend(8)
+        versions.forEachList(in: range) { list in
+            guard changed.hasRoom else { return false }
             let name = list.entries[0]
             if name.withKey({ tree.record($0) }) == nil { add(name, list, current: nil) }
             return true
         }
-        guard point.includes(floor) || !changed.isEmpty || tree.count(in: range) > 0 else {
+        guard point.includes(floor) || !changed.all.isEmpty || tree.count(in: range) > 0 else {
             throw .compacted
         }
-        return (changed.sorted { $0.name.precedes($1.name) }, last)
+        return (changed.inKeyOrder, last)
     }
 }
 
 // MARK: - Lists of versions
 
 extension Store {
-    /// The last versions of a key, newest first. It reads all events, because only they have expiring keys.
+    /// The last versions of a key, newest first. It reads the events too, because only they have expiring keys.
     public func lastVersions(of key: [UInt8]) -> [(kind: Event.Kind, record: Record)] {
         var found = (versions.list(of: key.span).entries + [record(key.span)].compactMap { $0 })
             .compactMap { record in record.eventKind.map { (kind: $0, record: record) } }
-        history.forEach(after: .end(of: Revision(0))) { event in
-            guard event.record.withKey({ compareBytes($0, key.span) == 0 }) else { return true }
+        history.forEach(after: .end(of: Revision(0)), in: KeyRange(key: key)) { event in
             if let previous = event.previous, previous.revision <= oldestReadable {
                 found.append((.put, previous))
             }

@@ -9,8 +9,14 @@ public struct PastLimits: Sendable {
     public private(set) var history: Store.HistoryLimits
     fileprivate(set) var warnings: [Trouble] = []
     var nextReview = Instant(nanoseconds: 0)
+    /// The limits of the history before they are fitted to the disks.
+    fileprivate private(set) var configuredHistory: Store.HistoryLimits
     /// See ``PastReport/diskBytes``.
     fileprivate var diskBytes = Self.unlimited
+    /// The space that this node's files may take. Other files may take a part of it for a moment.
+    fileprivate var capacity = RecentPeak()
+    /// The number of voters. A removed one may be about to be replaced.
+    fileprivate var seats = RecentPeak()
     /// The space for the past on the disks of a majority. It follows them with hysteresis.
     private var spaceBytes = Self.unlimited
     /// The store's count of displaced versions, and when it last rose.
@@ -22,15 +28,19 @@ public struct PastLimits: Sendable {
 
     init(_ settings: Replica.Options, _ store: borrowing Store) {
         (versionBytes, history) = (settings.versionBytesMax, settings.store)
+        configuredHistory = settings.store
         displaced = (store.versions.displacedCount, nil)
     }
+
+    /// The most voters within ``ReplicaTimes/absence``.
+    public var seatCount: Int { seats.highest }
 
     /// Takes the configured limits, and lowers them if the disks have less space. Each may then have half.
     fileprivate mutating func fit(_ versions: Int, _ events: Store.HistoryLimits, into space: Int) {
         if space < spaceBytes || space / 3 > spaceBytes / 2 {
             spaceBytes = max(space / 8 * 7, Self.spaceBytesMin)
         }
-        (versionBytes, history) = (versions, events)
+        (versionBytes, history, configuredHistory) = (versions, events, events)
         guard versions + events.memoryBytes > spaceBytes else { return }
         let share = max(spaceBytes / 2, spaceBytes - versions)
         if events.memoryBytes > share {
@@ -42,13 +52,28 @@ public struct PastLimits: Sendable {
     }
 }
 
+/// The highest value that a number has had within ``ReplicaTimes/absence`` before its last measurement.
+private struct RecentPeak {
+    /// Falling values, each with the moment until which it counts. The last one is the present value.
+    private var values: [(value: Int, until: Instant?)] = []
+
+    var highest: Int { values.first?.value ?? 0 }
+
+    mutating func record(_ value: Int, at now: Instant) {
+        if !values.isEmpty { values[values.count - 1].until = now + ReplicaTimes.absence }
+        values.removeAll { $0.value <= value || $0.until ?? now <= now }
+        values.append((value, nil))
+    }
+}
+
 extension Replica {
     /// Reports the space that this node's files may take: their present size, and the free space beyond
     /// `--disk-reserve`.
     public mutating func diskCapacity(_ bytes: UInt64) {
+        past.capacity.record(Int(min(bytes, UInt64(PastLimits.unlimited))), at: now)
         // The volume holds two snapshots, each a third larger than the memory. The past leaves a third of
         // the rest to the log.
-        let rest = Int(min(bytes, UInt64(PastLimits.unlimited))) - store.memoryBytes / 3 * 8
+        let rest = past.capacity.highest - store.memoryBytes / 3 * 8
         past.diskBytes = max(0, rest / 4)
         past.nextReview = now
     }
@@ -63,33 +88,67 @@ extension Replica {
         id == settings.node ? ownPastReport : contacts[id]?.report?.past
     }
 
-    /// The highest budget of versions that a majority of the voters allows. So one member with a small budget
-    /// does not drop the versions of all, by leading for a moment.
+    /// A voter that has lost its data is a rising learner until it has caught up.
+    private var seatedMembers: [NodeID] { raft.membership.voters + raft.membership.rising }
+
+    /// The value closest to the `present` one that no majority wants higher or lower.
+    ///
+    /// So one member with a small limit drops nothing: not by leading for a moment, and not as one of two
+    /// while a third is replaced.
+    private func majorityLimit(
+        _ limit: (PastReport) -> Int, present: Int, in range: ClosedRange<Int>
+    ) -> Int {
+        let limits = seatedMembers.map { pastReport(of: $0).map(limit) ?? present }.sorted(by: >)
+        guard !limits.isEmpty else { return present }
+        let chosen = min(max(present, limits[limits.count / 2]), limits[(limits.count - 1) / 2])
+        return min(max(chosen, range.lowerBound), range.upperBound)
+    }
+
     private var majorityVersionBytes: Int {
-        let unknown = store.versions.summary?.bytesMax ?? settings.versionBytesMax
-        let budgets = raft.membership.voters.map { pastReport(of: $0)?.versionBytes ?? unknown }.sorted(by: >)
-        return min(budgets.isEmpty ? unknown : budgets[budgets.count / 2], Versions.bytesRange.upperBound)
+        let present = store.versions.summary?.bytesMax ?? settings.versionBytesMax
+        return majorityLimit(\.versionBytes, present: present, in: Versions.bytesRange)
+    }
+
+    private var majorityHistory: Store.HistoryLimits {
+        typealias Limits = Store.HistoryLimits
+        // A new cluster has no events to lose, so it need not wait for the reports.
+        let present = store.revision == .empty ? settings.store : store.settings
+        return Limits(
+            historyEvents: majorityLimit(
+                \.historyEvents, present: present.historyEvents, in: Limits.historyEventsRange),
+            historyBytes: majorityLimit(
+                \.historyBytes, present: present.historyBytes, in: Limits.historyBytesRange))
     }
 
     /// The space for the past on the disks of a majority. Writes need no other disk: a full leader transfers
     /// its leadership. So one disk that fills up, perhaps with other files, does not end the undo of all.
     private var majorityDiskBytes: Int {
         let voters = raft.membership.voters
-        let present = voters.filter { id in
+        return max(
+            diskBytes(ofMajorityIn: voters, vacancies: max(0, past.seatCount - voters.count)),
+            diskBytes(ofMajorityIn: seatedMembers, vacancies: 0))
+    }
+
+    private func diskBytes(ofMajorityIn members: [NodeID], vacancies: Int) -> Int {
+        let present = members.filter { id in
             id == settings.node
                 || raft.progress(of: id).map { now - $0.lastHeard < ReplicaTimes.absence } ?? true
         }
-        let sizes = (present.count > voters.count / 2 ? present : voters)
-            .map { pastReport(of: $0)?.diskBytes ?? PastLimits.unlimited }.sorted(by: >)
-        return sizes.isEmpty ? PastLimits.unlimited : sizes[voters.count / 2]
+        let vacant = [Int](repeating: PastLimits.unlimited, count: vacancies)
+        let majorityRank = (members.count + vacancies) / 2
+        let counted = present.count + vacancies > majorityRank ? present : members
+        let sizes = vacant + counted.map { pastReport(of: $0)?.diskBytes ?? PastLimits.unlimited }
+        return sizes.isEmpty ? PastLimits.unlimited : sizes.sorted(by: >)[majorityRank]
     }
 
     /// Called once a second, after a measurement of the disk, and when this node becomes the leader.
     mutating func reviewPastLimits() {
         past.nextReview = now + ReplicaTimes.pastReview
-        let versions = logFormat >= .folderVersions ? majorityVersionBytes : settings.versionBytesMax
+        past.seats.record(raft.membership.voters.count, at: now)
+        let hasReports = logFormat >= .folderVersions
+        let versions = hasReports ? majorityVersionBytes : settings.versionBytesMax
         let space = majorityDiskBytes
-        past.fit(versions, settings.store, into: space)
+        past.fit(versions, hasReports ? majorityHistory : settings.store, into: space)
         let count = store.versions.displacedCount
         past.displaced = (count, count > past.displaced.count ? now : past.displaced.at)
         let dropped = displacedWarning(isLimitedByDisks: past.versionBytes < versions)
@@ -140,7 +199,7 @@ extension Replica {
         let (events, limits) = (store.history, past.history)
         guard raft.role == .leader,
             past.versionBytes < versions && store.versions.bytes > past.versionBytes / 2
-                || limits != settings.store
+                || limits != past.configuredHistory
                     && (events.count > limits.historyEvents / 2 || events.bytes > limits.historyBytes / 2)
         else { return nil }
         let small = raft.membership.voters.sorted().filter { pastReport(of: $0)?.diskBytes ?? .max <= space }

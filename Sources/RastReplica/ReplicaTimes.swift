@@ -35,6 +35,7 @@ public enum ReplicaTimes {
     /// A member that needs longer to catch up causes a warning.
     static let catchUpWarning = Interval.milliseconds(10_000)
     /// A voter that is silent for longer is not restarting, so writes need the disks of the others.
+    /// Free disk space and voters also count for this time after they are gone.
     static let absence = Interval.milliseconds(30_000)
 
     // Troubles --------------------------------------------------------------------------------------------

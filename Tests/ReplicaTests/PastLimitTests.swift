@@ -29,13 +29,56 @@ struct PastLimitTests {
         }
     }
 
+    private func smallThirdNode(_ options: inout Replica.Options) {
+        guard options.node == NodeID(3) else { return }
+        options.versionBytesMax = 0
+        options.store = Store.HistoryLimits(historyEvents: 1, historyBytes: 1)
+    }
+
+    @Test("a small member lowers no limit, neither as leader nor while another one has lost its data")
+    func smallMember() throws {
+        var net = network(smallThirdNode)
+        net.members[try #require(net.leader)].replica.transferLeadership(to: NodeID(3))
+        net.advance(1_500)
+        try #require(net.leader == 2)
+        for _ in 0..<3 { try net.put("a") }
+        net.advance(200)
+        net.eraseData(1, incarnation: 99)
+        net.hangDisk(of: 1)
+        net.advance(5_000)
+        try #require(net.members[2].replica.raft.membership.voters.count == 2)
+        #expect(net.members[2].replica.past.versionBytes == Versions.defaultBytesMax)
+        #expect(net.members[2].replica.store.history.count == 3)
+    }
+
+    @Test("files that fill all disks shorten the past only after 30 s")
+    func brieflyFullDisks() throws {
+        var net = network()
+        let leader = try #require(net.leader)
+        func measure(_ bytes: UInt64, seconds: Int) {
+            for _ in 0..<seconds {
+                for at in 0..<3 { net.members[at].replica.diskCapacity(bytes) }
+                net.advance(1_000)
+            }
+        }
+        for _ in 0..<2 {
+            measure(10 << 30, seconds: 1)
+            measure(0, seconds: 29)
+            #expect(net.members[leader].replica.store.settings == .standard)
+        }
+        measure(0, seconds: 4)
+        #expect(net.members[leader].replica.store.settings.memoryBytes <= 2 << 20)
+    }
+
     @Test("the limits fall for small disks of a majority, not for one follower's, and rise again")
     func smallDisks() throws {
         var net = network()
         let leader = try #require(net.leader)
         func limits(withCapacity bytes: UInt64, at member: Int) throws -> Int {
-            net.members[member % 3].replica.diskCapacity(bytes)
-            net.advance(2_500)
+            for time in [30_000, 2_500] {
+                net.members[member % 3].replica.diskCapacity(bytes)
+                net.advance(time)
+            }
             try net.put("a")
             net.advance(100)
             let store = net.members[leader].replica.store

@@ -1,4 +1,4 @@
-// The store's limits follow the leader's settings, by an entry of the log (rule 20).
+// The store's limits follow the members' settings, by an entry of the log (rule 20).
 import RaftCore
 import RastKeyValue
 import RastReplica
@@ -33,21 +33,21 @@ struct SettingsTests {
         #expect(net.members.allSatisfy { $0.replica.store.settings == .standard })
     }
 
-    @Test("if nodes have different settings, the leader's apply to all")
-    func followsLeader() throws {
+    @Test("if nodes have different settings, the middle one applies to all, whoever leads")
+    func followsMajority() throws {
         var net = TestNetwork(3) {
             $0.store = Store.HistoryLimits(historyEvents: Int($0.node.rawValue), historyBytes: 99)
         }
         net.advance(3_000)
         let first = try #require(net.leader)
         let limits = { (at: Int) in net.members.map { $0.replica.store.settings.historyEvents }[at] }
-        #expect((0..<3).map(limits) == Array(repeating: first + 1, count: 3))
+        #expect((0..<3).map(limits) == [2, 2, 2])
         net.isDown.insert(first)
         net.advance(3_000)
         let second = try #require(net.leader)
         #expect(second != first)
         for at in 0..<3 where at != first {
-            #expect(net.members[at].replica.store.settings.historyEvents == second + 1)
+            #expect(net.members[at].replica.store.settings.historyEvents == 2)
         }
     }
 }

@@ -28,6 +28,10 @@ final class NodeProcess {
     var heardAt = [Instant?](repeating: nil, count: 9)
     /// Since when it leads with wrong limits of the past.
     var wrongPastLimitsSince: UInt64?
+    /// Nil unless it led at the end of its last iteration.
+    var pastLimits: ObservedPastLimits?
+    /// When it last measured a disk with free space, by its own clock.
+    var hadDiskSpaceAt: Instant?
     /// The end of the log when its proposals last got their times.
     private var timedThrough = LogIndex.zero
 

@@ -75,6 +75,7 @@ extension SimulatedCluster {
         process.noteProposalTimes(in: &oracle.model.versions.times.ofProposals)
         for effect in process.service.effects { try observe(effect, node) }
         try checkers.check(node)
+        try checkers.checkLoweredLimits(node)
         let hasty = plan.bug == nil ? [] : process.service.effects
         process.service.carryOutEffects()
         for effect in hasty { plan.bug?.anticipate(effect, in: &process.replica) }

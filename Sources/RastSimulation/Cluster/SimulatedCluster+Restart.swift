@@ -204,6 +204,8 @@ extension SimulatedCluster {
             settings.versionBytesMax = 2_000 << ((plan.seed >> 10 & 3) + (node.id.rawValue & 1))
         }
         settings.store = workloads.limits ?? Workloads.drawLimits(&node.random)
+        let limits = PastLimitValues(settings)
+        node.lowestPastLimits = node.lowestPastLimits?.lowered(to: limits) ?? limits
         return settings
     }
 

@@ -58,6 +58,8 @@ final class SimulatedNode {
     var clockRate: UInt64 = 1_000
 
     // State that only the checks use.
+    /// The lowest limits among the flags of all its starts.
+    var lowestPastLimits: PastLimitValues?
     /// A copy of the disk after an earlier crash, which a fault may restore.
     var diskCopy: DiskCopy?
     /// The log as this process gave it to its journal.

@@ -82,9 +82,9 @@ struct ServeCommand: ParsableCommand {
     @Option(
         help: .time("How often to reread snapshot and log, and to replace bad files; off or 0 for never."))
     var scrubInterval = "\(NodeConfiguration.Defaults.scrubInterval.milliseconds / 3_600_000)h"
-    @Option(help: .count("The number of events to retain for watches. The leader's value applies."))
+    @Option(help: .count("The number of events to retain for watches. A majority's value applies."))
     var historyEvents = Store.HistoryLimits.standard.historyEvents
-    @Option(help: .bytes("The size of the keys and values in retained events. The leader's value applies."))
+    @Option(help: .bytes("The size of the keys and values in retained events. A majority's value applies."))
     var historyBytes = ByteCount(Store.HistoryLimits.standard.historyBytes)
     @Option(
         help: .bytes(
@@ -95,7 +95,7 @@ struct ServeCommand: ParsableCommand {
         help: .bytes(
             "The memory limit for keys, leases and stored responses. Without it: the machine's limit."))
     var maxStoreBytes: ByteCount?
-    @Option(help: .count("The maximum number of client connections."))
+    @Option(help: .count("The maximum number of client connections. A small node lowers the default."))
     var maxConnections = NodeConfiguration.Defaults.connectionsMax
     @Option(help: .bytes("The memory limit for the request and response bodies of all connections."))
     var maxConnectionMemory = ByteCount(NodeConfiguration.Defaults.connectionBytesMax)

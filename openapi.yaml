@@ -2713,7 +2713,8 @@ components:
           minimum: 10001
           description: >-
             `too_many_keys`: the number of keys that would change at once, or that the lease would have. For a
-            transaction, it includes the keys up to the operation that `detail` names.
+            transaction, it includes the keys up to the operation that `detail` names. For a revert that is no dry run,
+            it is a lower bound.
         memoryBytes: { type: integer, format: int64, description: '`store_full`: the memory that the store uses.' }
         maxBytes: { type: integer, format: int64, description: '`store_full`: the memory limit of the store.' }
         outcome: { type: string, enum: [unknown, not_applied], description: '`timeout` of a write: whether it may still take effect.' }

@@ -225,7 +225,7 @@ extension Store {
 // MARK: - Lists of versions
 
 extension Store {
-    /// The last versions of a key, newest first. It reads the events too, because only they have expiring keys.
+    /// The last versions of a key, newest first. Only the events have those of expiring keys.
     public func lastVersions(of key: [UInt8]) -> [(kind: Event.Kind, record: Record)] {
         var found = (versions.list(of: key.span).entries + [record(key.span)].compactMap { $0 })
             .compactMap { record in record.eventKind.map { (kind: $0, record: record) } }

@@ -312,6 +312,12 @@ public enum Mutant: String, CaseIterable, Sendable {
     case repeatedTimeInFuture
     /// The leader's own budget of versions applies to all members (rule 40).
     case leaderBudgetApplies
+    /// The leader's own limits of the history apply to all members (rule 40).
+    case leaderHistoryApplies
+    /// Half of the members can lower a limit of the past, as during a replacement (rule 40).
+    case halfLowersLimit
+    /// Files that fill the disks for a moment shorten the past (rule 40).
+    case briefFullDiskShortensPast
     /// A leader's small disk shortens the past of all members (rule 40).
     case leaderDiskShortensPast
     /// Versions and history keep their limits on a majority of small disks (rule 40).

@@ -65,7 +65,8 @@ extension Replica {
     public var localReadObstacle: Unavailability? {
         if identity.state.isInConflict { return .otherCluster }
         guard store.revision == .empty else { return nil }
-        return raft.votingStatus == .corrupted || bootstrap.hasLostData || isFounding ? unavailability : nil
+        let lacksData = raft.votingStatus == .corrupted || bootstrap.hasLostData || bootstrap.cluster == nil
+        return lacksData ? unavailability : nil
     }
 
     /// Whether this node hears its leader, but gets no answers to its own requests.

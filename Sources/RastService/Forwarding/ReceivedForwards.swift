@@ -17,7 +17,8 @@ struct ReceivedForwards {
     private var senders: [Sender] = []
 
     /// The numbers of older gaps count as received. That refuses a request, but never repeats one.
-    private static let gapsMax = 64
+    /// Each request that a follower refuses as overloaded can leave a gap.
+    private static let gapsMax = 4_096
 
     /// Returns whether the request is new. This node must lead the header's term.
     mutating func admit(_ header: ForwardingHeader, number: UInt64) -> Bool {

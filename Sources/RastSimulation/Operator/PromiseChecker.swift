@@ -237,6 +237,11 @@ final class PromiseChecker {
             noteOtherStore(machine, "is ready")
         }
         checkOtherStore(of: machine)
+        if machine.cluster == nil, ask(machine, "/kv/w0?consistency=local")?.status == 404,
+            machine.cluster == nil
+        {
+            site.fail("health: n\(number) has no cluster, but says that a key does not exist")
+        }
         let hasEnded = observations[number].watch?.hasNodeEnded ?? true
         if hasEnded, !pausesWatches { observations[number].watch = open("/watch?key=idle", at: machine) }
         guard let since = observations[number].unfitSince else { return }

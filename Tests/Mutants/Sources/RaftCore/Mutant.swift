@@ -468,6 +468,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case newLeaderReadyEarly
     /// A client starts no further attempt beside one that a node behind a balancer does not answer.
     case silentNodeAwaited
+    /// A node with an empty disk answers local reads until it finds its peers (rule 37).
+    case emptyNodeAnswers
     /// An idle leader does not measure a disk that seems slow (rule 46).
     case idleDiskUnmeasured
     /// A node advises to replace a member that only it cannot call (rule 46).

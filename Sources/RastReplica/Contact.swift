@@ -17,6 +17,8 @@ public struct Contact: Sendable {
     private(set) var roundTrips = RecentTimes()
     /// The milliseconds by which the peer's time of day is ahead of this node's.
     private(set) var clockLead: Int64?
+    /// When the oldest open `announce` was sent, and when the peer last sent its own.
+    private var askedAt: Instant?
     private var lastCallAt: Instant?
     /// The peer has no route `announce`, so it reads only format 1.
     private(set) var isFirstRelease = false
@@ -76,7 +78,7 @@ public struct Contact: Sendable {
         guard nextAskAt <= now else { return }
         let isKnown = unansweredSince == nil && (isFirstRelease || report?.cluster != nil)
         nextAskAt = now + (isKnown ? ReplicaTimes.announcement : ReplicaTimes.greeting)
-        unansweredSince = unansweredSince ?? now
+        (unansweredSince, askedAt) = (unansweredSince ?? now, askedAt ?? now)
         out.append(.send(PeerRequest(to: id, channel: .announcements, route: .announce, head: own.encoded)))
     }
 
@@ -96,10 +98,10 @@ public struct Contact: Sendable {
         claim = nil
     }
 
-    /// Takes the measurements out of a response, before ``answered(with:)``. `clock` is this node's.
+    /// Takes the measurements out of a response. `clock` is this node's.
     mutating func takeVitals(from report: inout NodeReport, at now: Instant, clock: UInt64?) {
         vitals = report.vitals.take()
-        guard let time = unansweredSince.map({ now - $0 }), time < ReplicaTimes.announcement else { return }
+        guard let time = askedAt.take().map({ now - $0 }), time < ReplicaTimes.announcement else { return }
         roundTrips.add(time)
         guard let clock, let theirs = vitals?.clock, theirs > 0 else { return }
         clockLead = Int64(theirs + time.milliseconds / 2) - Int64(clock)

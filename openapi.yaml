@@ -750,6 +750,84 @@ paths:
               example: { grants: [], admin: true }
         default: { $ref: '#/components/responses/Problem' }
     head: *headOfText
+  /usage:
+    get:
+      tags: [keys]
+      operationId: getUsage
+      summary: Sum the sizes of keys by folder
+      description: |
+        Sums the keys with a prefix, and those in each folder directly below it. A folder ends at the first `/` after the
+        prefix. Only keys that the token may read are counted. If it may read none with this prefix, the response is `403`.
+      parameters: &usageParameters
+        - $ref: '#/components/parameters/Prefix'
+        - { name: limit, in: query, description: 'The maximum number of folders. The default is 1,000.', schema: { type: integer, minimum: 1, maximum: 10000 } }
+        - $ref: '#/components/parameters/Consistency'
+        - $ref: '#/components/parameters/MinRevision'
+        - $ref: '#/components/parameters/MaxStaleness'
+        - $ref: '#/components/parameters/Timeout'
+        - $ref: '#/components/parameters/Redirect'
+        - $ref: '#/components/parameters/AcceptEncoding'
+      responses:
+        '200':
+          description: The sums at one revision.
+          headers: &usageHeaders
+            Cache-Control: { $ref: '#/components/headers/NoStore' }
+            Vary: { $ref: '#/components/headers/VaryEncoding' }
+            Content-Encoding: { $ref: '#/components/headers/Content-Encoding' }
+            Rast-Node: { $ref: '#/components/headers/Rast-Node' }
+            Rast-Revision: { $ref: '#/components/headers/Rast-Revision' }
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Usage' }
+              example:
+                revision: 9
+                keys: 3
+                bytes: 61
+                memoryBytes: 384
+                folderCount: 1
+                folders: [{ prefix: app/db/, keys: 2, bytes: 48, memoryBytes: 256 }]
+                direct: { keys: 1, bytes: 13, memoryBytes: 128 }
+                largestKeys: [{ key: app/color, bytes: 13, memoryBytes: 128 }]
+        '307': { $ref: '#/components/responses/NotLeader' }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '429': { $ref: '#/components/responses/Overloaded' }
+        '503': { $ref: '#/components/responses/Unavailable' }
+        '504': { $ref: '#/components/responses/ReadTimeout' }
+        default: { $ref: '#/components/responses/Problem' }
+    head:
+      tags: [keys]
+      operationId: headUsage
+      summary: The header fields of the sums
+      parameters: *usageParameters
+      responses:
+        '200': { description: 'As for `GET`, without a body.', headers: *usageHeaders }
+        default: { description: 'As for `GET`, without a body.' }
+  /usage/clients:
+    get:
+      tags: [node]
+      operationId: getClientUsage
+      summary: Show this node's clients, and the leases of each token
+      description: Needs an admin token. A node also answers without a leader, and beyond `--max-connections`.
+      responses:
+        '200':
+          description: The use of this node. Connections of peers are left out.
+          headers: *usageHeaders
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/ClientUsage' }
+              example:
+                node: 1
+                revision: 9
+                connections: 3
+                watches: 2
+                requestsPerSecond: 41.5
+                maxConnections: 10000
+                clientCount: 1
+                clients: [{ token: ci, address: 10.0.0.7, connections: 3, watches: 2, requestsPerSecond: 41.5 }]
+                leaseCount: 4
+                leases: [{ by: ci, count: 4, keys: 1 }]
+        default: { $ref: '#/components/responses/Problem' }
+    head: *headOfText
   /metrics:
     get:
       tags: [node]
@@ -999,6 +1077,7 @@ paths:
       summary: List leases
       description: Returns a page of leases, ordered by id, without their keys.
       parameters: &leasesParameters
+        - { name: by, in: query, description: Selects the leases that the token with this name has granted., schema: { type: string, minLength: 1 } }
         - $ref: '#/components/parameters/Limit'
         - $ref: '#/components/parameters/Cursor'
         - $ref: '#/components/parameters/Timeout'
@@ -2015,8 +2094,7 @@ components:
       description: >-
         The write had no effect. Reads continue. `disk_full`: the disk is full, and deletes continue from its reserve.
         `store_full`: the store has reached its memory limit (`--max-store-bytes`). It uses `memoryBytes` of
-        `maxBytes`, and still accepts writes that do not
-        enlarge it.
+        `maxBytes`, and still accepts writes that do not enlarge it. `GET /usage` shows the largest folders.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -2067,6 +2145,101 @@ components:
         remaining: { type: integer, format: int64, minimum: 0, description: 'The remaining seconds, rounded up.' }
         keys: { type: array, maxItems: 10000, items: { type: string } }
         hiddenKeys: { type: integer, format: int64, minimum: 1, description: The number of further keys outside the grants of the token. }
+        by: { type: string, description: 'The name of the token that has granted the lease, from format 6 on. Only admins and that token see it, and not in the response to the grant.' }
+    Usage:
+      type: object
+      description: '`bytes` is the length of keys and values. `memoryBytes` is their memory, which counts toward `--max-store-bytes`.'
+      required: [revision, keys, bytes, memoryBytes, folderCount, folders, direct, largestKeys]
+      additionalProperties: false
+      properties:
+        revision: { $ref: '#/components/schemas/Revision' }
+        keys: { $ref: '#/components/schemas/Count' }
+        bytes: { $ref: '#/components/schemas/Count' }
+        memoryBytes: { $ref: '#/components/schemas/Count' }
+        partial: { type: boolean, description: Present if the token may read only a part of the prefix. }
+        folderCount: { $ref: '#/components/schemas/Count', description: 'The number of folders, including those beyond `limit`.' }
+        folders:
+          type: array
+          description: The folders with the most `bytes`, the largest first.
+          maxItems: 10000
+          items:
+            type: object
+            required: [prefix, keys, bytes, memoryBytes]
+            additionalProperties: false
+            properties:
+              prefix: { type: string }
+              keys: { $ref: '#/components/schemas/Count' }
+              bytes: { $ref: '#/components/schemas/Count' }
+              memoryBytes: { $ref: '#/components/schemas/Count' }
+        direct:
+          type: object
+          description: The keys that are in no folder below the prefix.
+          required: [keys, bytes, memoryBytes]
+          additionalProperties: false
+          properties:
+            keys: { $ref: '#/components/schemas/Count' }
+            bytes: { $ref: '#/components/schemas/Count' }
+            memoryBytes: { $ref: '#/components/schemas/Count' }
+        largestKeys:
+          type: array
+          description: The largest of the `direct` keys.
+          maxItems: 10
+          items:
+            type: object
+            required: [key, bytes, memoryBytes]
+            additionalProperties: false
+            properties:
+              key: { type: string }
+              bytes: { $ref: '#/components/schemas/Count' }
+              memoryBytes: { $ref: '#/components/schemas/Count' }
+        leases:
+          type: object
+          description: All leases, which take memory too. Only for an admin, and without a prefix.
+          required: [count, memoryBytes]
+          additionalProperties: false
+          properties:
+            count: { $ref: '#/components/schemas/Count' }
+            memoryBytes: { $ref: '#/components/schemas/Count' }
+    ClientUsage:
+      type: object
+      description: '`watches` includes long polls and waiting locks. `requestsPerSecond` covers the last 5 to 10 s.'
+      required: [node, revision, connections, watches, requestsPerSecond, maxConnections, clientCount, clients, leaseCount, leases]
+      additionalProperties: false
+      properties:
+        node: { type: integer, format: int64, minimum: 1 }
+        revision: { $ref: '#/components/schemas/Revision' }
+        connections: { $ref: '#/components/schemas/Count' }
+        watches: { $ref: '#/components/schemas/Count' }
+        requestsPerSecond: { type: number, minimum: 0 }
+        maxConnections: { $ref: '#/components/schemas/Count' }
+        clientCount: { $ref: '#/components/schemas/Count', description: 'The number of clients, including those that are not listed.' }
+        clients:
+          type: array
+          description: The busiest pairs of token and address, by the sum of their three numbers.
+          maxItems: 100
+          items:
+            type: object
+            required: [connections, watches, requestsPerSecond]
+            additionalProperties: false
+            properties:
+              token: { type: string, description: 'The token''s name. Absent for requests without one, and for connections without a request.' }
+              address: { type: string, description: 'The host. Absent in the one row for all clients that did not fit into the node''s table.' }
+              connections: { $ref: '#/components/schemas/Count' }
+              watches: { $ref: '#/components/schemas/Count' }
+              requestsPerSecond: { type: number, minimum: 0 }
+        leaseCount: { $ref: '#/components/schemas/Count' }
+        leases:
+          type: array
+          description: The tokens with the most leases in this node's copy of the store.
+          maxItems: 100
+          items:
+            type: object
+            required: [count, keys]
+            additionalProperties: false
+            properties:
+              by: { type: string, description: Absent for leases without a known creator. }
+              count: { $ref: '#/components/schemas/Count' }
+              keys: { $ref: '#/components/schemas/Count' }
     EventID:
       description: A revision, or the id of an event that is not the last of its revision.
       type: string
@@ -2715,7 +2888,7 @@ components:
             `too_many_keys`: the number of keys that would change at once, or that the lease would have. For a
             transaction, it includes the keys up to the operation that `detail` names. For a revert that is no dry run,
             it is a lower bound.
-        memoryBytes: { type: integer, format: int64, description: '`store_full`: the memory that the store uses.' }
+        memoryBytes: { type: integer, format: int64, description: '`store_full`: the memory of the store that counts toward its limit.' }
         maxBytes: { type: integer, format: int64, description: '`store_full`: the memory limit of the store.' }
         outcome: { type: string, enum: [unknown, not_applied], description: '`timeout` of a write: whether it may still take effect.' }
         checks:

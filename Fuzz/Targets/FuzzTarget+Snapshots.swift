@@ -14,7 +14,9 @@ extension FuzzTarget {
         guard let selector = bytes.first else { return }
         let rest = Array(bytes.dropFirst())
         if selector % 4 == 2 { return try Self.feedBackup(rest) }
-        let file = selector % 4 == 0 ? rest : Self.assemble(rest, isRight: selector & 0x80 == 0)
+        let file =
+            selector % 4 == 0
+            ? rest : Self.assemble(rest, isRight: selector & 0x80 == 0, isNewest: selector & 0x40 != 0)
         let atOnce = Self.read(file, step: .max)
         for step in [1, 11, 100] {
             let inSteps = Self.read(file, step: step)
@@ -49,6 +51,12 @@ extension FuzzTarget {
             return true
         }
         try expect(rows.isEmpty, "the keys differ after encoding and decoding")
+        var areLeasesKept = true
+        found.store.forEachLease { lease in
+            areLeasesKept = second.found?.store.lease(lease.id) == lease
+            return areLeasesKept
+        }
+        try expect(areLeasesKept, "the leases differ after encoding and decoding")
     }
 
     /// The valid blocks of any file give a store that a new snapshot can hold.
@@ -82,6 +90,7 @@ extension FuzzTarget {
             #"{"at":9,"put":{"key":"a","value":"x","ttl":1000}}"#, #"{"at":9,"expire":[\#(leases)]}"#,
             #"{"at":99999,"txn":{"then":[{"list":{"prefix":"","limit":9}},{"delete":{"prefix":"b"}}]}}"#,
             #"{"at":99999,\#(idempotencyKey),"grant":{"ttl":1000}}"#,
+            #"{"by":"0000000000000007","file":true,"name":"ci","do":{"at":99999,"grant":{"ttl":1000}}}"#,
             #"{"at":99999,"deleteRange":{"start":""}}"#,
             #"{"at":99999,"settings":{"historyEvents":1,"historyBytes":1}}"#,
         ] {
@@ -135,8 +144,11 @@ extension FuzzTarget {
 
     /// Builds a snapshot from the input's lines. An empty line starts a new block.
     ///
-    /// With `isRight`, the header's counts match the rows, as far as they can be parsed.
-    private static func assemble(_ rows: [UInt8], isRight: Bool) -> [UInt8] {
+    /// With `isRight`, the header's counts match the rows, as far as they can be parsed. With `isNewest`, it
+    /// has the newest format instead of the first.
+    private static func assemble(_ rows: [UInt8], isRight: Bool, isNewest: Bool) -> [UInt8] {
+        var members = Membership(voters: [NodeID(1), NodeID(2)])
+        if isNewest { members.roster.format = .newest }
         let lines = rows.split(separator: 0x0A).map { Array($0) }
         func count(_ names: String...) -> Int {
             lines.count { line in names.contains { line.starts(with: "{\"\($0)\":".utf8) } }
@@ -148,8 +160,7 @@ extension FuzzTarget {
         let first = events > 0 ? revision(ofRow: lines[lines.count - events]) : nil
         let head = SnapshotHead(
             cluster: ClusterID(high: 7, low: 9), last: EntryID(term: Term(2), index: LogIndex(40)),
-            configuration: ClusterConfiguration(
-                index: .zero, membership: Membership(voters: [NodeID(1), NodeID(2)])),
+            configuration: ClusterConfiguration(index: .zero, membership: members),
             revision: 30, clusterTime: 5, hash: 6, keys: UInt64(keys.count) + (isRight ? 0 : 1),
             bytes: UInt64(keys.reduce(0) { $0 + size(ofRow: $1) }), leases: UInt64(leases),
             answers: UInt64(answers),

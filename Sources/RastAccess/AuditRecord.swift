@@ -96,6 +96,7 @@ extension Permission {
         case .prefix(let prefix, let use):
             json.field("prefix", untrusted: prefix)
             json.field("access", use.rawValue)
+        case .partOfPrefix(let prefix): Permission.prefix(prefix, .read).write(to: &json)
         case .range(let range, let use):
             json.field("start", untrusted: range.start)
             json.field("end", untrusted: range.end)

@@ -15,6 +15,8 @@ public enum Permission: Equatable, Sendable {
     case key([UInt8], KeyUse)
     case prefix([UInt8], KeyUse)
     case range(KeyRange, KeyUse)
+    /// A read grant for any key with the prefix. The response leaves the other keys out.
+    case partOfPrefix([UInt8])
     /// A write grant for any prefix.
     case leases
     case backup
@@ -30,13 +32,14 @@ public enum Permission: Equatable, Sendable {
                 key(), request.precondition.isEmpty && !request.isReadingWrite ? .write : .readAndWrite)
         case .terraform: self = .key(TerraformAddress(key()).affectedKey, .readAndWrite)
         case .list: self.init(request.listing?.watchedKeys, .read)
+        case .usage: self = .partOfPrefix(request.listing?.prefix ?? [])
         case .deleteRange:
             self.init(request.listing?.watchedKeys, request.isReadingWrite ? .readAndWrite : .write)
         case .watch: self.init(request.watch?.keys, .read)
         case .grant, .lease, .keepAlive, .revoke: self = .leases
         case .backup: self = .backup
         case .leases, .tokens, .changeTokens, .members, .changeMembers, .transfer, .snapshot, .peer,
-            .importKeys:
+            .importKeys, .clientUsage:
             self = .admin
         case .transaction, .status, .metrics, .token, .live, .ready, .openapi, .dashboard, .options, .etcd,
             .revert:
@@ -89,6 +92,7 @@ public enum Permission: Equatable, Sendable {
         case .prefix(let prefix, let use):
             "may not \(use.rawValue) all keys with the prefix \(quoted(prefix))"
         case .range(_, let use): "may not \(use.rawValue) all keys of this range"
+        case .partOfPrefix(let prefix): "may not read any key with the prefix \(quoted(prefix))"
         case .leases: "needs a write grant to use leases"
         case .backup: "is neither an admin token nor one for backups"
         case .admin, .anyToken: "is not an admin token"
@@ -103,6 +107,7 @@ extension AccessToken {
         case .key(let key, let use): allows(use) { $0.contains(key) }
         case .prefix(let prefix, let use): has(.range(KeyRange(prefix: prefix), use))
         case .range(let range, let use): allows(use) { $0.contains(range) }
+        case .partOfPrefix(let prefix): !readable.parts(of: KeyRange(prefix: prefix)).isEmpty
         case .leases: !writable.isEmpty
         case .backup: isAdmin || mayBackUp
         case .admin: isAdmin

@@ -166,6 +166,20 @@ public struct ClusterClient: Sendable {
         return exchanges.map(\.outcome)
     }
 
+    /// Sends requests to one endpoint at once, without retries. A follower forwards them to the leader.
+    package static func send(
+        all requests: [ClientRequest], to endpoint: Endpoint, timeoutNanoseconds: UInt64
+    ) -> [Result<ClientResponse, NodeFailure>] {
+        let deadline = MonotonicTime.now.advanced(by: timeoutNanoseconds)
+        let exchanges = requests.map { request in
+            let target = request.target(timeout: timeoutNanoseconds, isForwarded: true)
+            return HTTPExchange(
+                request, target: target, at: endpoint, connectBy: deadline, deadline: deadline)
+        }
+        HTTPExchange.run(exchanges)
+        return exchanges.map(\.outcome)
+    }
+
     /// Sends a request to one endpoint, without redirects and retries.
     public static func send(
         _ request: ClientRequest, to endpoint: Endpoint, timeoutNanoseconds: UInt64

@@ -7,12 +7,12 @@ package enum ClientCommands {
     package static let keys: Group = [
         GetCommand.self, PutCommand.self, EditCommand.self, DeleteCommand.self, ListCommand.self,
         WatchCommand.self, TxnCommand.self, HistoryCommand.self, DiffCommand.self, UndoCommand.self,
-        RevertCommand.self,
+        RevertCommand.self, LeaseCommand.self,
     ]
     package static let programs: Group = [ExecCommand.self, RegisterCommand.self, LockCommand.self]
     package static let cluster: Group = [
-        ContextCommand.self, StatusCommand.self, HealthCommand.self, MembersCommand.self,
-        TransferLeaderCommand.self,
+        ContextCommand.self, StatusCommand.self, HealthCommand.self, UsageCommand.self,
+        MembersCommand.self, TransferLeaderCommand.self,
     ]
     package static let security: Group = [CertCommand.self, TokenCommand.self, WhoamiCommand.self]
     package static let data: Group = [ExportCommand.self, ImportCommand.self, BackupCommand.self]

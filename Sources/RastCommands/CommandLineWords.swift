@@ -18,7 +18,7 @@ package enum CommandLineWords {
         "--context", "--endpoints", "--timeout", "--token-file", "--cacert", "--cert", "--cert-key", "--key",
         "--output",
     ]
-    private static let commandsWithSubcommands: Set = ["members", "token", "cert", "context"]
+    private static let commandsWithSubcommands: Set = ["members", "token", "cert", "context", "lease"]
 
     /// Moves global options behind the command and its subcommand, and writes `-o` as `--output`.
     package static func withCommandFirst(_ words: [String]) -> [String] {
@@ -159,7 +159,7 @@ package enum CommandLineWords {
         "follow": "watch", "dump": "backup", "save": "backup", "migrate": "import",
         "load": "bench", "benchmark": "bench", "leader": "transfer-leader", "simulator": "simulate",
         "version": "--version", "tls": "cert", "certificate": "cert", "config": "context", "login": "context",
-        "rollback": "revert", "versions": "history", "purge": "history",
+        "rollback": "revert", "versions": "history", "purge": "history", "du": "usage",
     ]
 
     /// The command that a wrong name probably means: a synonym, the only one that begins with it, or the

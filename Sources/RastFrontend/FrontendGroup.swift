@@ -11,7 +11,7 @@ final class FrontendShare: Sendable {
     let bytesHeld = Atomic(0)
     /// Another frontend needs the memory of all connections to fall to this size; `Int.max`: none does.
     let wantedBytesMax = Atomic(Int.max)
-    /// Each frontend has its own, so that only a request for metrics competes for the lock.
+    /// Each frontend has its own, so that only a request for metrics or usage competes for the lock.
     private let counts = Mutex(Counts())
     /// Repeats the lock's ordering for the thread sanitizer, which does not see a contended `Mutex`.
     private let fence = Atomic(false)
@@ -20,13 +20,14 @@ final class FrontendShare: Sendable {
         var requests = RequestCounts()
         /// The durations of an I/O thread's iterations.
         var loops = Histogram()
+        var clients = ClientTable()
     }
 
-    func withCounts(_ body: (inout Counts) -> Void) {
+    func withCounts<Value: Sendable>(_ body: (inout Counts) -> Value) -> Value {
         counts.withLock { counts in
             _ = fence.load(ordering: .acquiring)
-            body(&counts)
-            fence.store(false, ordering: .releasing)
+            defer { fence.store(false, ordering: .releasing) }
+            return body(&counts)
         }
     }
 }

@@ -13,6 +13,8 @@ enum FrontendTimes {
     static let sendingBudget = Interval.milliseconds(2)
     /// The `Date` field has whole seconds.
     static let dateRefresh = Interval.milliseconds(1_000)
+    /// The request rate of a client covers one to two of these periods.
+    static let clientSample = Interval.milliseconds(5_000)
     /// Open calls end within this time after their token has expired.
     static let accessReview = Interval.milliseconds(250)
 

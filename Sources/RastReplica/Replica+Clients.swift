@@ -75,7 +75,8 @@ extension Replica {
     ) {
         let format = Lease.requiredFormat(lease, ttlMilliseconds: ttlMilliseconds)
         if let format, refuses(FormatVersion(format), ticket) { return }
-        propose(.lease(idempotencyKey: idempotencyKey), idempotencyKey, for: ticket, until: deadline) {
+        let growth = StoreGrowth.lease(idempotencyKey: idempotencyKey, hasCreator: author != nil)
+        propose(growth, idempotencyKey, for: ticket, until: deadline) {
             Command.appendGrant(
                 lease, ttlMilliseconds: ttlMilliseconds, idempotencyKey: idempotencyKey, at: $0, to: &$1)
         }

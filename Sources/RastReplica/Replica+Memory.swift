@@ -58,7 +58,7 @@ extension Replica {
     }
 
     private var storeFullFailure: RequestFailure {
-        .storeFull(bytes: store.memoryBytes, bytesMax: settings.storeBytesMax)
+        .storeFull(bytes: storeLimit.countedBytes(of: store), bytesMax: settings.storeBytesMax)
     }
 
     /// The maximum growth by entries that are not applied yet. For those of earlier leaders, only the length
@@ -105,7 +105,8 @@ extension Replica {
         guard fits || storeLimit.admits(after, insteadOf: before, digitBytes: growth.digitBytes) else {
             let bytesMax = settings.storeBytesMax
             if storeLimit.warnings.refuse(growth.bytes, beside: storeBytesTaken, of: bytesMax) {
-                effects.append(.report(.storeFull(bytes: store.memoryBytes, bytesMax: bytesMax)))
+                let bytes = storeLimit.countedBytes(of: store)
+                effects.append(.report(.storeFull(bytes: bytes, bytesMax: bytesMax)))
             }
             return storeFullFailure
         }

@@ -1,4 +1,5 @@
 // Encodes a store as a snapshot, in chunks of about 1 MiB (rule 26).
+internal import RaftCore
 public import RastKeyValue
 public import RastWire
 
@@ -101,8 +102,10 @@ public struct SnapshotEncoder: Sendable {
 
     private mutating func appendLeases(after id: UInt64, to chunk: inout ChunkBuilder) {
         var last: UInt64?
+        // Backups have an older format, because they are the way back to an older release.
+        let hasCreators = head.configuration.membership.roster.format.rawValue >= Lease.creatorFormat
         store.forEachLease(after: id) { lease in
-            chunk.append { SnapshotRow.append(lease, to: &$0) }
+            chunk.append { SnapshotRow.append(lease, hasCreator: hasCreators, to: &$0) }
             if chunk.isFull { last = lease.id }
             return last == nil
         }

@@ -10,7 +10,8 @@ internal import RastKeyValue
 /// {"key":"a","value":"x","type":"text/plain","revision":7,"createdRevision":5,"version":2,"lease":"9"}
 /// {"answer":"K","index":12,"at":1234,"request":"32 hex","revision":9,"reply":{…}}
 /// ```
-/// The rows of tokens come first, then writers, leases, keys and responses, each in order.
+/// The rows of tokens come first, then writers, leases, keys and responses, each in order. From format 6 on,
+/// a lease may end with `"by":"ci"`, the name of its creator.
 ///
 /// A key has `base64` instead of `value` if that is shorter, or if the value is not UTF-8. Without `type`,
 /// the content type is `application/octet-stream`. Instead of `lease`, a key may have `end`: the cluster time
@@ -58,9 +59,13 @@ enum SnapshotRow {
     }
 
     /// Appends a lease and a newline.
-    static func append(_ lease: Lease, to out: inout [UInt8]) {
+    static func append(_ lease: Lease, hasCreator: Bool, to out: inout [UInt8]) {
         out.append("{\"lease\":\"", lease.id)
         out.append("\",\"ttl\":", lease.ttlMilliseconds)
+        if hasCreator, !lease.creator.isEmpty {
+            out.append(literal: ",\"by\":")
+            out.append(jsonString: lease.creator.span)
+        }
         out.append(literal: "}\n")
     }
 

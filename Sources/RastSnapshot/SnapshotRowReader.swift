@@ -166,8 +166,9 @@ struct SnapshotRowReader {
         try expect("{\"lease\":\"", bytes)
         let id = try lease(bytes)
         let ttl = try number(",\"ttl\":", bytes)
+        let creator = accept(",\"by\":", bytes) ? try string(bytes).unescaped(in: bytes) : nil
         try expect("}\n", bytes)
-        let isAdded = restoration.add(lease: id, ttlMilliseconds: ttl)
+        let isAdded = creator != [] && restoration.add(lease: id, ttlMilliseconds: ttl, by: creator ?? [])
         guard isAdded else { throw WireError(offset: start, problem: .order) }
     }
 

@@ -97,7 +97,7 @@ def previews(page: Page, store: Store, at: str, camera: Camera) -> None:
     page.on("request", lambda request: read.append(request.url) if request.method == "GET" else None)
     open_folder(page, at)
     shown = page.locator("#list .preview")
-    for place, text in enumerate([MARKUP, "488 KiB", "binary, 2 B", "{ no", "2 keys"]):
+    for place, text in enumerate([MARKUP, "488 KiB", "binary, 2 B", "{ no", f"2 keys, {2 * len(at) + 8} B"]):
         expect(shown.nth(place)).to_have_text(text)
     store.put({f"{at}a": "changed"})
     expect(shown.first).to_have_text("changed")
@@ -291,7 +291,7 @@ def folders(page: Page, store: Store, at: str, camera: Camera) -> None:
     expect(page.locator("#done")).to_contain_text("0 restored, 3 deleted")
     undo(page, page.locator("#done button"), "3 restored, 0 deleted")
     values[f"{at}old/late"] = ""
-    expect(page.locator("#list .preview")).to_have_text(["4 keys"])
+    expect(page.locator("#list .preview")).to_contain_text(["4 keys, "])
     store.cluster.ask(1, f"/kv?prefix={at}old/", "DELETE")
     store.put({f"{at}neighbour": "stays"})
     expect(page.locator("#list .name")).to_have_text(["neighbour"])

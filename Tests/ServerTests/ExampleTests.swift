@@ -213,6 +213,13 @@ import Testing
         try play.ask("metrics", gives: 200, like: "", type: "text/plain")
         try play.ask("openapi", gives: 200, like: "", type: "application/yaml")
         try play.ask("dashboard", gives: 200, like: "", type: "text/html")
+        let sums: Set = ["revision", "keys", "bytes", "memoryBytes", "folderCount", "folders", "largestKeys"]
+        try play.ask("getUsage", at: ["prefix": "@"], gives: 200, like: "", masked: sums)
+        let counts: Set = [
+            "revision", "connections", "watches", "requestsPerSecond", "maxConnections", "clientCount",
+            "clients", "leaseCount", "leases",
+        ]
+        try play.ask("getClientUsage", gives: 200, like: "", masked: counts)
         try play.ask("listMembers", gives: 200, like: "")
         try play.ask("snapshot", gives: 200, like: "", masked: ["bytes"])
         let leader = Content.bytes("application/json", Array("{\"id\":9}".utf8))

@@ -31,8 +31,8 @@ async function keepPreviews() {
 /** The text beside a name; null after an error. `past` may have the parameter `at`. */
 async function previewOf({ key, isFolder }, past = {}) {
   if (isFolder) {
-    const { status, body } = await readKeys({ prefix: key, count: true });
-    return status === 200 ? count(body.count, 'key') : null;
+    const { status, body } = await readKeys({ prefix: key, limit: 1 }, 'usage');
+    return status === 200 ? `${count(body.keys, 'key')}, ${size(body.bytes)}` : null;
   }
   if (!hasPath(key)) return '';
   // Lists do not have the sizes of values, so HEAD finds the large ones.

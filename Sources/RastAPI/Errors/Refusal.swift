@@ -130,7 +130,9 @@ public struct Refusal: Error, Equatable, Sendable {
     public static let shuttingDown = Refusal(503, .shuttingDown, "This node is shutting down.")
     /// The maximum number of connections is open.
     public static let tooManyConnections = Refusal(
-        503, .tooManyConnections, "This node has too many connections: see --max-connections.")
+        503, .tooManyConnections,
+        "This node has too many connections: see --max-connections. `rast usage --clients` lists them."
+    )
     public static let tooManyStreams = Refusal(
         503, .tooManyConnections,
         "This connection has its share of the node's HTTP/2 streams: see --max-connection-memory.")

@@ -40,6 +40,11 @@ public final class ListRequest: Sendable {
     /// Whether only the number of keys is requested.
     public var isCount: Bool { parameters.isCount }
 
+    public var prefix: [UInt8] { parameters.prefix }
+
+    /// The token whose leases are listed; nil for all leases.
+    public var creator: [UInt8]? { parameters.creator }
+
     /// The whole range.
     public var range: KeyRange { range(after: nil) ?? KeyRange(end: []) }
 
@@ -88,6 +93,7 @@ struct ListParameters: Sendable, Equatable {
     var hasPrevious = false
     var amount: Int64?
     var lockID: [UInt8]?
+    var creator: [UInt8]?
     /// For a watch: whether a prefix was given, the watched key, and the last known event.
     var hasPrefix = false
     var watchedKey: [UInt8]?
@@ -126,6 +132,7 @@ struct ListParameters: Sendable, Equatable {
         checksum.mix(delimiter)
         // The revision is left out, so that further pages can be read at the revision of the first one.
         if isCount { checksum.mix(byte: 1) }
+        if let creator { checksum.mix(creator) }
     }
 }
 

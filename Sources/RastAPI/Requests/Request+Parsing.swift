@@ -96,7 +96,7 @@ extension Request {
             try checkPeerContent(head, in: bytes)
             // The leader may allow larger values than this node.
             bodyBytesMax = call == .append ? limits.appendBytesMax : limits.peerBytesMax
-        case .list, .members, .transfer, .backup, .leases, .lease, .grant, .revoke, .keepAlive:
+        case .list, .usage, .members, .transfer, .backup, .leases, .lease, .grant, .revoke, .keepAlive:
             if route == .lease || route == .keepalive { readLease(head, in: bytes) }
             try readManyFields(head)
             mayRedirect = Request.isRepeatable(head) && limits.mayRedirect
@@ -125,6 +125,7 @@ extension Request {
         case .etcd:
             if route == .health { details = .probe(try Probe(head, in: bytes)) }
             return readEtcd(head, in: bytes, limits: limits)
+        case .clientUsage: consistency = .local
         case .snapshot: bodyBytesMax = 0
         case .metrics, .openapi, .dashboard: coding = ContentCoding(acceptedBy: head, in: bytes)
         case .live, .ready, .status, .token, .options: break
@@ -135,7 +136,7 @@ extension Request {
 
     @inline(__always)
     private mutating func readDetails(_ head: borrowing RequestHead, in bytes: Span<UInt8>) throws(Refusal) {
-        if action == .list || action == .deleteRange || action == .leases {
+        if action == .list || action == .deleteRange || action == .leases || action == .usage {
             try readListing(head, in: bytes)
         } else if action == .live || action == .ready {
             details = .probe(try Probe(head, in: bytes))
@@ -268,7 +269,7 @@ extension Request {
             action == .list && !parameters.isCount
             && accept.quality(of: "application/x-ndjson", in: bytes)
                 > accept.quality(of: "application/json", in: bytes)
-        if action == .list || action == .leases { coding = ContentCoding(acceptedBy: head, in: bytes) }
+        coding = ContentCoding(acceptedBy: head, in: bytes)
         let list = ListRequest(parameters, isStream: isStream, position: position, wait: wait)
         details = .listing(head[.ifNoneMatch] == nil ? list : list.with(copiesNamedBy: head, in: bytes))
     }

@@ -9,7 +9,7 @@ private enum QueryParameter: UInt8, CaseIterable {
     case ttl, lease, wait, after, minRevision, maxStaleness, force
     case prefix, start, end, limit, keys, delimiter, reverse, cursor, all
     case key, since, initial
-    case at, previous, add, count, history, lockID
+    case at, previous, add, count, history, lockID, creator
 
     var text: StaticString {
         switch self {
@@ -42,6 +42,7 @@ private enum QueryParameter: UInt8, CaseIterable {
         case .count: "count"
         case .history: "history"
         case .lockID: "ID"
+        case .creator: "by"
         }
     }
 
@@ -51,19 +52,21 @@ private enum QueryParameter: UInt8, CaseIterable {
         case .timeout, .redirect: action.traits.contains(.timed)
         case .force: action == .changeMembers
         case .consistency, .minRevision, .maxStaleness:
-            action == .read || action == .list || action == .backup
+            action == .read || action == .list || action == .usage || action == .backup
         case .format: action == .read
         case .previous: action == .put || action == .delete || action == .deleteRange || action == .watch
         case .wait, .after, .at: action == .read || action == .list
         case .history: [.read, .list, .delete, .deleteRange].contains(action)
         case .ttl, .lease, .add: action == .put
-        case .prefix where action == .watch: true
+        case .prefix where action == .watch || action == .usage: true
+        case .limit where action == .usage: true
         case .key, .since, .initial: action == .watch
         case .prefix, .start, .end: action == .list || action == .deleteRange
         case .limit, .cursor: action == .list || action == .leases
         case .keys, .delimiter, .reverse, .count: action == .list
         case .all: action == .deleteRange
         case .lockID: action == .terraform
+        case .creator: action == .leases
         }
     }
 
@@ -74,14 +77,14 @@ private enum QueryParameter: UInt8, CaseIterable {
             .force:
             true
         case .wait, .after, .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .cursor, .all, .key,
-            .since, .initial, .at, .previous, .add, .count, .history, .lockID:
+            .since, .initial, .at, .previous, .add, .count, .history, .lockID, .creator:
             false
         }
     }
 
     /// Whether its value is a byte string. A name without a value is then empty, not `true`.
     var isByteString: Bool {
-        [.prefix, .start, .end, .delimiter, .cursor, .key, .lockID].contains(self)
+        [.prefix, .start, .end, .delimiter, .cursor, .key, .lockID, .creator].contains(self)
     }
 }
 
@@ -114,7 +117,7 @@ extension Request {
             switch name {
             case .cursor: cursor = value
             case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .all, .key, .since, .initial,
-                .at, .previous, .add, .count, .history, .lockID:
+                .at, .previous, .add, .count, .history, .lockID, .creator:
                 try read(name, value, into: &list)
             case .wait:
                 guard let time = milliseconds(value.span), time <= WaitRequest.millisecondsMax else {
@@ -232,7 +235,7 @@ extension Request {
             }
             try setExpiry(id)
         case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .cursor, .all, .wait, .after, .key,
-            .since, .initial, .at, .previous, .add, .count, .history, .lockID:
+            .since, .initial, .at, .previous, .add, .count, .history, .lockID, .creator:
             break
         }
     }
@@ -269,6 +272,10 @@ extension Request {
         case .previous: list.hasPrevious = try flag(value.span, of: name)
         case .count: list.isCount = try flag(value.span, of: name)
         case .lockID: list.lockID = value
+        case .creator:
+            // A script's unset variable must not select all leases.
+            guard !value.isEmpty else { throw Refusal.badRequest("by is the name of a token.") }
+            list.creator = value
         case .start: list.start = value
         case .end: list.end = value
         case .all:

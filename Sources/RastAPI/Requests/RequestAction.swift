@@ -19,6 +19,10 @@ public enum RequestAction: Sendable, Equatable {
     case terraform
     /// GET or HEAD of a list of keys.
     case list
+    /// `/usage`: the sizes of the folders below a prefix.
+    case usage
+    /// `/usage/clients`: this node's clients, and the leases of each token.
+    case clientUsage
     /// `/leases`: lists all leases, or grants a new one.
     case leases, grant
     /// `/leases/{id}`: reads a lease, or revokes it.
@@ -66,6 +70,8 @@ extension RequestAction {
             case .revert, .undo: .revert
             case .importKeys: .importKeys
             case .terraform: method == .get || method == .head ? .read : .terraform
+            case .usage: .usage
+            case .clientUsage: .clientUsage
             case .metrics: .metrics
             case .openapi: .openapi
             case .dashboard: .dashboard
@@ -90,7 +96,8 @@ extension RequestAction {
         switch self {
         case .put, .delete, .transaction, .deleteRange, .grant, .revoke, .changeMembers, .revert:
             [.forLeader, .held, .timed, .keyed]
-        case .read, .list, .tokens: [.read, .held, .timed]
+        case .read, .list, .usage, .tokens: [.read, .held, .timed]
+        case .clientUsage: [.read, .servedBeyondLimit]
         case .leases, .lease, .keepAlive: [.read, .forLeader, .held, .timed]
         case .backup: [.read, .timed]
         case .watch: .read

@@ -36,8 +36,9 @@ public struct TerraformLimits: Sendable {
         if store.dataMemoryBytes + lock.bytes + growth <= storeBytesMax { return nil }
         return Refusal(
             409, .storeFull,
-            "The store uses \(store.dataMemoryBytes) of at most \(storeBytesMax) bytes, so the run might be "
-                + "unable to store its state. Delete keys, or raise --max-store-bytes.")
+            "The store takes \(store.dataMemoryBytes) bytes of memory and has a limit of \(storeBytesMax), "
+                + "so the run might be unable to store its state. `rast usage` shows the largest folders. "
+                + "Delete keys, or raise --max-store-bytes.")
     }
 
     /// The operator's warning about a response to a client; nil if there is nothing to say.

@@ -12,6 +12,8 @@ public enum CompressibleResponse: Sendable {
     case page(ListTag, Staleness?)
     /// A page of leases, at this revision.
     case leases(Revision)
+    /// The use of the store or of the node, at this revision.
+    case usage(Revision)
     /// `openapi.yaml`.
     case openapi
     /// The dashboard, with its Content-Security-Policy.
@@ -56,7 +58,7 @@ extension ResponseWriter {
             tag.append(to: &out)
             field("Rast-Revision: ", tag.revision.rawValue, to: &out)
             appendFields(of: staleness, to: &out)
-        case .leases(let revision):
+        case .leases(let revision), .usage(let revision):
             status = begin(
                 200,
                 """

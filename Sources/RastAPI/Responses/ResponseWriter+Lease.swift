@@ -4,8 +4,8 @@ public import RastKeyValue
 
 extension ResponseWriter {
     /// The maximum size of a lease with its keys. Each key has quotes and a comma, and each of its bytes may
-    /// be escaped as `\u0001`. The rest takes at most 256 bytes.
-    public static let leaseBytesMax = Lease.keysMax * (6 * Command.keyBytesMax + 3) + 256
+    /// be escaped as `\u0001`. The rest, with the creator's name, takes at most 1 KiB.
+    public static let leaseBytesMax = Lease.keysMax * (6 * Command.keyBytesMax + 3) + 1_024
 
     /// `201`: a lease was granted.
     func appendGranted(
@@ -29,14 +29,16 @@ extension ResponseWriter {
     ///   - remainingMilliseconds: its remaining time without another keepalive.
     ///   - keys: the keys attached to it.
     ///   - hiddenKeys: the number of further keys, which the client's token may not see.
+    ///   - showsCreator: whether the client's token may know who has granted the lease.
     ///   - revision: the store's revision.
     /// - Returns: the response.
     public func parts(
         of lease: Lease, remainingMilliseconds: UInt64, keys: [[UInt8]], hiddenKeys: Int = 0,
-        storeRevision revision: Revision
+        showsCreator: Bool = true, storeRevision revision: Revision
     ) -> HTTPParts {
         var start = JSONWriter(continuing: Array("{".utf8))
         start.fields(ofLease: lease.id, ttl: lease.ttlMilliseconds, remaining: remainingMilliseconds)
+        if showsCreator { start.field(creator: lease.creator) }
         var body = PartedText(start.bytes)
         body.bytes.append(literal: ",\"keys\":[")
         body.append(keys: keys) { $1.append(keyText: $0.span) }
@@ -49,7 +51,7 @@ extension ResponseWriter {
     /// The body of a page of leases, without their keys, for ``append(_:_:isGzip:to:)``.
     ///
     /// - Parameters:
-    ///   - listing: the start and the length of the page.
+    ///   - listing: the start and the length of the page, and the creator of its leases.
     ///   - store: the store.
     ///   - remainingMilliseconds: returns a lease's remaining time without another keepalive.
     /// - Returns: an object with `revision`, `count`, `leases` and, while there are more, `next`.
@@ -61,6 +63,7 @@ extension ResponseWriter {
         var leases: [Lease] = []
         var hasMore = false
         store.forEachLease(after: after) { lease in
+            if let creator = listing.creator, lease.creator != creator { return true }
             hasMore = leases.count == listing.limit
             if !hasMore { leases.append(lease) }
             return !hasMore
@@ -71,6 +74,7 @@ extension ResponseWriter {
             $0.field("count", leases.count)
             $0.objects("leases", leases) {
                 $0.fields(ofLease: $1.id, ttl: $1.ttlMilliseconds, remaining: remainingMilliseconds($1.id))
+                $0.field(creator: $1.creator)
             }
             guard hasMore else { return }
             var cursor: [UInt8] = []
@@ -92,6 +96,8 @@ extension ResponseWriter {
 }
 
 extension JSONWriter {
+    mutating func field(creator: [UInt8]) { field("by", utf8: creator.isEmpty ? nil : creator) }
+
     /// Takes milliseconds, and writes seconds. The remaining time is rounded up.
     fileprivate mutating func fields(ofLease id: UInt64, ttl: UInt64, remaining: UInt64) {
         field("id", "\(id)")

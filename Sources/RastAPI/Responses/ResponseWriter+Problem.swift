@@ -153,15 +153,16 @@ extension ResponseWriter {
     /// `507`: the store has no memory left for the write, which was not applied.
     ///
     /// - Parameters:
-    ///   - bytes: the memory that the store takes.
+    ///   - bytes: the memory of the store that counts toward its limit.
     ///   - bytesMax: the maximum memory of the store.
     ///   - out: receives the response.
     /// - Returns: the status.
     @discardableResult
     public func appendStoreFull(bytes: UInt64, bytesMax: UInt64, to out: inout [UInt8]) -> Int {
         let detail = """
-            The store uses \(bytes) of at most \(bytesMax) bytes of memory, and this write does not fit; \
-            nothing was applied. Delete keys, or raise --max-store-bytes on nodes that have more memory.
+            This write does not fit into the store, which takes \(bytes) bytes of memory and has a limit of \
+            \(bytesMax); nothing was applied. `rast usage` shows the largest folders. Delete keys, or raise \
+            --max-store-bytes on nodes that have more memory.
             """
         return appendProblem(Refusal(507, .storeFull, detail), to: &out) {
             $0.field("memoryBytes", bytes)

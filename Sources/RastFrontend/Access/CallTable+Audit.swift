@@ -41,9 +41,7 @@ extension CallTable {
         if calls[id].request.route == route, calls[id].hasRequest || caller.permission != nil {
             nameObjects(of: id, in: &record)
         }
-        // Without the port, which differs for each connection.
-        let host = caller.address.reversed().drop { $0 != ":" }.dropFirst().reversed()
-        self.host.audit(record.line, from: caller.token?.name ?? String(host))
+        host.audit(record.line, from: caller.token?.name ?? ClientConnection.host(of: caller.address))
     }
 
     /// Adds the lease, the member or the token that a request of rast's own API concerns.

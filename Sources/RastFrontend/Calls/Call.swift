@@ -33,6 +33,8 @@ struct Call: ~Copyable {
     var origin: PeerRequestID?
     var sender = Sender()
     var caller: Caller?
+    /// Nil for a peer's connection, and for a call without a connection of its own.
+    var client: ClientConnection?
     var phase = CallPhase()
     var message = RequestMessage()
     var sink: ResponseSink

@@ -93,9 +93,8 @@ extension CallTable {
         let head = calls[id].message.head
         let line = calls[id].message.slice((head.methodName.lowerBound..<head.target.upperBound).prefix(200))
         let text = "\(String(decoding: line.copied, as: UTF8.self)) took \(duration / 1_000_000) ms"
-        host.log(
-            LogMessage(
-                .warning, "slow request: \(text) and was answered with \(status)", limitedAs: .slowRequests))
+        let result = "was answered with \(status). It came from \(sender(of: id))"
+        host.log(LogMessage(.warning, "slow request: \(text) and \(result)", limitedAs: .slowRequests))
     }
 
     /// Adds this frontend's counts to the node's. It precedes the sending, so that a client with a response

@@ -120,7 +120,7 @@ extension CallTable {
         let lasting = isLasting ? calls[id].memory.inputBytes + parsed - calls[id].memory.lastingBytes : 0
         if growth == 0, lasting == 0 { return true }
         guard lasting <= 0 || memory.lastingBytes + lasting <= shares.lastingBytesMax else {
-            logLimit("watches and waiting requests hold a quarter of --max-connection-memory")
+            logLimit("watches and waiting requests hold a quarter of --max-connection-memory", refusing: id)
             return false
         }
         guard growth <= 0 || reserve(shares.required(for: growth), for: id) else { return false }
@@ -132,8 +132,10 @@ extension CallTable {
     }
 
     /// Tells the operator which limit has refused a client.
-    func logLimit(_ text: String) {
-        host.log(LogMessage(.warning, "refused a client: \(text)", limitedAs: LimitedMessages(text)))
+    func logLimit(_ limit: String, refusing id: CallID, cause: String = "") {
+        let text = "refused a client: \(limit)\(cause). The request came from \(sender(of: id))"
+        let hint = "`rast usage --clients` lists all clients"
+        host.log(LogMessage(.warning, "\(text). \(hint)", limitedAs: LimitedMessages(limit)))
     }
 
     /// Whether so many responses are unread or owed that the next request must wait.

@@ -20,7 +20,12 @@ extension CallTable {
         var (isParsed, unknownToken) = (false, Refusal?.none)
         do throws(Refusal) {
             let isChecked = calls[id].caller != nil || calls[id].isFromPeer || access.isClosedByCluster
-            if isChecked { unknownToken = try authenticate(id) }
+            if isChecked {
+                defer { attributeToToken(id)?.noteRequest() }
+                unknownToken = try authenticate(id)
+            } else {
+                noteRequestWithoutToken(id)
+            }
             try calls[id].readRequest(limits, at: now, scratch: &scratch)
             (isParsed, calls[id].hasRequest) = (true, true)
             if isChecked, unknownToken == nil { try authorize(id) }
@@ -55,11 +60,14 @@ extension CallTable {
         let request = calls[id].request
         if request.action.traits.contains(.servedBeyondLimit) || request.route == .health { return }
         if calls[id].sender.isReserved {
-            logLimit("this node has \(settings.connectionsMax) connections (--max-connections)")
+            let limit = "this node has \(settings.connectionsMax) connections (--max-connections)"
+            let largest = largestClientText()
+            logLimit(limit, refusing: id, cause: largest)
             throw .tooManyConnections
         }
         guard calls[id].stream?.isBeyondShare == true else { return }
-        logLimit("a connection has its share of the \(shares.streamsMax) streams (--max-connection-memory)")
+        let limit = "a connection has its share of the \(shares.streamsMax) streams (--max-connection-memory)"
+        logLimit(limit, refusing: id)
         throw .tooManyStreams
     }
 

@@ -41,6 +41,7 @@ struct CallTable: ~Copyable {
     var budget: TimeBudget
     var memory: ConnectionMemory
     var responses: ResponseContext
+    var clients = ClientSampling()
     /// For decoded parameters, and lines of streams.
     var scratch: [UInt8] = []
 
@@ -65,6 +66,7 @@ struct CallTable: ~Copyable {
         follow(service)
         budget.begin(at: now)
         responses.updateDate(at: now, clocks)
+        if now >= clients.nextSampleAt { sampleClients() }
     }
 
     /// The process may have been paused since the iteration began.

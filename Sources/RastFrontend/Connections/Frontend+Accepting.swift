@@ -57,7 +57,9 @@ extension Frontend {
 
     /// Begins to serve a connection that was admitted for this frontend. Its events name the returned token.
     public mutating func insert(_ connection: consuming Connection) -> SlotToken {
+        let address = connection.call.caller?.address ?? connection.transport.remote.address
         let id = calls.insert(connection.call)
+        calls.beginAccounting(id, from: address)
         let token = connections.insert(connection.http)
         (connections[token].id, calls[id].connection) = (id, token)
         // The handshake or another thread may have read a request, and then no event reports it.
@@ -80,6 +82,7 @@ extension Frontend {
             identity.share.connections.subtract(1, ordering: .relaxed)
             identity.group.shares[0].connections.add(1, ordering: .relaxed)
             call.sender.isPeer = false
+            call.client = nil
             return Connection(frontend: 0, http: http, call: call)
         }
         return nil

@@ -55,6 +55,7 @@ extension Frontend {
     private mutating func markAsPeer(_ id: CallID, _ token: SlotToken) {
         if calls[id].sender.isPeer { return }
         calls[id].sender.isPeer = true
+        calls[id].client = nil
         if identity.isOnMainThread { newPeers.append(token) }
     }
 

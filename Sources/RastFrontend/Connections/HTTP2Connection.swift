@@ -49,6 +49,7 @@ final class HTTP2Connection {
     let transport: any Transport
     let session: HTTP2Session
     let caller: Caller?
+    var client: ClientConnection?
     var sender: Call.Sender
     var inbound: ReceiveBuffer
     private(set) var sink: ResponseSink
@@ -96,6 +97,7 @@ final class HTTP2Connection {
         self.session = session
         self.inbound = inbound
         (caller, sender) = (calls[id].caller, calls[id].sender)
+        client = calls[id].client.take()
         sink = ResponseSink(transport, framing: .frames)
         owner = calls.multiplexed
         index = owner.all.count
@@ -278,6 +280,7 @@ final class HTTP2Connection {
     func close(_ calls: inout CallTable) {
         if exchange(&liveness, with: .closed) == .closed { return }
         closeStreams(&calls)
+        client = nil
         sink.discard()
         calls.memory.add(-exchange(&bytesCounted, with: 0))
         calls.identity.group.http2Connections.subtract(1, ordering: .relaxed)

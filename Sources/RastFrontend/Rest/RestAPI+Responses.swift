@@ -37,6 +37,8 @@ extension RestAPI {
             switch call.request.action {
             case .transaction: evaluate(in: store, call)
             case .watch: RestWatch.resume(in: store, call)
+            case .usage: respondUsage(of: store, call)
+            case .clientUsage: respondClientUsage(store, call)
             default: read(from: store, staleness, call)
             }
         case .backup(let metadata, let store, let staleness):
@@ -147,7 +149,8 @@ extension RestAPI {
             let body: @Sendable (ResponseWriter) -> [UInt8] = {
                 $0.leasesBody(listing, of: store, remainingMilliseconds: { times.milliseconds($0) })
             }
-            if min(listing.limit, store.leaseCount) >= TimeBudget.largePageEntries {
+            let scansMax = listing.creator == nil ? listing.limit : .max
+            if min(scansMax, store.leaseCount) >= TimeBudget.largePageEntries {
                 return call.respondLater(.leases(store.revision), body)
             }
             return call.respond(.leases(store.revision), body(call.encoder.writer))
@@ -158,6 +161,7 @@ extension RestAPI {
         let (remaining, token) = (times.milliseconds(lease.id), call.caller?.token)
         let state = store.forNewCluster()
         let isRead = request.action != .keepAlive
+        let showsCreator = token.map { $0.isAdmin || $0.name.utf8.elementsEqual(lease.creator) } ?? true
         // Forwarded responses are made one at a time anyway.
         if isRead, lease.keyCount >= TimeBudget.largePageEntries, !call.isFromPeer,
             call.postpone(isLong: true)
@@ -170,7 +174,8 @@ extension RestAPI {
             return .http(
                 writer.parts(
                     of: lease, remainingMilliseconds: remaining, keys: keys,
-                    hiddenKeys: lease.keyCount - keys.count, storeRevision: state.revision))
+                    hiddenKeys: lease.keyCount - keys.count, showsCreator: showsCreator,
+                    storeRevision: state.revision))
         }
     }
 

@@ -194,7 +194,9 @@ final class Waiter {
     let terms: StreamTerms?
     /// Oldest first. Up to half of them may have ended.
     var subscriptions: [Subscription] = []
-    var openCount = 0
+    var openCount = 0 { didSet { account?.addWatches(openCount - oldValue) } }
+    /// It is set before the first subscription.
+    var account: ClientAccount?
     /// The subscriptions that continue once the call takes more, in turn.
     var stalled: Deque<Subscription> = []
     /// The large portion that is encoded for it. Nothing releases that before the call has had its turn.

@@ -59,6 +59,7 @@ final class WatchHub {
     func admit(_ id: CallID, _ terms: StreamTerms?, _ calls: inout CallTable) -> Waiter {
         if let waiter = calls[id].waiter { return waiter }
         let waiter = Waiter(id, terms)
+        waiter.account = calls.attributeToToken(id)
         calls[id].waiter = waiter
         waiters.append(waiter)
         waiterCount += 1

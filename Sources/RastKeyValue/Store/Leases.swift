@@ -8,6 +8,8 @@ public struct Lease: Hashable, Sendable {
     public let ttlMilliseconds: UInt64
     /// The number of keys attached to it.
     public let keyCount: Int
+    /// The name of the token that has granted it, as UTF-8. Empty without a token, and before format 6.
+    public let creator: [UInt8]
 
     /// The maximum number of keys per lease (rule 22).
     public static let keysMax = 10_000
@@ -17,6 +19,8 @@ public struct Lease: Hashable, Sendable {
     public static let idMax = UInt64(Int64.max)
     /// The times to live that etcd's clients may request, from format 3 on.
     public static let longTTLMilliseconds: ClosedRange<UInt64> = 1_000...9_000_000_000_000
+    /// The first format in which a lease has a ``creator``.
+    public static let creatorFormat: UInt64 = 6
 
     /// Ids are 1 to ``idMax``. From format 3 on, the negative ids of etcd's clients are stored as their bits,
     /// except for the lowest 2^54, which ``KeyExpiry`` needs for times.
@@ -32,7 +36,7 @@ public struct Lease: Hashable, Sendable {
 ///
 /// These are trees, so that copies of the store share them.
 struct Leases: Sendable {
-    /// By id: time to live, and number of keys.
+    /// By id: time to live, number of keys, and creator.
     private var leasesByID = Tree()
     /// Lease id and key, for each key with a lease.
     private var keysByLease = Tree()
@@ -124,7 +128,9 @@ struct Leases: Sendable {
     }
 
     /// Adds a lease without keys.
-    mutating func grant(_ id: UInt64, ttlMilliseconds: UInt64) { set(id, ttlMilliseconds, keyCount: 0) }
+    mutating func grant(_ id: UInt64, ttlMilliseconds: UInt64, by creator: [UInt8]) {
+        set(id, ttlMilliseconds, keyCount: 0, creator)
+    }
 
     /// Removes a lease, but not its keys.
     mutating func remove(_ id: UInt64) { leasesByID.remove(Leases.bytes(id).span) }
@@ -158,11 +164,11 @@ struct Leases: Sendable {
     /// Adds `change` to the number of a lease's keys, if the lease exists.
     mutating func count(_ id: UInt64, by change: Int) {
         guard let lease = lease(id) else { return }
-        set(id, lease.ttlMilliseconds, keyCount: lease.keyCount + change)
+        set(id, lease.ttlMilliseconds, keyCount: lease.keyCount + change, lease.creator)
     }
 
-    private mutating func set(_ id: UInt64, _ ttlMilliseconds: UInt64, keyCount: Int) {
-        let value = Leases.bytes(ttlMilliseconds) + Leases.bytes(UInt64(keyCount))
+    private mutating func set(_ id: UInt64, _ ttlMilliseconds: UInt64, keyCount: Int, _ creator: [UInt8]) {
+        let value = Leases.bytes(ttlMilliseconds) + Leases.bytes(UInt64(keyCount)) + creator
         leasesByID.put(Leases.record(Leases.bytes(id), value))
     }
 }
@@ -172,7 +178,7 @@ extension Leases {
         let value = record.value
         return Lease(
             id: number(record.key[...]), ttlMilliseconds: number(value.prefix(8)),
-            keyCount: Int(number(value.suffix(8))))
+            keyCount: Int(number(value[8..<16])), creator: Array(value[16...]))
     }
 
     /// An entry of `keysByLease` or `keysByExpiry`.

@@ -33,6 +33,13 @@ extension Record {
     /// Its memory in bytes.
     @inline(__always)
     var memoryBytes: Int { MemoryUse.record(keyCount + contentTypeCount + valueCount) }
+
+    /// Its part of ``Store/memoryBytes``, with its entry in the index of expiring keys.
+    @inline(__always)
+    var countedBytes: Int {
+        let indexBytes = expiry == .none ? 0 : StoreGrowth.expiryBytes(keyCount: keyCount)
+        return memoryBytes + MemoryUse.nodeBytesPerRecord + indexBytes
+    }
 }
 
 extension Store {
@@ -47,9 +54,7 @@ extension Store {
 
     /// The part of ``memoryBytes`` that belongs to a key; 0 if it is absent. O(log n).
     public func memoryBytes(ofKey key: Span<UInt8>) -> Int {
-        guard let record = record(key) else { return 0 }
-        let expiry = record.expiry == .none ? 0 : StoreGrowth.expiryBytes(keyCount: record.keyCount)
-        return record.memoryBytes + MemoryUse.nodeBytesPerRecord + expiry
+        record(key)?.countedBytes ?? 0
     }
 
     /// The part of ``memoryBytes`` that belongs to replies stored under idempotency keys.
@@ -109,9 +114,10 @@ public struct StoreGrowth: Hashable, Sendable {
     }
 
     /// A new lease.
-    public static func lease(idempotencyKey: IdempotencyKey?) -> StoreGrowth {
+    public static func lease(idempotencyKey: IdempotencyKey?, hasCreator: Bool = false) -> StoreGrowth {
         var growth = StoreGrowth(idempotencyKey: idempotencyKey)
-        growth.bytes = MemoryUse.record(24) + MemoryUse.nodeBytesPerRecord + MemoryUse.leaseDeadlineBytes
+        let record = MemoryUse.record(24 + (hasCreator ? AccessToken.nameBytesMax : 0))
+        growth.bytes = record + MemoryUse.nodeBytesPerRecord + MemoryUse.leaseDeadlineBytes
         return growth
     }
 

@@ -12,6 +12,8 @@ public struct Restoration: ~Copyable {
     /// Nil if the store has never had a token.
     public var tokens: [AccessToken]?
     private var lastLease: UInt64 = 0
+    /// True while the format is not known, because a salvage must not lose leases with the header.
+    private var mayHaveCreators = true
     private var lastReplyIndex: UInt64 = 0
     /// The number of stored replies so far.
     public private(set) var storedReplyCount = 0
@@ -60,13 +62,14 @@ public struct Restoration: ~Copyable {
     /// Adds the next lease. Ids must increase. A lease must be added before its keys.
     ///
     /// - Returns: false, with nothing changed, if the lease is invalid here.
-    public mutating func add(lease id: UInt64, ttlMilliseconds: UInt64) -> Bool {
+    public mutating func add(lease id: UInt64, ttlMilliseconds: UInt64, by creator: [UInt8] = []) -> Bool {
         guard Lease.isValid(id: id), Lease.longTTLMilliseconds.contains(ttlMilliseconds),
-            count == 0, storedReplyCount == 0, lastLease < id
+            count == 0, storedReplyCount == 0, lastLease < id,
+            creator.count <= (mayHaveCreators ? AccessToken.nameBytesMax : 0)
         else { return false }
         lastLease = id
         if Lease.requiredFormat(id, ttlMilliseconds: ttlMilliseconds) != nil { store.hasNewerRecords = true }
-        store.leases.grant(id, ttlMilliseconds: ttlMilliseconds)
+        store.leases.grant(id, ttlMilliseconds: ttlMilliseconds, by: creator)
         return true
     }
 
@@ -282,6 +285,7 @@ extension Restoration {
     public mutating func setFormat(_ format: UInt64) {
         store.versions.isPerFolder = format >= Versions.perFolderFormat
         store.versions.isIncremental = format >= Versions.incrementalFormat
+        mayHaveCreators = format >= Lease.creatorFormat
     }
 
     /// Adds the next name of a writer. They precede the records.

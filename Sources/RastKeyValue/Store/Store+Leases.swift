@@ -17,11 +17,13 @@ extension Store {
             }
         }
         guard leases.lease(id) == nil else { return finish(.refused, .leaseExists) }
-        leases.grant(id, ttlMilliseconds: ttlMilliseconds)
+        let creator = versions.isIncremental ? writers.name(numbered: writer) ?? [] : []
+        leases.grant(id, ttlMilliseconds: ttlMilliseconds, by: creator)
         if Lease.requiredFormat(id, ttlMilliseconds: ttlMilliseconds) != nil { hasNewerRecords = true }
         stateHash.mix(.grant, index: appliedIndex, at: clusterTime)
         stateHash.mix(id)
         stateHash.mix(ttlMilliseconds)
+        if !creator.isEmpty { stateHash.mix(creator.span) }
         return .granted(lease: id, ttlMilliseconds: ttlMilliseconds)
     }
 

@@ -23,6 +23,9 @@ package struct KeyCoverage: Sendable {
         range(around: keys.start).map { Self.reaches($0.end, keys.end) } ?? false
     }
 
+    /// The covered parts of a range, in order.
+    package func parts(of keys: KeyRange) -> [KeyRange] { intersection(KeyCoverage([keys])).ranges }
+
     func intersection(_ other: KeyCoverage) -> KeyCoverage {
         // Each common part begins where a range of one of them begins.
         let parts = (ranges + other.ranges).map(\.start).compactMap { start -> KeyRange? in

@@ -12,8 +12,10 @@ public struct WriterNames: Sendable {
     public init() {}
 
     /// The name of the token that made a change, as UTF-8.
-    public func name(of stamp: WriteStamp) -> [UInt8]? {
-        names.indices.contains(Int(stamp.writer) - 1) ? names[Int(stamp.writer) - 1] : nil
+    public func name(of stamp: WriteStamp) -> [UInt8]? { name(numbered: stamp.writer) }
+
+    func name(numbered number: UInt64) -> [UInt8]? {
+        names.indices.contains(Int(number) - 1) ? names[Int(number) - 1] : nil
     }
 
     /// Adds a name if it is new. Returns 0 if it is no valid name, or if there are too many.

@@ -103,13 +103,14 @@ extension OperatorEvent {
             """
             the store takes \(bytes) bytes of memory, \(bytes / max(1, bytesMax / 100)) % of the \(bytesMax) \
             that it may take on this node (--max-store-bytes). Beyond 100 % a leader refuses writes that add \
-            to it, and a follower may run out of memory: delete keys, or give this node more memory
+            to it, and a follower may run out of memory: delete keys, or give this node more memory. \
+            `rast usage` shows the largest folders
             """
         case .storeFull(let bytes, let bytesMax):
             """
-            the store is full: it takes \(bytes) of the \(bytesMax) bytes of memory that it may. Writes that \
-            add to it are refused with 507; reads and deletes go on. Delete keys, or raise --max-store-bytes \
-            on nodes that have more memory
+            the store is full: it takes \(bytes) bytes of memory, and has a limit of \(bytesMax). Writes \
+            that add to it are refused with 507; reads and deletes go on. Delete keys, or raise \
+            --max-store-bytes on nodes that have more memory. `rast usage` shows the largest folders
             """
         default: "the store has memory again: all writes are accepted"
         }

@@ -63,7 +63,8 @@ public final class LocalNode {
     /// Has the frontend read from a pipe, or write to it.
     public func notify(of pipe: MemoryPipe) {
         pipe.notify(
-            &frontend, as: hasCallers ? Caller(address: "here", isLoopback: true, isAtPeerPort: false) : nil)
+            &frontend,
+            as: hasCallers ? Caller(address: pipe.address, isLoopback: true, isAtPeerPort: false) : nil)
     }
 
     /// Passes on a peer's request. Its response is among the results of ``finishIteration()``.

@@ -19,6 +19,8 @@ public final class MemoryPipe {
     /// The node is blocked while ``written`` has this many bytes. With 0, its writes fail.
     public var capacity = Int.max
     public var hasClientEnded = false
+    /// The client's host and port.
+    public var address = "here:1"
     /// The node sends no more.
     public internal(set) var hasNodeEnded = false
     private(set) var token: SlotToken?
@@ -78,7 +80,7 @@ private final class NodeEnd: Transport {
     var unacknowledgedBytes: Int { pipe.written.count }
     func announceEnd() {}
     func resetWhenClosed(_ resets: Bool) {}
-    var remote: (address: String, isLoopback: Bool) { ("here:1", true) }
+    var remote: (address: String, isLoopback: Bool) { (pipe.address, true) }
     var localPort: UInt16? { nil }
 }
 

@@ -1,0 +1,31 @@
+// Responses about the use of the store and of this node. Another thread makes the large ones.
+internal import RaftCore
+internal import RastAPI
+internal import RastKeyValue
+
+extension RestAPI {
+    static func respondUsage(of store: Store, _ call: borrowing CallContext) {
+        guard let listing = call.request.listing else { return }
+        // The history would keep replaced records alive.
+        let (keys, token) = (store.forNewCluster(), call.caller?.token)
+        respond(at: store.revision, scans: store.count, call) { $0.usageBody(listing, of: keys, for: token) }
+    }
+
+    static func respondClientUsage(_ store: Store, _ call: borrowing CallContext) {
+        let (leases, group, now) = (store.forNewCluster(), call.currentCounts(), call.now)
+        let (node, connectionsMax) = (call.settings.node.rawValue, call.settings.connectionsMax)
+        respond(at: store.revision, scans: store.leaseCount + group.clientCount, call) {
+            $0.clientUsageBody(
+                group.clientUsage(at: now), node: node, connectionsMax: connectionsMax, leasesOf: leases)
+        }
+    }
+
+    private static func respond(
+        at revision: Revision, scans: Int, _ call: borrowing CallContext,
+        _ body: @escaping @Sendable (ResponseWriter) -> [UInt8]
+    ) {
+        defer { call.noteLargeResponse() }
+        if scans >= TimeBudget.largePageEntries { return call.respondLater(.usage(revision), body) }
+        call.respond(.usage(revision), body(call.encoder.writer))
+    }
+}

@@ -1,0 +1,34 @@
+// `rast usage` and `rast lease` against a node with tokens.
+import Testing
+
+extension CLI {
+    @Suite("Commands for usage and leases")
+    struct UsageCommands {
+        @Test("rast usage names the largest folder and the token with leases, and rast lease revokes them")
+        func leakedLeases() throws {
+            let shell = try ShellSession()
+            let node = try ImportNode(in: shell, "--io-threads 2")
+            shell.profile = "set -eo pipefail; export RAST_ENDPOINTS=\(node.url)"
+            try shell.run("rast token create root --admin --to root.token")
+            shell.profile += " RAST_TOKEN_FILE=root.token"
+            try shell.run(
+                """
+                rast token create ci --grant ci/:rw --to ci.token
+                rast put logs/a 0123456789; rast put ci/a 1; rast put top ''
+                grant() { curl -sf -u ":$(cat $1.token)" -d "$2" "\(node.url)/leases$3"; }
+                grant root '{"ttl":600,"id":"1"}'
+                grant ci '{"ttl":600}' '#[1-70]'
+                """)
+            let table = try shell.run("rast usage --limit 1 | tr -s ' ' | cut -d' ' -f1,2,5-")
+            #expect(table.contains("16 B 1 logs/\n3 B 1 top\n5 B 1 (1 more folder)\n24 B 3 (all keys)"))
+            #expect(try !shell.run("rast usage --token-file ci.token").contains("logs/"))
+            try shell.run("rast usage --clients | tr -s ' '", 0, "127.0.0.1 ci", "70 0 ci\n1 0 root")
+            try shell.run("rast usage --clients --token-file ci.token", 1, "not an admin token")
+            #expect(try shell.run("rast -o json lease list --by ci | grep -c ci") == "70")
+            try shell.run("rast lease revoke 1 --by ci", 1, "no such lease of the token \"ci\": 1.")
+            try shell.run("rast lease revoke --by ''", 2, "--by expects")
+            try shell.run("rast lease revoke --by ci", 0, "revoked 70 leases")
+            try shell.run("rast lease revoke 1 999", 1, "revoked 1 lease,", "no such lease: 999.")
+        }
+    }
+}

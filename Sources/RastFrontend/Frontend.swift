@@ -135,7 +135,7 @@ public struct Frontend: ~Copyable {
             continueAnswered()
         }
         requestEvents(of: &service)
-        service.replica.gauges.connections = (calls.identity.group.connections, calls.settings.connectionsMax)
+        service.replica.gauges.connections = (calls.identity.group.connections, calls.connectionsMax)
     }
 
     /// Sends the responses to everything that the service has decided in this iteration.

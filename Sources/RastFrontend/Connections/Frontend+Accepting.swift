@@ -14,12 +14,15 @@ public struct Connection: ~Copyable {
 }
 
 extension CallTable {
-    /// The number of connections beyond the limit; negative below it. With HTTP/2, fewer fit into the memory.
-    var excessConnections: Int {
+    /// The present limit. With HTTP/2, fewer connections fit into the memory.
+    var connectionsMax: Int {
         let http2Count = identity.group.http2Connections.load(ordering: .relaxed)
         let affordable = settings.connectionOverhead?.connectionsMax(http2Count: http2Count) ?? .max
-        return identity.group.connections - min(settings.connectionsMax, affordable)
+        return min(settings.connectionsMax, max(1, affordable))
     }
+
+    /// The number of connections beyond the limit; negative below it.
+    var excessConnections: Int { identity.group.connections - connectionsMax }
 }
 
 extension Frontend {

@@ -32,7 +32,8 @@ extension FuzzTarget {
         _ text: [UInt8], _ format: TextFormat, gives entries: [FileEntry]
     ) throws(Contradiction) {
         // A typed scalar may need another notation, such as `false` for `False`.
-        let typed = Set(entries.filter { format != .env && $0.contentType != nil }.map(\.key))
+        let typed = Set(
+            entries.filter { format != .env && $0.contentType ?? "text/plain" != "text/plain" }.map(\.key))
         func pairs(_ entries: [FileEntry]) -> Set<[[UInt8]]> {
             Set(entries.map { [$0.key, typed.contains($0.key) ? [] : $0.value] })
         }

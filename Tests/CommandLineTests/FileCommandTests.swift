@@ -213,7 +213,7 @@ extension CLI {
         @Test("types and names come back, and follow the next import")
         func types() throws {
             let text = "a:\\n  80: 0755\\n  b.c/d: ~\\n  e:\\n  - on: no\\nf: false\\ng: \"1\"\\n"
-            try shell.run("printf '\(text)' >v.yaml; rast put x/f false; rast import v.yaml --prefix x/")
+            try shell.run("printf '\(text)' >v.yaml; rast import v.yaml --prefix x/")
             try shell.run("rast export x/ --format yaml 2>&1 | cmp - v.yaml")
             #expect(try shell.run("rast get x/a/80; rast get x/a/b.c/d; rast get x/f") == "0755~false")
             try shell.run("rast export x/ --format json", 0, #""x/a/80" has a scalar"#, #""b.c/d": null"#)
@@ -223,6 +223,31 @@ extension CLI {
                 echo '{"f": "false", "g": 1}' | rast import - --prefix x/ --prune
                 rast export x/ --format json | jq -e '. == {f: "false", g: 1}'
                 """)
+        }
+
+        @Test("keys without a recorded type stay unchanged with a warning, until --retype")
+        func firstTypes() throws {
+            try shell.run(
+                #"""
+                printf 'a: false\nb: "80"\nc/d: x\nl:\n- no\n' >v.yaml
+                rast put x/a false; rast put x/b 80; rast put x/c/d x
+                api /kv/x/l -X PUT -H 'Content-Type: application/json' -d '["no"]'
+                """#)
+            let command = "rast import v.yaml --prefix x/"
+            try shell.run("\(command) --dry-run --exit-code")
+            try shell.run(command, 0, "0 changed", #"type: "x/a", "x/c/d", "x/l". Import once with --retype"#)
+            try shell.run("\(command) --retype", 0, "3 changed")
+            try shell.run("rast export x/ --format yaml | cmp - v.yaml")
+            #expect(try shell.run(command) == "0 added, 0 changed, 0 deleted, 4 unchanged\n")
+        }
+
+        @Test("removing or adding the quotes of a value is a change")
+        func quotes() throws {
+            for value in [#""true""#, #""false""#, "false", #""false""#] {
+                try shell.run(
+                    "echo 'a: \(value)' | tee v.yaml | rast import - --format yaml --prefix x/")
+                try shell.run("rast export x/ --format yaml | cmp - v.yaml")
+            }
         }
 
         @Test("--document chooses a YAML document, and --select reads only its part of a source")
@@ -235,6 +260,9 @@ extension CLI {
             try shell.run("rast put a --file f/large", 1, "over 64 MiB")
             try shell.run("rast txn f/large", 1, "over 4 MiB")
             try shell.run("rast import /dev/zero", 1, "UTF-8")
+            try shell.run(
+                "seq 2000 | sed s/^/#/ >long; truncate -s 65M long; rast import long --format env", 1,
+                "line 2001: this line has over 64 MiB")
             let lines = #"for k in a b c s/1 d; do echo "{\"key\":\"$k\",\"value\":\"v\"}"; done >l"#
             try shell.run("\(lines); rast import l --select s/", 0, "1 added, 0 changed")
             try shell.run(#"echo '{"key":"e"}' >>l; rast import l --select s/"#, 1, "l, line 6")
@@ -254,10 +282,13 @@ extension CLI {
             try shell.run("rast diff a/ --from 2 --detailed-exit-code")
         }
 
-        @Test("an edit warns of invalid JSON, and of a key that looks like a folder")
+        @Test("an edit or a put warns of invalid JSON, and of a key that looks like a folder")
         func edits() throws {
             try shell.run(#"EDITOR='echo {\"a\":1,} >' rast edit a.json </dev/null"#, 0, "JSON is not valid")
             try shell.run("EDITOR=true rast edit shop/", 0, "not a folder")
+            try shell.run("rast put a.json '{'", 0, "JSON is not valid")
+            try shell.run("rast put shop/ x", 0, "not a folder")
+            #expect(try shell.run("rast put a.json {} >/dev/null; rast put mark/ '' >/dev/null") == "")
         }
 
         @Test("probable mistakes get a warning")

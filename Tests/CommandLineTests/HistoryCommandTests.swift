@@ -222,6 +222,31 @@ extension CLI {
             #expect(try shell.run("rast list --keys; rast get n") == "n\n" + count)
         }
 
+        @Test(
+            "an import that has lost a response prints no undo that silently lacks a revision",
+            arguments: [
+                (10, 1...1, Int32(0), "to undo this: rast undo 2 "), (1_000, 1...1, 0, "no undo is known"),
+                (1_001, 2...Int.max, 3, "the undo leaves out the last step"),
+            ])
+        func lostResponse(keys: Int, lost: ClosedRange<Int>, status: Int32, words: String) throws {
+            try withProgramShell { shell, cluster in
+                let proxy = try TamperingProxy(before: cluster[1].port, .drops(lost, containing: #"{"put":"#))
+                defer { proxy.end() }
+                let output = try shell.run(
+                    "seq -f k%g=1 \(keys) | rast import - --endpoints http://127.0.0.1:\(proxy.port)", status,
+                    words)
+                #expect(output.contains("rast undo") == (keys != 1_000))
+            }
+        }
+
+        @Test("a cluster without undo gets a revert that names it, and says what else that takes back")
+        func revertHint() throws {
+            let shell = try session("--hold-format 5")
+            try shell.run("rast put a/b 1; rast delete --prefix a/ 2>hint; cat hint", 0, "all later ones")
+            try shell.run(
+                #"unset RAST_ENDPOINTS; eval "$(cut -d'`' -f4 hint) a/b""#, 0, "restored 1 key")
+        }
+
         @Test("an undo names the writers, refuses after a later write, and on another cluster")
         func refusals() throws {
             let shell = try session("--tokens tokens")

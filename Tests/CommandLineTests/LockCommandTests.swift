@@ -121,7 +121,7 @@ extension CLI {
         @Test("a lease that expires before its response arrives is replaced")
         func expiredLease() throws {
             try withCluster(of: 1) { cluster in
-                let proxy = try RevokingProxy(before: cluster[1].port)
+                let proxy = try TamperingProxy(before: cluster[1].port, .revokesFirstLease)
                 var holder = try ChildProcess(
                     TestCluster.program, ["lock", "e", "--", "true"],
                     environment: ["RAST_ENDPOINTS=http://127.0.0.1:\(proxy.port)"], log: cluster[1].logPath)

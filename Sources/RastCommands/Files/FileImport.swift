@@ -32,6 +32,8 @@ struct FileImport: ParsableArguments {
     var select: String?
     @Flag(help: "Delete the other keys below --prefix, or else below --select.")
     var prune = false
+    @Flag(help: "Also write unchanged keys that lack their type from YAML or JSON.")
+    var retype = false
     @Flag(help: "Print the changes, and write nothing.")
     var dryRun = false
     @Flag(help: "With --dry-run: print a unified diff of the values.")
@@ -48,7 +50,7 @@ struct FileImport: ParsableArguments {
 
     var isGiven: Bool {
         prefix != nil || select != nil || prune || dryRun || diff || differences.isGiven || format != nil
-            || hidden != nil || document != nil
+            || hidden != nil || document != nil || retype
             || output != .text
     }
 
@@ -82,7 +84,8 @@ struct FileImport: ParsableArguments {
             let spared = contents.skipped.filter { $0.starts(with: selected) || selected.starts(with: $0) }
                 .map(moved)
             plan = try ImportPlan(
-                entries, pruning: prune ? target : nil, sparing: spared, readsPruned: diff, in: &store)
+                entries, pruning: prune ? target : nil, sparing: spared, readsPruned: diff, retypes: retype,
+                in: &store)
         } catch let error as EntryError {
             throw EntryError("\(error) Nothing was changed.")
         }
@@ -176,7 +179,8 @@ struct FileImport: ParsableArguments {
         if format == .backup || format == nil && document == nil && file.isCompressed {
             return SourceContents(try file.backupEntries(below: selected), hasWholeKeys: true)
         }
-        var text = try file.text(selecting: format ?? .jsonl == .jsonl && document == nil ? selected : [])
+        let mayBeDump = [nil, .jsonl, .consul, .etcd].contains(format) && document == nil
+        var text = try file.text(selecting: mayBeDump ? selected : [])
         text.document = document
         return try text.contents(as: format?.text)
     }
@@ -185,6 +189,11 @@ struct FileImport: ParsableArguments {
         if !plan.leasedKeys.isEmpty {
             printError(
                 "left alone \(keyCount(plan.leasedKeys.count)) with a lease: \(keyNames(plan.leasedKeys))")
+        }
+        if !plan.untypedKeys.isEmpty {
+            printError(
+                "warning: an export would change the meaning of \(keyCount(plan.untypedKeys.count)) without "
+                    + "a recorded type: \(keyNames(plan.untypedKeys)). Import once with --retype.")
         }
         let revision = dryRun || plan.changes.isEmpty ? nil : try write(plan.changes, to: &store)
         func keys(_ kind: EntryChange.ChangeKind) -> [[UInt8]] {
@@ -254,6 +263,7 @@ struct FileImport: ParsableArguments {
             if done > 0 {
                 printError(
                     "\(done) of \(changes.count) changes were written. The same command writes the rest.")
+                warnOfUnknownStep(after: error)
             }
             throw error
         }

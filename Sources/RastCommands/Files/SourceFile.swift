@@ -1,4 +1,4 @@
-// Reads the file of an import in chunks, and keeps only the selected keys of a backup or an export.
+// Reads the file of an import in chunks, and keeps only the selected keys of a backup or a dump.
 internal import Glibc
 internal import RastBlockingClient
 internal import RastImport
@@ -49,17 +49,17 @@ final class SourceFile {
         if chunk.count < Self.chunkBytes { chunk = [] } else { try readChunk() }
     }
 
-    /// Lines of an export that are outside the prefix may be empty.
+    /// The entries of a dump that are outside the prefix may be missing.
     func text(selecting prefix: [UInt8]) throws -> SourceText {
-        var lines = LineSelection(prefix: prefix)
+        var selection = EntrySelection(prefix: prefix)
         // No text in UTF-8 or UTF-16 has these bytes, so the first chunk is enough for the error.
         let isBinary = chunk.prefix(4_096).contains([0, 0, 0, 0])
         while !chunk.isEmpty {
-            lines.append(chunk[...])
+            selection.append(chunk)
             if isBinary { break }
             try advance()
         }
-        return try SourceText(lines.text, name: name)
+        return try selection.source(named: name)
     }
 
     func backupEntries(below prefix: [UInt8]) throws -> [FileEntry] {

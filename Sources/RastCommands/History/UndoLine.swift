@@ -110,3 +110,9 @@ struct UndoLine {
         return (["rast", "undo"] + words).map(KeySelection.pasted).joined(separator: " ")
     }
 }
+
+/// For a change in several steps, of which the last one has failed.
+func warnOfUnknownStep(after error: any Error) {
+    guard case .outcomeUnknown? = error as? ClientError else { return }
+    printError("the undo leaves out the last step, whose outcome is unknown. See `rast history`.")
+}

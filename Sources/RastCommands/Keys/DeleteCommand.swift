@@ -99,7 +99,10 @@ struct DeleteCommand: ParsableCommand {
         do {
             try deleteAll(prefix, counting: &deleted, with: &client)
         } catch {
-            if deleted.count > 0 { printError("\(deleted.count) keys were deleted before the error.") }
+            if deleted.count > 0 {
+                printError("\(deleted.count) keys were deleted before the error.")
+                warnOfUnknownStep(after: error)
+            }
             throw error
         }
     }

@@ -162,25 +162,3 @@ private struct EditorDraft {
         _ = rmdir(folder)
     }
 }
-
-/// Warns of a new key such as `shop/`.
-private func warnOfFolder(_ key: [UInt8]) {
-    guard key.last == UInt8(ascii: "/") else { return }
-    printError(
-        "warning: \(quoted(key)) ends with a slash. It becomes a key of its own, not a folder, and an export "
-            + "of that folder as YAML or JSON refuses it. To change a folder, use `rast export` and "
-            + "`rast import`."
-    )
-}
-
-/// Returns whether the value has a JSON type, and is no JSON.
-private func warnOfInvalidJSON(_ value: [UInt8], as type: MediaType?) -> Bool {
-    guard let type, type.isForm(of: MediaType("application/json")),
-        let error = JSONFile(value, name: "the value").syntaxError
-    else { return false }
-    printError(
-        "warning: the key has the type \(printable(Array(type.description.utf8))), but its JSON is "
-            + "not valid: \(error)"
-    )
-    return true
-}

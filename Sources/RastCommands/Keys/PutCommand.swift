@@ -96,6 +96,8 @@ struct PutCommand: ParsableCommand {
             throw failed("nothing was stored: \(present(key, response)).")
         }
         guard response.isSuccess else { throw refused(response) }
+        // Tools mark a folder with an empty key.
+        if response.status == 201, !input.bytes.isEmpty { warnOfFolder(key) }
         try output.write(text: "\(try revision(of: response))", json: response.body)
     }
 
@@ -112,7 +114,9 @@ struct PutCommand: ParsableCommand {
         request.addIdempotencyKey()
         if let type { request.addField("Content-Type", type.description.utf8) }
         condition?.apply(to: &request)
-        return try client.send(request)
+        let response = try client.send(request)
+        if response.isSuccess { warnOfInvalidJSON(request.body ?? [], as: type) }
+        return response
     }
 
     /// Stores the value with the key's media type.

@@ -36,8 +36,13 @@ struct FormatGuess {
 
     /// The lines without the blanks around them, except for empty ones and comments with `#`.
     private var lines: some Sequence<Line> {
-        source.bytes.split(separator: 0x0A, omittingEmptySubsequences: false).enumerated().lazy.compactMap {
-            (index, line) -> Line? in
+        let all = sequence(state: source.bytes[...]) { rest -> ArraySlice<UInt8>? in
+            if rest.isEmpty { return nil }
+            let line = rest.prefix { $0 != 0x0A }
+            rest = rest.dropFirst(line.count + 1)
+            return line
+        }
+        return all.enumerated().lazy.compactMap { (index, line) -> Line? in
             var text = line.drop { $0 <= 0x20 }
             while let last = text.last, last <= 0x20 { text.removeLast() }
             return text.isEmpty || text.begins("#") ? nil : (text, index + 1)

@@ -48,6 +48,8 @@ public struct ImportPlan {
     public private(set) var unchangedCount = 0
     /// Keys that are neither written nor pruned, because they belong to the holder of a lease.
     public private(set) var leasedKeys: [[UInt8]] = []
+    /// Unchanged keys that lack the type which the source has for them.
+    public private(set) var untypedKeys: [[UInt8]] = []
 
     /// The highest --max-value-size.
     package static let valueBytesMax = 64 << 20
@@ -85,11 +87,12 @@ public struct ImportPlan {
     ///   - prefix: other keys with this prefix are deleted; nil deletes none.
     ///   - spared: keys that are not deleted. With a slash at its end, one stands for a folder.
     ///   - readsPruned: whether to read the values of the keys to delete.
+    ///   - retypes: whether to write an unchanged setting to record its type for the first time.
     ///   - store: the cluster.
     /// - Throws: if the cluster cannot be read, or the import is refused.
     public init(
         _ entries: [FileEntry], pruning prefix: [UInt8]?, sparing spared: [[UInt8]] = [],
-        readsPruned: Bool = false, in store: inout EntryStore
+        readsPruned: Bool = false, retypes: Bool = false, in store: inout EntryStore
     ) throws {
         leasedKeys = entries.filter { $0.lease != nil }.map(\.key)
         var wanted = entries.filter { $0.lease == nil }
@@ -102,7 +105,7 @@ public struct ImportPlan {
         wanted.sort { $0.key.lexicographicallyPrecedes($1.key) }
         let found = try store.entries(of: wanted.map(\.key)[...])
         let present = Dictionary(found.map { ($0.key, $0) }) { first, _ in first }
-        for entry in wanted { try compare(entry, with: present[entry.key]) }
+        for entry in wanted { try compare(entry, with: present[entry.key], retypes: retypes) }
         if let long = changes.first(where: { $0.entry.key.count > Self.keyBytesMax })?.entry {
             throw EntryError(
                 "the key \(quoted(long.key)) has \(long.key.count) bytes, not 1 to \(Self.keyBytesMax). "
@@ -124,7 +127,8 @@ public struct ImportPlan {
         }
     }
 
-    private mutating func compare(_ entry: FileEntry, with old: FileEntry?) throws(EntryError) {
+    private mutating func compare(_ entry: FileEntry, with old: FileEntry?, retypes: Bool) throws(EntryError)
+    {
         guard let old else { return changes.append(EntryChange(kind: .add, entry: entry)) }
         var new = entry
         if new.typeOrigin == .setting { new.contentType = SettingType.contentType(for: new, replacing: old) }
@@ -134,8 +138,12 @@ public struct ImportPlan {
             new.contentType = nil
         }
         new.contentType = new.contentType ?? old.contentType
-        if new.value == old.value, new.contentType == old.contentType, (new.ttl == nil) == (old.ttl == nil) {
+        let hasSameValue = new.value == old.value && (new.ttl == nil) == (old.ttl == nil)
+        if hasSameValue, new.contentType == old.contentType {
             unchangedCount += 1
+        } else if hasSameValue, new.typeOrigin == .setting, !retypes, !SettingType.isRecorded(in: old) {
+            unchangedCount += 1
+            untypedKeys.append(old.key)
         } else if let lease = old.lease {
             throw EntryError(
                 "\(quoted(old.key)) belongs to lease \(lease), and the import would make it permanent. "

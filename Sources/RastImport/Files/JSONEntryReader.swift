@@ -122,7 +122,7 @@ struct JSONEntryReader {
         for document in documents {
             var line = line(of: document.value, in: document)
             do throws(EntryError) {
-                for value in try Self.elements(of: document.value, as: format, isNamed: isNamed) {
+                for value in try elements(of: document.value, as: format, isNamed: isNamed) {
                     line = self.line(of: value, in: document)
                     var entry =
                         switch format {
@@ -140,10 +140,13 @@ struct JSONEntryReader {
         return entries
     }
 
-    private static func elements(
+    private func elements(
         of value: JSONValue, as format: TextFormat, isNamed: Bool
     ) throws(EntryError) -> [JSONValue] {
-        if format == .etcd { return try KeyDump.entries(ofEtcd: value, mayLackValues: isNamed) }
+        if format == .etcd {
+            return try KeyDump.entries(
+                ofEtcd: value, mayLackValues: isNamed, omittedCount: source.omittedCount)
+        }
         if format == .jsonLines, case .page = KeyDump(value) { return try KeyDump.entries(ofPage: value) }
         return value.elements ?? [value]
     }
@@ -212,7 +215,7 @@ extension FileEntry {
 
     /// Reads an element of `consul kv export`, or of `/v1/kv/?recurse`, which capitalises the names. Consul's
     /// flags have no counterpart.
-    fileprivate init(consul object: JSONValue) throws(EntryError) {
+    init(consul object: JSONValue) throws(EntryError) {
         try object.requireNames(nil)
         let names = object["Key"] == nil ? (key: "key", value: "value") : (key: "Key", value: "Value")
         let value = try object.member(names.value, "base64") { member -> [UInt8]? in
@@ -227,7 +230,7 @@ extension FileEntry {
     }
 
     /// Reads etcd's `KeyValue`. etcdctl writes numbers, and etcd's gateway strings.
-    fileprivate init(etcd object: JSONValue) throws(EntryError) {
+    init(etcd object: JSONValue) throws(EntryError) {
         try object.requireNames(nil)
         guard let key = try object.member("key", "base64", \.base64) else {
             throw EntryError("\"key\" is missing")

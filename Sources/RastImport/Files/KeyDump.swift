@@ -71,15 +71,18 @@ enum KeyDump {
     /// - Parameters:
     ///   - response: the JSON object.
     ///   - mayLackValues: etcd omits empty values, so they look like the result of `--keys-only`.
+    ///   - omittedCount: the number of elements that were dropped while the file was read.
     /// - Returns: the elements of `kvs`.
     /// - Throws: a part of a sentence.
-    static func entries(ofEtcd response: JSONValue, mayLackValues: Bool) throws(EntryError) -> [JSONValue] {
+    static func entries(
+        ofEtcd response: JSONValue, mayLackValues: Bool, omittedCount: Int
+    ) throws(EntryError) -> [JSONValue] {
         guard case .etcd = KeyDump(response) else {
             throw EntryError("the output of `etcdctl get -w json` was expected")
         }
         let entries = response.list("kvs")
         let count = response["count"].flatMap { $0.number ?? $0.string.flatMap { UInt64($0) } } ?? 0
-        if response["more"]?.boolean == true || count > entries.count {
+        if response["more"]?.boolean == true || count > entries.count + omittedCount {
             throw EntryError(
                 "this response of etcd is incomplete: save it again without --limit and --count-only")
         }

@@ -39,13 +39,28 @@ struct SettingType: Equatable {
         return self == SettingType() ? nil : notation.rawValue + parameters.joined()
     }
 
+    /// The content type for a new key. A string such as `"80"` has one, so that it differs from a number
+    /// whose type was never recorded.
+    func contentType(of value: [UInt8]) -> String? {
+        contentType ?? (BareScalar(value) == nil ? nil : ValueNotation.text.rawValue)
+    }
+
+    /// Whether an import has recorded the meaning of a key. Release 0.4.0 only marked lists as JSON.
+    static func isRecorded(in entry: FileEntry) -> Bool {
+        let type = SettingType(entry.contentType)
+        let isPlainList =
+            entry.contentType == ValueNotation.json.rawValue && "[{".utf8.contains(entry.value.first ?? 0)
+        return !isPlainList && entry.contentType == type.contentType ?? ValueNotation.text.rawValue
+    }
+
     /// The type for a setting whose key exists. It keeps one that a user has chosen, if that means the same.
     static func contentType(for new: FileEntry, replacing old: FileEntry) -> String? {
         let wanted = SettingType(new.contentType)
         var present = SettingType(old.contentType)
         let isText = [old.value, new.value].allSatisfy { SettingsNode(value: $0, present).isString }
         if wanted.notation == .text, isText { present.notation = .text }
-        if wanted == present { return old.contentType }
-        return wanted.contentType ?? MediaType.unspecified.description
+        let isUntyped = old.contentType == MediaType.unspecified.description
+        if wanted == present, !isUntyped || new.value == old.value { return old.contentType }
+        return new.contentType ?? MediaType.unspecified.description
     }
 }

@@ -147,7 +147,7 @@ enum SettingsNode {
                 }
             }
             entry.value = setting.value.scalar ?? setting.value.json()
-            (entry.contentType, entry.typeOrigin) = (type.contentType, .setting)
+            (entry.contentType, entry.typeOrigin) = (type.contentType(of: entry.value), .setting)
             contents.entries.append(entry)
         }
     }

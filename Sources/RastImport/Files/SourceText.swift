@@ -32,6 +32,8 @@ public struct SourceText {
     let bytes: [UInt8]
     /// The YAML document to read, from 1; nil for the only one.
     public var document: Int?
+    /// The number of entries that an ``EntrySelection`` has dropped from the text.
+    var omittedCount = 0
 
     /// The bytes that the variables or aliases of one file may stand for.
     static let expansionBytesMax = 16 << 20
@@ -63,6 +65,7 @@ public struct SourceText {
         guard let format = format ?? document.map({ _ in .yaml }) else {
             return try FormatGuess(self).contents()
         }
+        if format == .env || format == .properties { try checkLineLengths() }
         try checkEncoding(allowsLatin1: format == .properties)
         var contents =
             switch format {
@@ -76,6 +79,18 @@ public struct SourceText {
             contents.isDumpAsSettings = true
         }
         return contents
+    }
+
+    /// The readers of these formats take ten times the memory of a line.
+    private func checkLineLengths() throws(EntryError) {
+        let bytesMax = ImportPlan.valueBytesMax + ImportPlan.exportedKeyBytesMax
+        var (rest, line) = (bytes[...], 1)
+        while rest.count > bytesMax {
+            guard let end = rest.prefix(bytesMax + 1).firstIndex(of: 0x0A) else {
+                throw error("this line has over 64 MiB, and no node takes such a value", line: line)
+            }
+            (rest, line) = (rest[(end + 1)...], line + 1)
+        }
     }
 
     func checkEncoding(allowsLatin1: Bool = false) throws(EntryError) {

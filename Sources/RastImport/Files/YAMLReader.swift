@@ -154,10 +154,15 @@ struct YAMLReader {
         let lines = source.bytes.split(separator: 0x0A, omittingEmptySubsequences: false)
         if lines.dropFirst(line - 1).first?.prefix(while: { $0 <= 0x20 }).contains(0x09) == true {
             problem += ". Indent with spaces, not with tabs"
-        } else if let index = lines.prefix(line).lastIndex(where: { $0.contains(Self.noBreakSpace) }) {
+        } else if let index = lines.prefix(line).lastIndex(where: { Self.has(Self.noBreakSpace, in: $0) }) {
             problem += ". Line \(index + 1) has a no-break space (U+00A0)"
         }
         return source.error("this is not valid YAML: \(problem)", line: line)
+    }
+
+    /// The generic search of the standard library is too slow for large values.
+    private static func has(_ part: [UInt8], in text: ArraySlice<UInt8>) -> Bool {
+        text.indices.contains { text[$0] == part[0] && text[$0...].starts(with: part) }
     }
 
     /// Reads the node that begins with this event, inside `depth` others.
@@ -229,7 +234,7 @@ struct YAMLReader {
         guard event.isPlain || tag != nil, tag != "str" else { return .text(event.scalar) }
         // YAML takes it for a letter, so an indentation or a name would become a part of this text.
         let word = event.scalar.prefix { $0 > 0x20 }
-        if word.starts(with: Self.noBreakSpace) || word.contains(":".utf8 + Self.noBreakSpace) {
+        if word.starts(with: Self.noBreakSpace) || Self.has(":".utf8 + Self.noBreakSpace, in: word) {
             throw source.error(
                 "this line has a no-break space (U+00A0): write a space, or quote the text", line: event.line)
         }

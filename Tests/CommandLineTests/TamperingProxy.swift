@@ -1,19 +1,26 @@
-// A proxy that revokes the first lease granted through it, before the client receives the response.
+// A proxy that causes a fault after a node has executed a request, before the client receives the response.
 import Foundation
 
 /// Forwards requests to a node, one at a time, and returns the responses.
-///
-/// It revokes the first lease before forwarding the response. To the client, this looks like a request that
-/// took longer than the lease's TTL.
-final class RevokingProxy: @unchecked Sendable {
+final class TamperingProxy: @unchecked Sendable {
+    enum ResponseFault {
+        /// To the client, this looks like a request that took longer than the lease's TTL.
+        case revokesFirstLease
+        /// Drops these of the responses that contain a text, counted from 1.
+        case drops(ClosedRange<Int>, containing: String)
+    }
+
     let port: UInt16
+    private let fault: ResponseFault
+    private var matchCount = 0
     private let listener: Int32
     private let node: UInt16
     private let finished = DispatchSemaphore(value: 0)
     /// The response to the revocation. Tests read it after `end()`.
     private(set) var revoked: String?
 
-    init(before node: UInt16) throws {
+    init(before node: UInt16, _ fault: ResponseFault) throws {
+        self.fault = fault
         port = try Ports.free(1)[0]
         self.node = node
         listener = try Sockets.listen(port)
@@ -34,13 +41,24 @@ final class RevokingProxy: @unchecked Sendable {
             if client < 0 { break }
             // Processes that other tests start must not inherit the socket.
             _ = fcntl(client, F_SETFD, FD_CLOEXEC)
-            let answer = passOn(from: client)
-            if revoked == nil, let id = Self.grantedLease(in: answer) { revoked = revoke(id) }
+            let answer = tampered(passOn(from: client))
             _ = answer.withUnsafeBytes { send(client, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL)) }
             close(client)
         }
         close(listener)
         finished.signal()
+    }
+
+    private func tampered(_ answer: [UInt8]) -> [UInt8] {
+        switch fault {
+        case .revokesFirstLease:
+            if revoked == nil, let id = Self.grantedLease(in: answer) { revoked = revoke(id) }
+        case .drops(let numbers, let text):
+            guard String(decoding: answer, as: UTF8.self).contains(text) else { break }
+            matchCount += 1
+            if numbers.contains(matchCount) { return [] }
+        }
+        return answer
     }
 
     /// The node's complete response. The client sends one request per connection.
@@ -53,7 +71,11 @@ final class RevokingProxy: @unchecked Sendable {
             poll(&ends, 2, -1)
             if ends[1].revents != 0 {
                 guard let bytes = Self.receive(from: node) else { return answer }
-                answer += bytes
+                if bytes.starts(with: "HTTP/1.1 100 ".utf8) {
+                    send(client, bytes, bytes.count, Int32(MSG_NOSIGNAL))
+                } else {
+                    answer += bytes
+                }
             } else {
                 guard let bytes = Self.receive(from: client) else { return answer }
                 _ = bytes.withUnsafeBytes { send(node, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL)) }

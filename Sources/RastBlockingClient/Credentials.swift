@@ -61,9 +61,9 @@ public final class Credentials: Sendable {
         tls = Mutex((context, versions))
     }
 
-    var hasToken: Bool { currentToken.withLock { $0 != nil } }
+    package var hasToken: Bool { currentToken.withLock { $0 != nil } }
     var hasCA: Bool { files.ca != nil }
-    var hasCertificate: Bool { files.certificate != nil }
+    package var hasCertificate: Bool { files.certificate != nil }
 
     /// The value of the Authorization field; nil without a token.
     public func authorization() -> [UInt8]? {

@@ -133,6 +133,27 @@ extension CLI {
             }
         }
 
+        @Test("register --wait-for stores the key once the port is open, and checks its grants before")
+        func waitForPort() throws {
+            try withProgramShell { shell, _ in
+                let port = try Ports.free(1)[0]
+                let register = "rast register s/a up --ttl 2s --wait-for \(port)"
+                try shell.run("put s/a old; \(register) -- true; rast get s/a", 0, "old")
+                try shell.start("\(register) -- sleep 99", until: "accepts no connection")
+                #expect(try shell.run("rast get s/a") == "old")
+                let listener = try Sockets.listen(port)
+                defer { close(listener) }
+                try shell.run("await eval '[ $(rast get s/a) = up ]'")
+                try shell.run("rast register s/a up --wait-for http://a -- true", 2, "expects a port")
+                try shell.run(
+                    """
+                    rast token create root --admin --to root
+                    rast token create reader --grant s/:r --to reader --token-file root
+                    \(register) --token-file reader -- true
+                    """, 1, "may not read and write")
+            }
+        }
+
         @Test("register --drain deletes the key before the command gets the signal")
         func drain() throws {
             try withProgramShell { shell, _ in

@@ -127,12 +127,139 @@ extension CLI {
             }
         }
 
+        /// Instances whose command ends with the status in the file `NAME.end`.
+        private static let fleet = #"""
+            put e/A 1
+            echo 'echo $A >$1.state; until [ -s $1.end ]; do sleep 0.03; done
+            status=$(cat $1.end); rm $1.end; echo down >$1.state; exit $status' >server
+            is() { [ "$(cat $1.state)" = $2 ]; }
+            start() {
+                rast exec e/ $1/ --restart --one-at-a-time --settle 0s --min-uptime 200ms "${@:2}" \
+                    -- sh server $1 >>$1.log 2>&1 &
+                echo $! >$1.pid
+            }
+            pause() { kill -$2 $(pgrep -P $(cat $1.pid) exec-runner); }
+            idle() { await eval '! rast get lock/restart/e'; }
+            recorded() { await eval "rast get lock-queue/restart/e/failed | grep '\"$1\":true'"; }
+            # Only a gets the value 2.
+            begin() {
+                start a "$@"; start b; await is a 1; await is b 1
+                pause b STOP; put e/A 2; await is a 2; idle
+            }
+            """#
+
+        @Test("a rollout goes on after a single crash, but not after a second one", arguments: [1, 2])
+        func unrelatedCrash(count: Int) throws {
+            try withProgramShell { shell, _ in
+                let end = count == 1 ? "await is b 2" : "recorded repeated; idle; sleep 3; is b 1"
+                try shell.run(
+                    #"""
+                    \#(Self.fleet)
+                    begin
+                    for crash in $(seq \#(count)); do
+                        [ $crash = 1 ] || { start a; await is a 2; }
+                        echo 1 >a.end; await eval "[ \$(grep -c 'has ended' a.log) = $crash ]"
+                        await rast get lock/restart/e; kill $(cat a.pid); wait $(cat a.pid) || true
+                    done
+                    pause b CONT; await grep 'keeps its old' b.log; is b 1
+                    start a; await is a 2
+                    \#(end)
+                    """#)
+            }
+        }
+
+        @Test("a crash with the shared keys does not hold up a change of an instance's own keys")
+        func ownPrefix() throws {
+            try withProgramShell { shell, _ in
+                try shell.run(
+                    """
+                    \(Self.fleet)
+                    start a; start b; await is a 1; await is b 1
+                    echo 1 >a.end; wait $(cat a.pid) || test $? = 1
+                    put b/A 2; await is b 2
+                    """)
+            }
+        }
+
+        @Test("a late exit with 0 holds the rollout up, and rast exits unless it counts as a failure")
+        func lateSuccess() throws {
+            try withProgramShell { shell, _ in
+                try shell.run(
+                    """
+                    \(Self.fleet)
+                    begin; echo 0 >a.end; wait $(cat a.pid); grep -e --exit-is-failure a.log
+                    pause b CONT; await grep 'keeps its old' b.log; is b 1
+                    rast get lock-queue/restart/e/failed >record; echo 1 >b.end; wait
+                    rast get lock-queue/restart/e/failed | cmp - record; rm *.state; put e/A 1
+                    begin --exit-is-failure; echo 0 >a.end; recorded failed
+                    pause b CONT; put e/A 3; await is a 3; await is b 3
+                    """)
+            }
+        }
+
+        @Test("an exit with 0 during the next instance's turn is a failure, which new values end")
+        func successDuringRollout() throws {
+            try withProgramShell { shell, _ in
+                try shell.run(
+                    """
+                    \(Self.fleet)
+                    start a; start b --min-uptime 1h; await is a 1; await is b 1
+                    pause b STOP; put e/A 2; await is a 2; idle; pause b CONT; await is b 2
+                    echo 0 >a.end; recorded failed; put e/A 3; await is a 3
+                    """)
+            }
+        }
+
+        @Test("without a quorum, a revoked token does not fall back, but a node without data refuses none")
+        func fallbackWithoutQuorum() throws {
+            try withProgramShell(nodes: 3) { shell, cluster in
+                let exec = "rast exec e/ --fallback kept --timeout 2s --endpoints \(cluster[1].url)"
+                try shell.run(
+                    """
+                    put e/A 7; rast token create root --admin --to root; export RAST_TOKEN_FILE=root
+                    rast token create old --grant e/:r --to old; \(exec) --timeout 30s -- true
+                    rast token remove old; rast get e/A --endpoints \(cluster[1].url)
+                    await eval '! \(exec) --consistency local --token-file old -- true'
+                    """)
+                cluster.kill([2, 3])
+                try shell.run("await eval '\(exec) --token-file root -- true 2>&1 | grep \"no leader\"'")
+                try shell.run(
+                    "\(exec) --token-file root -- printenv A", 0, "starts with the fallback", "\n7\n")
+                try shell.run("\(exec) --token-file old -- true", 1, "does not know the token")
+                cluster.kill(1)
+                try cluster.moveDataAway(1)
+                try cluster.start(1)
+                try shell.run(
+                    "\(exec) --token-file root --consistency local -- printenv A", 0,
+                    "starts with the fallback", "\n7\n")
+            }
+        }
+
+        @Test("a rejected certificate does not fall back, even if another node hangs")
+        func fallbackWithRejection() throws {
+            try withProgramShell { shell, cluster in
+                let port = try Ports.free(1)[0]
+                try shell.run("put e/A 1; rast exec e/ --fallback kept -- true")
+                try shell.start("rast dev --secure --data other --port \(port)", until: "RAST_TOKEN")
+                cluster.signal(1, SIGSTOP)
+                let exec = "rast exec e/ --fallback kept --timeout 2s --endpoints \(cluster[1].url)"
+                try shell.run("\(exec) -- true", 0, "starts with the fallback")
+                try shell.run("\(exec),https://127.0.0.1:\(port) -- true", 3, "--cacert")
+            }
+        }
+
         @Test("a command starts from its fallback in an outage, and then follows the cluster")
         func fallback() throws {
             try withProgramShell { shell, cluster in
                 let exec = "rast exec e/ --fallback kept --timeout 500ms"
                 try shell.run("put e/A 1; rast exec e/ --fallback kept -- true; put e/A 2; \(Self.server)")
                 #expect(try shell.run("stat -c %a kept") == "600\n")
+                try shell.run(
+                    #"""
+                    jq . kept >formatted; rast exec e/ --fallback formatted -- true; grep Mg== formatted
+                    echo '{"revision":1}' >own; rast exec e/ --fallback own -- true
+                    grep -x '{"revision":1}' own
+                    """#, 0, "has other content")
                 let refusing = try CannedServer([(401, #"{"code":"unauthorized"}"#)])
                 defer { refusing.end() }
                 try shell.run("\(exec) --endpoints \(refusing.url) -- touch ran", 1, "token")

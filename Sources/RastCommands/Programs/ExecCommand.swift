@@ -61,6 +61,8 @@ struct ExecCommand: ParsableCommand {
     var oneAtATime = false
     @Option(help: .time("How long an instance must stay up before the next one's turn. (default: 5s)"))
     var minUptime: String?
+    @Flag(help: "Count an exit with status 0 as a failure, also long after a rollout.")
+    var exitIsFailure = false
     @Option(help: .value("name", "The lock for the turns. (default: restart/PREFIX)"))
     var lock: String?
     @Option(help: .file("Keep the last values there, and start from them in an outage."), completion: .file())
@@ -80,11 +82,12 @@ struct ExecCommand: ParsableCommand {
         (builder.isUpper, builder.trimsNewlines) = (upper, trimNewline)
         let settle = try timeOption("--settle", settle ?? "1s")
         var client = try options.client(read)
-        let file = fallback.map { FallbackFile(path: $0, prefixes: prefixes) }
+        let file = fallback.map { FallbackFile(path: $0, prefixes: prefixes, client: client) }
         var turns: RestartTurns?
         if oneAtATime {
             let uptime = try timeOption("--min-uptime", minUptime ?? "5s")
             turns = try RestartTurns(try options.client(), lock: lock, prefixes: prefixes, minUptime: uptime)
+            turns?.isExitFailure = exitIsFailure
         }
         try CommandRunner.run(job, as: "exec-runner") { runner in
             var readers = prefixes.map { KeyReader(prefix: $0) }
@@ -134,6 +137,7 @@ struct ExecCommand: ParsableCommand {
             ("--allow-empty", allowEmpty, "--restart", restart),
             ("--one-at-a-time", oneAtATime, "--restart", restart),
             ("--min-uptime", minUptime != nil, "--one-at-a-time", oneAtATime),
+            ("--exit-is-failure", exitIsFailure, "--one-at-a-time", oneAtATime),
             ("--lock", lock != nil, "--one-at-a-time", oneAtATime),
         ]
         for (option, isGiven, other, hasOther) in needs where isGiven && !hasOther {

@@ -6,6 +6,10 @@ internal import RastProgram
 struct FallbackFile {
     let path: String
     let prefixes: [[UInt8]]
+    let client: ClusterClient
+
+    /// A hanging node delays the fallback by this much more.
+    private static let probeNanosecondsMax: UInt64 = 2_000_000_000
 
     /// A failure is only reported, because the command can run without the file.
     func save(_ keys: KeyState) {
@@ -24,7 +28,7 @@ struct FallbackFile {
         }
         do throws(StartFailure) {
             // Never replace a file of the user after a typing error.
-            if let old = try? fileContents(path), !old.isEmpty, !old.starts(with: "{\"revision\":".utf8) {
+            if let old = try? fileContents(path), !old.isEmpty, !Self.isFallback(old) {
                 throw StartFailure("\(path) has other content, which stays.")
             }
             // Its mode is 0600, also if an earlier file had another one.
@@ -41,12 +45,19 @@ struct FallbackFile {
         }
     }
 
+    /// The file may be cut off, or formatted for a look at it.
+    private static func isFallback(_ text: [UInt8]) -> Bool {
+        let start = text.prefix(200).filter { $0 > 0x20 && $0 < 0x80 && !(0x30...0x39).contains($0) }
+        return start.starts(with: #"{"revision":,"prefixes":[{"prefix":"#.utf8)
+    }
+
     /// The saved keys, if `error` is an outage. A refusal of the token or of a certificate is none.
     func keys(after error: any Error) throws -> KeyState {
         switch error as? ClientError {
         case nil, .rejected, .mixedClusters: throw error
         case .unreachable, .timedOut, .noLeader, .refused, .outcomeUnknown, .interrupted: break
         }
+        try checkAccess()
         do throws(StartFailure) {
             let keys = try read()
             printError("\(error)")
@@ -58,6 +69,45 @@ struct FallbackFile {
             printError("there is no fallback: \(problem)")
         }
         throw error
+    }
+
+    /// Asks each node by itself, because the error of an outage hides the refusals of single nodes.
+    private func checkAccess() throws {
+        let time = min(client.timeoutNanoseconds, Self.probeNanosecondsMax)
+        let reads = prefixes.map { prefix in
+            var request = ClientRequest.keys(prefix: prefix)
+            request.add("limit", "1")
+            request.add("consistency", "local")
+            return request
+        }
+        var nodes = client.endpoints
+        for request in [ClientRequest(.get, path: "/status")] + reads {
+            let results = ClusterClient.send(request, toEach: nodes, timeoutNanoseconds: time)
+            for result in results { try Self.checkAccess(by: result, isStatus: request.query.isEmpty) }
+            nodes = results.compactMap { try? $0.get().endpoint }
+        }
+    }
+
+    private static func checkAccess(by result: Result<ClientResponse, NodeFailure>, isStatus: Bool) throws {
+        switch result {
+        case .failure(let failure): if failure.cause == .rejected { throw ClientError.rejected(failure) }
+        case .success(let response):
+            if response.isDenied || response.problem?.code == "tls_required" {
+                throw refusal(response, response.errorText)
+            }
+            // `/status` needs the leader only to look up a token that the node does not know.
+            guard isStatus, response.problem?.code == "no_leader",
+                response.endpoint.credentials.hasToken || response.endpoint.credentials.hasCertificate
+            else { return }
+            throw refusal(
+                response,
+                "The node does not know the token, and has no leader to ask. The token may be revoked, so "
+                    + "the fallback is not used.")
+        }
+    }
+
+    private static func refusal(_ response: ClientResponse, _ text: String) -> CommandError {
+        CommandError(description: "\(response.endpoint): \(text)", exitStatus: 1)
     }
 
     private func read() throws(StartFailure) -> KeyState {

@@ -16,11 +16,13 @@ struct RegisterCommand: ParsableCommand {
             key that has expired or was deleted is stored again. A value that another client writes later \
             is left alone. Signals are passed on to the command.
 
+            With --wait-for, the key is stored only once the command's port accepts a connection. \
             With --drain, clients get time to see that the key is gone before the command gets SIGTERM, \
             SIGINT or SIGQUIT. A second such signal is passed on at once.
 
             EXAMPLES:
               rast register services/web/$HOSTNAME http://$HOSTNAME:8080 -- ./server
+              rast register services/web/a 10.0.0.1:8080 --wait-for 8080 -- ./server
               rast list services/web/                 the running instances
 
             EXIT STATUS: that of the command (128 plus the signal number if a signal ended it), 1 the node \
@@ -34,6 +36,8 @@ struct RegisterCommand: ParsableCommand {
     @OptionGroup var program: CommandArguments
     @Option(help: .time("How long the key survives a machine that disappeared, 2s to 1h."))
     var ttl = "10s"
+    @Option(help: .value("[host:]port", "Store the key only once this TCP port is open."))
+    var waitFor: String?
     @Option(help: .time("At a stop, delete the key first, and pass the signal on this much later."))
     var drain: String?
     @OptionGroup(title: "Cluster") var options: ClientOptions
@@ -43,20 +47,25 @@ struct RegisterCommand: ParsableCommand {
         let key = try keyBytes(key, isWritten: true)
         let (value, term) = (try argumentBytes(value, "VALUE"), try LeaseTerm(ttl))
         let drain = try drain.map { try timeOption("--drain", $0) }
+        let port = try waitFor.map { try ServicePort($0) }
         let client = try options.client()
         // A cluster that does not answer delays the signal by the time of one request.
         job.stopDelayMax = drain.map { $0 + client.timeoutNanoseconds }
         try CommandRunner.run(job, as: DrainTitle.title(drain: drain)) { runner in
             let registration = Locked(KeyRegistration(client, key: key, value: value, term))
             defer { registration.withLock { $0.end() } }
-            try registration.withLock { state in Result { try state.begin() } }.get()
+            try registration.withLock { state in Result { try state.begin(isReady: port == nil) } }.get()
+            try runner.start()
             try Thread(named: "registration") {
+                if let port {
+                    Self.wait(for: port, before: key)
+                    registration.withLock { $0.refresh() }
+                }
                 while true {
                     usleep(UInt32(term.waitingInterval / 1_000))
                     registration.withLock { $0.refresh() }
                 }
             }.detach()
-            try runner.start()
             while runner.commandEnd == nil, drain == nil || !runner.isStopping { runner.wait() }
             registration.withLock { $0.end() }
             if let drain, runner.commandEnd == nil {
@@ -65,6 +74,21 @@ struct RegisterCommand: ParsableCommand {
             }
             return runner.waitForEnd()
         }
+    }
+
+    private static let probeMicroseconds: UInt32 = 100_000
+    private static let patienceNanoseconds: UInt64 = 10_000_000_000
+
+    private static func wait(for port: ServicePort, before key: [UInt8]) {
+        let overdueAt = bootNanoseconds() + patienceNanoseconds
+        var delay = OutageReport()
+        while !port.isOpen() {
+            if bootNanoseconds() >= overdueAt {
+                delay.failed("\(quoted(key)) is not registered yet, because \(port) accepts no connection.")
+            }
+            usleep(probeMicroseconds)
+        }
+        delay.succeeded("\(port) accepts connections now.")
     }
 }
 
@@ -75,6 +99,7 @@ private struct KeyRegistration {
     private let value: [UInt8]
     private let term: LeaseTerm
     private var lease: String?
+    private var wasStored = false
     private var hasEnded = false
     private var outage = OutageReport()
     private var members = MemberRefresh()
@@ -86,13 +111,21 @@ private struct KeyRegistration {
         self.term = term
     }
 
-    /// Stores the key for the first time.
-    mutating func begin() throws {
+    /// Checks the grants. Unless the service `isReady`, the key is left to ``refresh()``.
+    mutating func begin(isReady: Bool) throws {
         // A token that may only write would never see whether the key still exists.
         let found = try client.send(.read(keyPath(key)))
         if found.isDenied { throw Self.refusal(found) }
-        try register(replacing: true)
+        if isReady { try register(replacing: true) } else { try checkWriteGrant() }
         members.runIfDue(&client, beside: term)
+    }
+
+    /// No key has the revision 1, so this deletes nothing.
+    private mutating func checkWriteGrant() throws {
+        var request = ClientRequest.write(.delete, keyPath(key))
+        WriteCondition.revision(1).apply(to: &request)
+        let response = try client.send(request)
+        if response.isDenied { throw Self.refusal(response) }
     }
 
     /// Stores the key with a new lease. Unless `replacing`, it must not exist.
@@ -105,13 +138,16 @@ private struct KeyRegistration {
         if !replacing { WriteCondition.absent.apply(to: &request) }
         let response = try client.send(request)
         guard response.isSuccess else { throw Self.refusal(response) }
+        wasStored = true
     }
 
-    /// Extends the lease, or stores the key again.
+    /// Extends the lease, or stores the key.
     mutating func refresh() {
         if hasEnded { return }
         do {
-            if try !keepAlive() {
+            if !wasStored {
+                try register(replacing: true)
+            } else if try !keepAlive() {
                 // A lease without the key is not reused: in a new cluster, its id may be another client's.
                 lease = nil
                 let found = try client.send(.read(keyPath(key)))
@@ -124,7 +160,8 @@ private struct KeyRegistration {
             outage.succeeded("the key \(quoted(key)) is registered again.")
             members.runIfDue(&client, beside: term)
         } catch {
-            outage.failed("the key \(quoted(key)) cannot be renewed, and rast keeps trying: \(error)")
+            let verb = wasStored ? "renewed" : "stored"
+            outage.failed("the key \(quoted(key)) cannot be \(verb), and rast keeps trying: \(error)")
         }
     }
 

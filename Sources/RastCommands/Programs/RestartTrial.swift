@@ -10,10 +10,14 @@ struct RestartTrial {
     var hasFailed = false
     /// How long it had run by then.
     var uptimeMilliseconds: UInt64 = 0
+    /// Whether a command had failed with these keys before. Then they count as bad for good.
+    var isRepeated = false
+    /// Whether a command has stayed up with these keys since, so that the failure had another cause.
+    var isRecovered = false
     /// For each prefix, a text that identifies the state of its keys and reveals no value.
     private let states: [String: String]
-    /// The revision of the key that this was read from.
-    private(set) var revision: UInt64?
+    /// The revision of the key that stores it.
+    var revision: UInt64?
 
     static var thisInstance: String { "process \(getpid()) on \(LockKey.host)" }
 
@@ -36,6 +40,8 @@ struct RestartTrial {
         self.instance = printable(instance, charactersMax: 300)
         hasFailed = document["failed"]?.boolean == true
         uptimeMilliseconds = document["uptimeMs"]?.number ?? 0
+        isRepeated = document["repeated"]?.boolean == true
+        isRecovered = document["recovered"]?.boolean == true
         let pairs = entries.map { ($0["prefix"]?.string ?? "", $0["state"]?.string ?? "") }
         states = Dictionary(pairs) { first, _ in first }
         revision = response.keyRevision
@@ -48,9 +54,13 @@ struct RestartTrial {
         let list: [UInt8] = Array("[".utf8) + Array(entries.joined(separator: ",".utf8)) + Array("]".utf8)
         return jsonObject([
             "instance": jsonString(instance), "failed": Array("\(hasFailed)".utf8), "prefixes": list,
-            "uptimeMs": Array("\(uptimeMilliseconds)".utf8),
+            "uptimeMs": Array("\(uptimeMilliseconds)".utf8), "repeated": Array("\(isRepeated)".utf8),
+            "recovered": Array("\(isRecovered)".utf8),
         ])
     }
+
+    /// Whether it is a failure that holds a rollout up.
+    var stopsRollout: Bool { hasFailed && !isRecovered }
 
     func sharesPrefix(with other: RestartTrial) -> Bool { states.keys.contains { other.states[$0] != nil } }
 

@@ -14,6 +14,10 @@ final class RestartTurns {
     /// Whether the command has got its values in a turn, or while others were trying theirs. Otherwise a
     /// failure has another cause, and `rast` exits.
     private(set) var isRollingOut = false
+    /// Whether an exit with status 0 is a failure also while no rollout is under way.
+    var isExitFailure = false
+    /// A failure from before the last start of the command. Staying up with the same keys refutes it.
+    private var earlierFailure: RestartTrial?
     /// How long the last bad values took to fail. A trial must last that much longer.
     private var failureDelay: UInt64 = 0
     /// Set while the command is down.
@@ -51,16 +55,18 @@ final class RestartTurns {
     /// first change.
     func begin(mayLackLeader: Bool) throws {
         do {
-            try noteRollout()
+            earlierFailure = try noteRollout()
         } catch is ClientError where mayLackLeader {
             return
         }
     }
 
-    private func noteRollout() throws {
+    /// Returns the last failure.
+    private func noteRollout() throws -> RestartTrial? {
         let failed = try records.read(.failed)
-        isRollingOut = try failed?.hasFailed == true || records.read(.trial) != nil
+        isRollingOut = try failed?.stopsRollout == true || records.read(.trial) != nil
         if let failed { noteDelay(of: failed) }
+        return failed
     }
 
     private func noteDelay(of failed: RestartTrial) {
@@ -74,21 +80,72 @@ final class RestartTurns {
         if isRollingOut { try prove(service) }
         while true {
             guard let end = runner.commandEnd else {
+                let recoveryAt = advanceRecovery(service)
                 if service.takeChange() == nil {
-                    runner.wait(until: service.follower.settlesAt)
+                    runner.wait(until: [service.follower.settlesAt, recoveryAt].compactMap { $0 }.min())
                 } else {
                     try restart(service)
                 }
                 continue
             }
-            if runner.isStopping || end == .exited(0) { return }
-            if !isRollingOut { try? noteRollout() }
-            guard isRollingOut else {
-                try? records.write(.failed, RestartTrial(service.appliedKeys, prefixes: prefixes))
-                return
+            if runner.isStopping { return }
+            if end == .exited(0), !isExitFailure, !isBeingRolledOut(service) {
+                guard isRollingOut else { return }
+                // The next instance may be just before its turn.
+                recordExit(of: service)
+                return printError(
+                    "\(runner.name) has ended with status 0, so rast exits. With --exit-is-failure, it would "
+                        + "wait for other values.")
             }
+            if !isRollingOut { _ = try? noteRollout() }
+            guard isRollingOut else { return recordExit(of: service) }
             try prove(service)
         }
+    }
+
+    /// Outdated keys need no record, which would replace that of the current ones.
+    private func recordExit(of service: RestartedCommand) {
+        guard service.takeChange() == nil, service.follower.settlesAt == nil else { return }
+        _ = try? records.addFailure(endedTrial(of: service))
+    }
+
+    /// Whether another instance is trying the command's keys, or has failed with them.
+    private func isBeingRolledOut(_ service: RestartedCommand) -> Bool {
+        guard isRollingOut else { return false }
+        let own = RestartTrial(service.appliedKeys, prefixes: prefixes)
+        if (try? records.read(.trial))?.hasKeys(of: own) == true { return true }
+        return (try? records.read(.failed)).map { $0.stopsRollout && $0.hasKeys(of: own) } == true
+    }
+
+    /// The record of a command that has just ended.
+    private func endedTrial(of service: RestartedCommand) -> RestartTrial {
+        var trial = RestartTrial(service.appliedKeys, prefixes: prefixes)
+        let uptime = bootNanoseconds() - service.startedAt
+        // --min-uptime is enough to notice an earlier failure.
+        trial.uptimeMilliseconds = uptime < minUptime ? 0 : uptime / 1_000_000
+        return trial
+    }
+
+    /// Lets the rollout go on after a single failure, once the command has run twice as long with the same
+    /// keys. Returns when to call it again.
+    private func advanceRecovery(_ service: RestartedCommand) -> UInt64? {
+        guard var failed = earlierFailure, let revision = failed.revision, !failed.isRepeated,
+            !failed.isRecovered, failed.hasKeys(of: RestartTrial(service.appliedKeys, prefixes: prefixes))
+        else { return nil }
+        let uptime = min(failed.uptimeMilliseconds, UInt64(UInt32.max)) * 1_000_000
+        let recoveryAt = service.startedAt + 2 * max(uptime, minUptime)
+        if bootNanoseconds() < recoveryAt { return recoveryAt }
+        failed.isRecovered = true
+        do {
+            // An instance that was ended after its failure has left its trial.
+            try records.remove(.trial) { $0.instance == failed.instance && $0.hasKeys(of: failed) }
+            try records.write(.failed, failed, if: .revision(revision))
+        } catch {
+            findEndpoints(by: service.follower)
+            return bootNanoseconds() + Self.retryNanoseconds
+        }
+        earlierFailure = nil
+        return nil
     }
 
     private func newHolder() -> LockHolder {
@@ -140,9 +197,12 @@ final class RestartTurns {
         let own = RestartTrial(keys, prefixes: prefixes)
         let failed = try records.read(.failed)
         if let failed { noteDelay(of: failed) }
-        var obstacle = failed?.hasKeys(of: own) == true ? failed : nil
+        // Instances may differ in further prefixes. A restart for those spreads none of the shared keys.
+        let applied = RestartTrial(service.appliedKeys, prefixes: prefixes)
+        func isSpread(_ other: RestartTrial) -> Bool { other.hasKeys(of: own) && !other.hasKeys(of: applied) }
+        var obstacle = failed.flatMap { !$0.isRecovered && isSpread($0) ? $0 : nil }
         // A trial whose instance has lost the lock has not succeeded.
-        if obstacle == nil, let other = try records.read(.trial), other.hasKeys(of: own),
+        if obstacle == nil, let other = try records.read(.trial), isSpread(other),
             other.hasFailed || hasLock || other.revision == refused?.revision
         {
             obstacle = other
@@ -150,8 +210,8 @@ final class RestartTurns {
         guard let obstacle else { return own }
         if refused?.hasKeys(of: own) != true {
             printError(
-                "\(service.runner.name) keeps its old values until the keys change again: "
-                    + "\(obstacle.instance) has not stayed up with the new ones.")
+                "\(service.runner.name) keeps its old values: \(obstacle.instance) has not stayed up with "
+                    + "the new ones.")
         }
         refused = obstacle
         throw TurnCancelled()
@@ -209,12 +269,13 @@ final class RestartTurns {
         let next = keys.map { RestartTrial($0, prefixes: prefixes) }
         let hasOtherKeys = next?.hasKeys(of: failed) == false
         if !isRecorded, !hasOtherKeys {
-            failure?.isRecorded = (try? records.write(.failed, failed)) != nil
-            if failure?.isRecorded != true { findEndpoints(by: service.follower) }
+            earlierFailure = try? records.addFailure(failed)
+            failure?.isRecorded = earlierFailure != nil
+            if earlierFailure == nil { findEndpoints(by: service.follower) }
         }
         guard runner.end != nil, hasOtherKeys || bootNanoseconds() >= service.startedAt + Self.restartPause
         else { return true }
-        if let next, hasOtherKeys, hasLock { try? records.write(.trial, next) }
+        if let next, hasOtherKeys, hasLock { _ = try? records.write(.trial, next) }
         start(service)
         return true
     }
@@ -227,15 +288,13 @@ final class RestartTurns {
     }
 
     private func noteFailure(_ service: RestartedCommand, _ sentence: String) {
-        var trial = RestartTrial(service.appliedKeys, prefixes: prefixes)
-        let uptime = bootNanoseconds() - service.startedAt
-        // --min-uptime is enough to notice an earlier failure.
-        (trial.hasFailed, trial.uptimeMilliseconds) = (true, uptime < minUptime ? 0 : uptime / 1_000_000)
+        var trial = endedTrial(of: service)
+        trial.hasFailed = true
         noteDelay(of: trial)
         failure = (trial, false)
         printError(
             "\(sentence) It starts again when the keys change, or a minute after that start. No other "
-                + "instance restarts with these values.")
+                + "instance restarts with these values meanwhile.")
     }
 
     /// A lost lock does not end the command: the records still hold the others back.

@@ -18,10 +18,30 @@ struct RolloutRecords {
         RestartTrial(try send(.read(path(of: name)), orStatus: 404))
     }
 
-    mutating func write(_ name: RecordName, _ trial: RestartTrial) throws {
+    /// Returns the record as it is stored; nil if the condition does not hold.
+    @discardableResult
+    mutating func write(
+        _ name: RecordName, _ trial: RestartTrial, if condition: WriteCondition? = nil
+    ) throws -> RestartTrial? {
         var request = ClientRequest.write(.put, path(of: name))
         request.attach(json: trial.json)
-        _ = try send(request)
+        condition?.apply(to: &request)
+        let response = try send(request, orStatus: 412)
+        var stored = trial
+        stored.revision = JSONValue(response.body)?["revision"]?.number
+        return response.isSuccess ? stored : nil
+    }
+
+    /// Writes the record of a failure, and returns it. Of two concurrent failures, one counts as repeated.
+    @discardableResult
+    mutating func addFailure(_ trial: RestartTrial) throws -> RestartTrial {
+        while true {
+            let last = try send(.read(path(of: .failed)), orStatus: 404)
+            var next = trial
+            next.isRepeated = RestartTrial(last)?.hasKeys(of: trial) == true
+            let condition = last.isSuccess ? last.keyRevision.map(WriteCondition.revision) : .absent
+            if let stored = try write(.failed, next, if: condition) { return stored }
+        }
     }
 
     mutating func remove(_ name: RecordName, if isOver: (RestartTrial) -> Bool) throws {

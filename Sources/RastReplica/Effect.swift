@@ -183,8 +183,6 @@ public enum OperatorEvent: Hashable, Sendable {
     case handsOver(Handover)
     /// On the leader: whether the disks of a majority are full, while this node's is not.
     case majorityDiskFull(Bool)
-    /// The store has reached the next warning level of its memory limit.
-    case storeNearsLimit(bytes: Int, bytesMax: Int)
     /// On the leader: the store is full, and writes are refused from now on. `storeBelowLimit` ends this.
     case storeFull(bytes: Int, bytesMax: Int)
     case storeBelowLimit

@@ -2,30 +2,13 @@
 internal import RaftCore
 public import RastKeyValue
 
-/// Warnings to the operator about the store's size.
+/// Whether the store refuses writes, and when the log says so.
 struct StoreWarnings: Sendable {
-    /// Percentages of the limit at which the operator is warned, once each.
-    private static let warningPercents = [80, 90, 100, 125, 150, 200, 300, 500]
-    /// Below this percentage, the warnings start again.
-    private static let resetPercent = 70
-
-    private var next = 0
     /// The size of the largest refused write; nil once the store has enough memory for it.
     private var refused: Int?
 
     /// Whether writes that add to the store were refused recently.
     var isRefusing: Bool { refused != nil }
-
-    /// Whether the store has reached another warning level.
-    mutating func reachesNextStep(_ bytes: Int, of bytesMax: Int) -> Bool {
-        let onePercent = max(1, bytesMax / 100)
-        if next > 0, bytes < onePercent * Self.resetPercent { next = 0 }
-        let before = next
-        while next < Self.warningPercents.count, bytes / onePercent >= Self.warningPercents[next] {
-            next += 1
-        }
-        return next > before
-    }
 
     /// Records a refused write that would have added `added` bytes to `taken`. Returns whether to log
     /// it: only the first one, and not a write that is too large for an almost empty store.

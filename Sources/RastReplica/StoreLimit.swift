@@ -64,13 +64,9 @@ struct StoreLimit: Sendable {
         if base != applied || projection?.term != term { projection = nil }
     }
 
-    /// Warns the operator when the store approaches this node's limit. Followers warn too: they must apply
-    /// entries for which the leader had enough memory.
+    /// Reports when a full store takes writes again.
     mutating func warn(about store: borrowing Store, plus proposed: Int, _ out: inout [Effect]) {
         let bytes = countedBytes(of: store)
-        if warnings.reachesNextStep(bytes, of: bytesMax) {
-            out.append(.report(.storeNearsLimit(bytes: bytes, bytesMax: bytesMax)))
-        }
         if warnings.isOver(bytes + proposed, of: bytesMax) { out.append(.report(.storeBelowLimit)) }
     }
 

@@ -184,7 +184,6 @@ extension OperatorEvent {
         case .refusedPeer(let peer, let why): "refused \(peer.map { "\($0)" } ?? "a peer"): \(why)"
         case .handsOver(let handover): "hands over to \(handover.successor): \(handover.reason)"
         case .majorityDiskFull(let lack): "has \(lack ? "" : "no ")followers with full disks"
-        case .storeNearsLimit(let bytes, _): "has a store of \(bytes)"
         case .storeFull: "has a full store"
         case .storeBelowLimit: "has capacity in its store again"
         case .corruptedEntry(let index): "has read a corrupted entry \(index)"

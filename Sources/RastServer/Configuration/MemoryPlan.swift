@@ -123,7 +123,8 @@ extension NodeConfiguration {
         }
         let plan = MemoryPlan(memory: limit.bytes, for: self)
         if plan.connectionBytes < connectionBytesMax {
-            log.warning(
+            log.log(
+                level: connectionBytesMax == Defaults.connectionBytesMax ? .info : .warning,
                 """
                 memory is short here (\(limit)): connections may take \(plan.connectionBytes) bytes \
                 together, not the \(connectionBytesMax) of --max-connection-memory
@@ -132,7 +133,7 @@ extension NodeConfiguration {
         }
         fitConnections(to: plan, limit, log)
         if plan.history != store {
-            log.warning(
+            log.info(
                 """
                 memory is short here (\(limit)): the history keeps \(plan.history.historyEvents) events and \
                 \(plan.history.historyBytes) bytes, less than the defaults

@@ -18,8 +18,7 @@ extension OperatorEvent {
             .notice
         case .handsOver(let handover): handover.reason == .priority ? .notice : .warning
         case .refusedPeer, .members(.removed), .divergedPeer,
-            .readmitsRolledBack,
-            .storeNearsLimit:
+            .readmitsRolledBack:
             .warning
         case .majorityDiskFull(true), .otherCluster, .conflictingClusters, .setsDataAside,
             .corruptedEntry,
@@ -50,7 +49,7 @@ extension OperatorEvent {
         case .handsOver(let handover):
             "transferring leadership to node \(handover.successor): \(handover.reason.explanation)"
         case .majorityDiskFull(let lack): Self.message(othersLackSpace: lack)
-        case .storeNearsLimit, .storeFull, .storeBelowLimit: storeMessage
+        case .storeFull, .storeBelowLimit: storeMessage
         case .transferred(true): "leadership is transferred"
         case .transferred(false): "leadership could not be transferred"
         case .recovered: "this node's log is healthy again"
@@ -99,13 +98,6 @@ extension OperatorEvent {
     /// The store's size in memory.
     private var storeMessage: String {
         switch self {
-        case .storeNearsLimit(let bytes, let bytesMax):
-            """
-            the store takes \(bytes) bytes of memory, \(bytes / max(1, bytesMax / 100)) % of the \(bytesMax) \
-            that it may take on this node (--max-store-bytes). Beyond 100 % a leader refuses writes that add \
-            to it, and a follower may run out of memory: delete keys, or give this node more memory. \
-            `rast usage` shows the largest folders
-            """
         case .storeFull(let bytes, let bytesMax):
             """
             the store is full: it takes \(bytes) bytes of memory, and has a limit of \(bytesMax). Writes \

@@ -44,8 +44,10 @@ extension PeerDialer {
         case .known: log.notice("the name \(name) of \(id.logName) is known again")
         case .unknown:
             let last = locations[place].addresses.first.map { " at its last address, \($0)" } ?? ""
+            // The name of a new machine often appears a moment after its peers have started.
             log.log(
-                level: id.failureLevel, "the name \(name) of \(id.logName) is not known; trying again\(last)")
+                level: last.isEmpty ? min(.notice, id.failureLevel) : id.failureLevel,
+                "the name \(name) of \(id.logName) is not known; trying again\(last)")
         }
         if addresses.isEmpty { locations[place].failed("the name \(name) is not known") }
         for link in links(at: place) { if case .resolving = dials[link].phase { dial(link, &exchanges) } }

@@ -16,7 +16,10 @@ struct ClusterJoin {
     let credentials: CredentialWatcher
     let log: Logger
     let isCancelled: () -> Bool
+    let startedAt = monotonicNanoseconds()
 
+    /// Nodes that start together wait for each other, and join one at a time.
+    private static let usualWait: UInt64 = 30_000_000_000
     private static let pauseMicroseconds: UInt32 = 250_000
 
     /// Asks until the node is a member. Meanwhile, it answers probes.
@@ -60,7 +63,9 @@ struct ClusterJoin {
                 if error.isRejection {
                     throw StartFailure("Cannot join the cluster at \(url): \(error.reason)")
                 }
-                log.warning("waiting to join the cluster at \(url): \(error.reason)")
+                let isLate = monotonicNanoseconds() - startedAt > Self.usualWait
+                let text = "waiting to join the cluster at \(url): \(error.reason)"
+                log.log(isLate ? .warning : .notice, text, limitedAs: LimitedMessages("\(isLate) \(text)"))
             }
         }
         return nil

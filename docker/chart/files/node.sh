@@ -9,8 +9,14 @@ id=$((${HOSTNAME##*-} + 1))
 url() { echo "https://${HOSTNAME%-*}-$(($1 - 1)).$PEER_DOMAIN:8001"; }
 endpoints=$(url 1),$(url 2),$(url 3)
 
-# Changes nothing if this node is a voter already.
-add() { until rast members add $id --url "$(url $id)" --role voter --endpoints "$endpoints" >&2; do sleep 1; done; }
+# Changes nothing if this node is a voter already. While a new cluster starts, failures are normal.
+add() {
+    local output
+    until output=$(rast members add $id --url "$(url $id)" --role voter --endpoints "$endpoints" 2>&1); do
+        [ $SECONDS -lt 60 ] || echo "$output" >&2
+        sleep 1
+    done
+}
 
 start() {
     local members=(--join "$endpoints" --role voter)

@@ -44,6 +44,8 @@ public enum ReplicaTimes {
     public static let lastingTrouble = Interval.milliseconds(5_000)
     /// While a disk seems slow, an idle leader appends an empty entry this often, to measure it.
     static let syncProbe = Interval.milliseconds(2_000)
+    /// Slow syncs no longer count after this time without another one.
+    static let outdatedSync = Interval.milliseconds(30_000)
     /// A disk is reported if most of its syncs take this long.
     static let slowSync = Interval.milliseconds(100)
     /// A leader is reported as far only if its majority is at least this round trip away.

@@ -57,7 +57,7 @@ extension Failures {
                 let readiness = try #require(cluster.get(leader, "/readyz?verbose"))
                 #expect(readiness.status == 200 && readiness.text.contains("store ok, but it is full"))
                 #expect(cluster.logs(leader, LogMessage.storeFull))
-                #expect(cluster.logs(follower, LogMessage.storeNearlyFull))
+                #expect(cluster.logs(follower, LogMessage.storeFullOnMember))
                 let table = try ProgramRun(
                     TestCluster.program, ["status", "--endpoints", cluster[leader].url])
                 #expect(table.output.contains("store_full"), "\(table.output)")

@@ -27,7 +27,8 @@ private struct Family: Decodable {
         "rast_loop_seconds": "histogram",
         "rast_peer_round_trip_seconds": "histogram", "rast_member_healthy": "gauge",
         "rast_member_lag": "gauge", "rast_raft_term": "gauge", "rast_condition": "gauge",
-        "rast_raft_states_differ": "gauge", "rast_ready": "gauge",
+        "rast_raft_states_differ": "gauge", "rast_ready": "gauge", "rast_warning": "gauge",
+        "rast_idempotency_bytes": "gauge", "rast_idempotency_max_bytes": "gauge",
         "rast_cluster_info": "gauge", "rast_member_is_voter": "gauge",
         "rast_check_failed": "gauge", "rast_scrub_last_pass_timestamp_seconds": "gauge",
         "rast_scrub_bad_files_total": "counter", "rast_scrub_repaired_files_total": "counter",
@@ -98,7 +99,7 @@ private struct Family: Decodable {
             let isCounter = kind == "counter"
             let family = try #require(families[isCounter ? String(name.dropLast(6)) : name], "\(name)")
             #expect(family.kind == kind && !family.help.isEmpty, "\(name)")
-            #expect(!family.samples.isEmpty, "\(name)")
+            #expect(!family.samples.isEmpty || name == "rast_warning", "\(name)")
             #expect(answer.text.contains("# HELP \(name) "))
             #expect(answer.text.contains("# TYPE \(name) \(kind)\n"))
         }

@@ -44,7 +44,7 @@ struct DocumentationTests {
         #expect(Set(others).subtracting(listed).sorted() == [])
     }
 
-    @Test("log-messages.md quotes existing log messages")
+    @Test("troubleshooting.md quotes existing log messages")
     func logMessages() throws {
         let files = try PackageFiles.shared.get().sources.filter {
             ["RastServer", "RastStorage", "RastService", "RastFrontend", "RastReplica", "RastWire"].contains(
@@ -53,8 +53,9 @@ struct DocumentationTests {
         let strings = files.flatMap(\.tokens).filter { $0.kind == .string }.map(\.text)
         // A backslash at the end of a line joins it with the next one.
         let texts = strings.joined(separator: "\n").replacing(/\\\n\s*/, with: "")
-        let page = try #require(pages.first { $0.path == "docs/operations/log-messages.md" })
-        let cells = page.lines.filter { $0.hasPrefix("| ") }.map { $0.split(separator: "|")[0] }
+        let page = try #require(pages.first { $0.path == "docs/operations/troubleshooting.md" })
+        let lines = page.lines.drop { $0 != "## Log messages" }
+        let cells = lines.filter { $0.hasPrefix("| ") }.map { $0.split(separator: "|")[0] }
         let quoted = cells.flatMap { cell in
             cell.components(separatedBy: "`").enumerated().filter { $0.offset % 2 == 1 }.map(\.element)
         }

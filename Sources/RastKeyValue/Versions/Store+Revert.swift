@@ -202,14 +202,16 @@ extension Store {
         return finish(.forget, .deleted(count: count, revision: revision))
     }
 
-    private func firstRevision(after point: PastPoint) -> Revision {
+    private mutating func firstRevision(after point: PastPoint) -> Revision {
         if case .revision(let last) = point { return min(last, revision).next }
         // Times can go back, so a binary search could miss it.
-        var first = revision.next
+        var (first, visits) = (revision.next, 0)
         history.forEach(after: .end(of: Revision(0))) { event in
+            visits += 1
             if !point.includes(event.record.moment) { first = event.revision }
             return first != event.revision
         }
+        effort += visits / 8
         return first
     }
 }

@@ -22,8 +22,12 @@ extension Replica {
                 "Check its log, disk and network.")
         }
         let mayChange = knownLeader != nil && !cannotCallLeader
-        let absent = members.all.filter { !gauges.refusedPeers.contains($0) }
-            .compactMap { survey.trouble(of: $0, in: members, mayChange: mayChange) }
+        let absent = members.all.compactMap { id in
+            let trouble = survey.trouble(of: id, in: members, mayChange: mayChange)
+            // Only a running member can refuse a handshake.
+            guard trouble?.code == .memberDown, gauges.refusedPeers.contains(id) else { return trouble }
+            return .linkDown(from: settings.node, to: id, at: contacts[id]?.peerURL)
+        }
         return absent + survey.troubles(of: members) + survey.protectionWarnings(about: members) + stuck
             + vitalSurvey.troubles + past.warnings
     }

@@ -38,11 +38,10 @@ public struct NodeGauges: Sendable {
     public var refusedPeers: [NodeID] = []
     /// When a write was last refused for its idempotency key.
     public var replyRefusedAt: Instant?
-    private(set) var syncs = RecentTimes()
+    fileprivate(set) var syncs = RecentTimes()
+    fileprivate var syncedAt = Instant(nanoseconds: 0)
 
     private static let renewalSecondsMax: Int64 = 30 * 86_400
-
-    public mutating func noteSync(_ time: Interval) { syncs.add(time) }
 
     var seemsSlow: Bool {
         [syncs.last, syncs.median].contains { $0 ?? .milliseconds(0) >= ReplicaTimes.slowSync }
@@ -62,6 +61,11 @@ public struct NodeGauges: Sendable {
 }
 
 extension Replica {
+    public mutating func noteSync(_ time: Interval) {
+        gauges.syncs.add(time)
+        gauges.syncedAt = now
+    }
+
     /// The memory of the responses that are stored for idempotency keys, and how much they may take.
     public var replyMemory: (bytes: Int, bytesMax: Int) {
         (store.storedReplyBytes, storeLimit.replyPoolBytes(beside: store))
@@ -69,7 +73,11 @@ extension Replica {
 
     /// The time that a member's syncs take, if it is known.
     public func syncMicroseconds(of id: NodeID) -> UInt64? {
-        guard id != settings.node else { return gauges.syncs.median.map { $0.nanoseconds / 1_000 } }
+        guard id != settings.node else {
+            // Without a leader that measures it, a slow disk may have recovered unseen.
+            let isOutdated = gauges.seemsSlow && now - gauges.syncedAt > ReplicaTimes.outdatedSync
+            return isOutdated ? nil : gauges.syncs.median.map { $0.nanoseconds / 1_000 }
+        }
         guard survey.isAnswering(id), let time = contacts[id]?.vitals?.syncMicroseconds else { return nil }
         return time > 0 ? time : nil
     }

@@ -23,6 +23,9 @@ struct MemberVitals {
 struct VitalSurvey {
     /// Sorted by id.
     let members: [MemberVitals]
+    let membership: Membership
+    /// It includes this node, and members that report no measurements.
+    let answering: [NodeID]
     let node: NodeID
     let leader: NodeID?
     /// This node's time of day, in seconds since 1970.
@@ -45,8 +48,8 @@ struct VitalSurvey {
 
     private func slowDisk(_ member: MemberVitals) -> Trouble? {
         guard member.hasSlowDisk else { return nil }
-        let voters = members.filter(\.isVoter)
-        let isNeeded = member.isVoter && voters.count { !$0.hasSlowDisk } <= voters.count / 2
+        let isNeeded =
+            member.isVoter && !membership.isQuorum { answering.contains($0) && self[$0]?.hasSlowDisk != true }
         return Trouble(
             .slowDisk, member.id,
             "The disk of node \(member.id) is slow: "
@@ -131,7 +134,8 @@ struct VitalSurvey {
             .connectionsNearLimit, member.id,
             "Node \(member.id) has \(min(count, limit)) of \(limit) connections, and refuses clients "
                 + "beyond that.",
-            "Find the client that has most of them, or raise --max-connections.",
+            "Find the client that has most of them. Or give the node more memory, and raise "
+                + "--max-connections.",
             command: "rast usage --clients"
         ).onceLasting
     }
@@ -166,8 +170,10 @@ struct VitalSurvey {
     }
 
     private func handshake(_ member: MemberVitals) -> Trouble? {
-        guard !member.vitals.refused.isEmpty else { return nil }
-        let others = member.vitals.refused.map { "node \($0)" }.joined(separator: ", ")
+        // A peer without open connections is a link that is down.
+        let refused = member.vitals.refused.filter { !member.vitals.silent.contains($0) }
+        guard !refused.isEmpty else { return nil }
+        let others = refused.map { "node \($0)" }.joined(separator: ", ")
         return Trouble(
             .handshakeRefused, member.id,
             "New connections from node \(member.id) to \(others) are refused, because their certificates or "
@@ -180,7 +186,7 @@ struct VitalSurvey {
     private var links: [Trouble] {
         members.filter { $0.id != node }.flatMap { caller in
             caller.vitals.silent.compactMap { id -> Trouble? in
-                guard let callee = self[id], !caller.vitals.refused.contains(id) else { return nil }
+                guard let callee = self[id] else { return nil }
                 guard id == leader, caller.alarms.contains(.leaderUnreachable) else {
                     return Trouble.linkDown(from: caller.id, to: id, at: callee.url).onceLasting
                 }
@@ -195,15 +201,24 @@ struct VitalSurvey {
         let leads = members.compactMap(\.clockLead).sorted()
         guard leads.count > 1 else { return [] }
         let usual = leads[(leads.count - 1) / 2]
+        let limit = ReplicaTimes.clockSkew.milliseconds
+        let step =
+            "Synchronise the clocks by NTP. The times of writes, tokens and certificates depend on them."
+        guard leads.count(where: { ($0 - usual).magnitude < limit }) > leads.count / 2 else {
+            let spread = (leads[leads.count - 1] - leads[0] + 500) / 1_000
+            return [
+                Trouble(.clockSkew, nil, "The clocks of the members differ by \(spread) s.", step).onceLasting
+            ]
+        }
         return members.compactMap { member in
             guard let lead = member.clockLead.map({ $0 - usual }),
-                lead.magnitude >= ReplicaTimes.clockSkew.milliseconds
+                lead.magnitude >= limit
             else { return nil }
             return Trouble(
                 .clockSkew, member.id,
                 "The clock of node \(member.id) is \((lead.magnitude + 500) / 1_000) s "
                     + "\(lead > 0 ? "ahead of" : "behind") the others.",
-                "Synchronise the clocks by NTP. The times of writes, tokens and certificates depend on them."
+                step
             ).onceLasting
         }
     }
@@ -226,7 +241,9 @@ extension Replica {
                 leadership: ownLeadershipReport, isVoter: members.isVoter(settings.node),
                 url: settings.urls.peer, clockLead: 0, certificateName: ownDueCertificate?.name))
         return VitalSurvey(
-            members: patients.sorted { $0.id < $1.id }, node: settings.node, leader: knownLeader,
+            members: patients.sorted { $0.id < $1.id }, membership: members,
+            answering: members.all.filter { $0 == settings.node || survey.isAnswering($0) },
+            node: settings.node, leader: knownLeader,
             seconds: (wallClock ?? 0) / 1_000)
     }
 }

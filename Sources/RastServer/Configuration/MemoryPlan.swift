@@ -154,7 +154,7 @@ extension NodeConfiguration {
         log.info("the store may take \(storeBytesMax ?? 0) bytes of memory; the process has \(limit)")
     }
 
-    /// Lowers the default of `--max-connections`. Another value stays.
+    /// Lowers the default of `--max-connections`. A higher value than the memory allows stays.
     private mutating func fitConnections(to plan: MemoryPlan, _ limit: MemoryLimit, _ log: Logger) {
         handshakesMax = plan.handshakesMax
         let overhead = plan.connectionOverhead
@@ -162,10 +162,10 @@ extension NodeConfiguration {
         let withHTTP2 = overhead.bytesMax / (overhead.bytesEach + ConnectionOverhead.http2Bytes)
         guard withHTTP2 < connectionsMax else { return }
         let counts = "\(min(affordable, connectionsMax)) connections, or \(withHTTP2) with HTTP/2"
-        if connectionsMax == Defaults.connectionsMax {
+        if connectionsMax == Defaults.connectionsMax || connectionsMax <= affordable {
             (connectionsMax, connectionOverhead) = (min(affordable, connectionsMax), overhead)
             log.info("this node has memory for \(counts)")
-        } else if affordable < connectionsMax {
+        } else {
             log.warning(
                 """
                 --max-connections \(connectionsMax) is more than this node has memory for (\(limit)): beyond \

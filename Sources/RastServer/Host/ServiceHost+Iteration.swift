@@ -47,7 +47,7 @@ extension ServiceHost {
         for outcome in buffers.outcomes {
             if outcome.syncNanoseconds > 0 {
                 meters.diskSyncs.observe(nanoseconds: outcome.syncNanoseconds)
-                service.replica.gauges.noteSync(Interval(nanoseconds: outcome.syncNanoseconds))
+                service.replica.noteSync(Interval(nanoseconds: outcome.syncNanoseconds))
             }
             service.completed(outcome.id, failure: outcome.failure)
         }

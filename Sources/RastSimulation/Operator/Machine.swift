@@ -202,7 +202,7 @@ final class Machine {
             for operation in ended {
                 disk.perform(operation.action)
                 if operation.action.syncs {
-                    process.replica.gauges.noteSync(Interval(nanoseconds: syncs.time))
+                    process.replica.noteSync(Interval(nanoseconds: syncs.time))
                 }
                 process.service.completed(operation.id, failure: nil)
             }

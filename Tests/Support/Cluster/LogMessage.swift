@@ -1,6 +1,6 @@
 // The log messages that tests wait for.
 
-/// Parts of a node's log messages. `docs/operations/log-messages.md` explains the messages.
+/// Parts of a node's log messages. `docs/operations/troubleshooting.md` explains the messages.
 package enum LogMessage {
     // Members.
     package static let joinedCluster = "member of cluster"
@@ -36,5 +36,5 @@ package enum LogMessage {
     // The store.
     package static let storeFull = "the store is full"
     package static let storeHasSpace = "the store has memory again"
-    package static let storeNearlyFull = "% of the 4194304 that it may take on this node"
+    package static let storeFullOnMember = "The store is full on node"
 }

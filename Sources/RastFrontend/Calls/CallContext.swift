@@ -70,6 +70,7 @@ internal import RastWire
 
     var service: ServiceState { @inline(__always) get { calls.service } }
     var settings: FrontendSettings { @inline(__always) get { calls.settings } }
+    var connectionsMax: Int { calls.connectionsMax }
     var access: AccessControl { calls.access }
     var host: any FrontendHost { calls.host }
     var shares: MemoryBudget { calls.shares }

@@ -60,7 +60,7 @@ extension CallTable {
         let request = calls[id].request
         if request.action.traits.contains(.servedBeyondLimit) || request.route == .health { return }
         if calls[id].sender.isReserved {
-            let limit = "this node has \(settings.connectionsMax) connections (--max-connections)"
+            let limit = "this node has \(connectionsMax) connections (--max-connections)"
             let largest = largestClientText()
             logLimit(limit, refusing: id, cause: largest)
             throw .tooManyConnections

@@ -13,7 +13,7 @@ extension RestAPI {
 
     static func respondClientUsage(_ store: Store, _ call: borrowing CallContext) {
         let (leases, group, now) = (store.forNewCluster(), call.currentCounts(), call.now)
-        let (node, connectionsMax) = (call.settings.node.rawValue, call.settings.connectionsMax)
+        let (node, connectionsMax) = (call.settings.node.rawValue, call.connectionsMax)
         respond(at: store.revision, scans: store.leaseCount + group.clientCount, call) {
             $0.clientUsageBody(
                 group.clientUsage(at: now), node: node, connectionsMax: connectionsMax, leasesOf: leases)

@@ -168,6 +168,34 @@ extension CLI {
             }
         }
 
+        @Test("a stop in a trial holds the rollout up, until a new instance has stayed up")
+        func stoppedTrial() throws {
+            try withProgramShell { shell, _ in
+                try shell.run(
+                    #"""
+                    \#(Self.fleet)
+                    start a --min-uptime 60s; start b; await is a 1; await is b 1
+                    pause b STOP; put e/A 2; await is a 2; kill $(cat a.pid); wait $(cat a.pid) || true
+                    pause b CONT; await grep 'keeps its old' b.log; is b 1
+                    start a --min-uptime 3s; await is b 2
+                    """#)
+            }
+        }
+
+        @Test("a failure is recorded although the keys have changed again")
+        func outdatedFailure() throws {
+            try withProgramShell { shell, _ in
+                try shell.run(
+                    #"""
+                    \#(Self.fleet)
+                    begin --min-uptime 3s; rast lock restart/e -- sleep 99 &
+                    await rast get lock/restart/e; put e/A 3
+                    await eval '[ -n "$(rast list lock-queue/restart/e/)" ]'
+                    echo 1 >a.end; recorded failed; await is a 3
+                    """#)
+            }
+        }
+
         @Test("a crash with the shared keys does not hold up a change of an instance's own keys")
         func ownPrefix() throws {
             try withProgramShell { shell, _ in

@@ -54,7 +54,16 @@ final class SourceFile {
         var selection = EntrySelection(prefix: prefix)
         // No text in UTF-8 or UTF-16 has these bytes, so the first chunk is enough for the error.
         let isBinary = chunk.prefix(4_096).contains([0, 0, 0, 0])
+        let hasShortLines = [".env", ".properties"].contains(where: name.hasSuffix)
+        var lineBytes = 0
         while !chunk.isEmpty {
+            lineBytes =
+                chunk.contains(UInt8(ascii: "\n")) || chunk.contains(UInt8(ascii: "\r"))
+                ? 0 : lineBytes + chunk.count
+            // Twice the limit, because the file may be UTF-16.
+            if hasShortLines, lineBytes > 2 * (64 << 20) {
+                throw EntryError("\(name) has a line of over 64 MiB.")
+            }
             selection.append(chunk)
             if isBinary { break }
             try advance()

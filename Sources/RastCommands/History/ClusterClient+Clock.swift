@@ -24,6 +24,11 @@ extension ClusterClient {
                 (status, readAt) = (own, bootNanoseconds())
             }
         }
+        let hasSkew = status?["warnings"]?.elements?.contains { $0["code"]?.string == "clock_skew" } == true
+        if hasSkew, status?["node"]?["role"]?.string != "leader" {
+            printError(
+                "warning: the members' clocks differ, and the leader's cannot be read. Prefer a revision.")
+        }
         guard let text = status?["node"]?["time"]?.string, let time = Timestamp(text) else {
             return wallClockMilliseconds()
         }

@@ -57,6 +57,9 @@ struct UndoLine {
             }
             printError("the undo leaves out \(keyCount(skipped)): \(expiringKeys)")
         }
+        if id == nil {
+            printError("the cluster's id is not known: take it from `rast status`, and replace ID.")
+        }
         let commands = steps.map { $0.line.command(options) }
         if commands.count == 1 { return printError("\(purpose): \(commands[0])") }
         printError("\(purpose), in \(commands.count) steps:" + commands.map { "\n  \($0)" }.joined())
@@ -106,7 +109,8 @@ struct UndoLine {
         let numbers = runs.flatMap { run in
             run.count > 2 ? ["\(run.lowerBound)-\(run.upperBound)"] : run.map { "\($0)" }
         }
-        let words = numbers + (cluster.map { ["--cluster", $0] } ?? []) + options.words
+        // The placeholder matches no cluster, so the user must look the id up.
+        let words = numbers + ["--cluster", cluster ?? "ID"] + options.words
         return (["rast", "undo"] + words).map(KeySelection.pasted).joined(separator: " ")
     }
 }

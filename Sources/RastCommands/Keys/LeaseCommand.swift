@@ -98,6 +98,7 @@ private struct RevokeLeases: ParsableCommand {
         var named = Set<String>()
         var chosen = ids.filter { named.insert($0).inserted }
         if options.by != nil {
+            if ids.isEmpty { options.cluster.nameCluster(before: "revoking") }
             chosen = []
             try options.forEachPage(with: &revocation.client) { leases, _ in
                 chosen += leases.compactMap { $0["id"]?.string }.filter { ids.isEmpty || named.contains($0) }

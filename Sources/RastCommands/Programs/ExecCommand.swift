@@ -1,5 +1,6 @@
 // `rast exec`: runs a command with keys as its environment variables (cli.md).
 internal import ArgumentParser
+internal import Glibc
 internal import RastBlockingClient
 internal import RastJSON
 internal import RastProgram
@@ -112,7 +113,9 @@ struct ExecCommand: ParsableCommand {
             }
             let variables = try builder.variables(from: keys.ranges)
             if !isFallback { try turns?.begin(mayLackLeader: file != nil || read.consistency == .local) }
-            if !isFallback, turns?.isRollingOut != true { file?.save(keys) }
+            // With turns, values must prove themselves before they replace others.
+            let isFirst = turns?.isRollingOut == false && fallback.map { access($0, F_OK) != 0 } == true
+            if !isFallback, turns == nil || isFirst { file?.save(keys) }
             try runner.start(environment: variables.environment)
             guard let follower else { return runner.waitForEnd() }
             let service = RestartedCommand(

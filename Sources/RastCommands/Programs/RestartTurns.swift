@@ -24,6 +24,8 @@ final class RestartTurns {
     private var failure: (trial: RestartTrial, isRecorded: Bool)?
     /// The keys that this instance has refused last.
     private var refused: RestartTrial?
+    /// The revision of the last failure for which this instance has given up a turn.
+    private var yieldedTo: UInt64?
     private var outage = OutageReport()
 
     private static let term = LeaseTerm(ttlMilliseconds: 10_000)
@@ -77,12 +79,18 @@ final class RestartTurns {
     /// Restarts the command in turns. Returns when it has ended for good.
     func follow(_ service: RestartedCommand) throws {
         let runner = service.runner
+        var savesAt = isRollingOut ? nil : provenAt(service)
         if isRollingOut { try prove(service) }
         while true {
             guard let end = runner.commandEnd else {
                 let recoveryAt = advanceRecovery(service)
+                if savesAt.map({ $0 <= bootNanoseconds() }) == true {
+                    service.saveFallback()
+                    savesAt = nil
+                }
                 if service.takeChange() == nil {
-                    runner.wait(until: [service.follower.settlesAt, recoveryAt].compactMap { $0 }.min())
+                    runner.wait(
+                        until: [service.follower.settlesAt, recoveryAt, savesAt].compactMap { $0 }.min())
                 } else {
                     try restart(service)
                 }
@@ -184,10 +192,11 @@ final class RestartTurns {
             if runner.commandEnd == nil { runner.wait(until: bootNanoseconds() + Self.retryNanoseconds) }
             return
         }
-        guard service.stop() else { return endTrial(service, &holder, hasStayedUp: false) }
+        guard service.stop() else { return endTrial(service, &holder, hasStayedUp: false, hasLock: true) }
         while runner.end == nil { wait(for: service, &holder) }
+        if runner.isStopping { return endTrial(service, &holder, hasStayedUp: false, hasLock: true) }
         isRollingOut = true
-        if !runner.isStopping { start(service) }
+        start(service)
         try prove(service, &holder, hasLock: true)
     }
 
@@ -207,7 +216,13 @@ final class RestartTurns {
         {
             obstacle = other
         }
-        guard let obstacle else { return own }
+        guard let obstacle else {
+            // These keys may still have the bad value, so the failed instance in the queue goes first.
+            guard hasLock, let failed, failed.stopsRollout, !failed.hasKeys(of: own),
+                exchange(&yieldedTo, with: failed.revision) != failed.revision
+            else { return own }
+            throw TurnCancelled()
+        }
         if refused?.hasKeys(of: own) != true {
             printError(
                 "\(service.runner.name) keeps its old values: \(obstacle.instance) has not stayed up with "
@@ -248,7 +263,8 @@ final class RestartTurns {
             if holder.lease == nil { (holder, hasLock) = (newHolder(), false) }
         }
         if failure != nil { try service.runner.checkStop() }
-        endTrial(service, &holder, hasStayedUp: !service.runner.isStopping)
+        // A liveness probe may have stopped it for these values, so its record stays.
+        if !service.runner.isStopping { endTrial(service, &holder, hasStayedUp: true, hasLock: hasLock) }
     }
 
     private func provenAt(_ service: RestartedCommand) -> UInt64 {
@@ -268,7 +284,9 @@ final class RestartTurns {
         guard let (failed, isRecorded) = failure else { return true }
         let next = keys.map { RestartTrial($0, prefixes: prefixes) }
         let hasOtherKeys = next?.hasKeys(of: failed) == false
-        if !isRecorded, !hasOtherKeys {
+        // The failure of outdated keys must not replace that of the current ones.
+        if !isRecorded, !hasOtherKeys || next.flatMap({ try? records.read(.failed)?.hasKeys(of: $0) }) != true
+        {
             earlierFailure = try? records.addFailure(failed)
             failure?.isRecorded = earlierFailure != nil
             if earlierFailure == nil { findEndpoints(by: service.follower) }
@@ -305,7 +323,9 @@ final class RestartTurns {
         try? holder.keepAlive()
     }
 
-    private func endTrial(_ service: RestartedCommand, _ holder: inout LockHolder, hasStayedUp: Bool) {
+    private func endTrial(
+        _ service: RestartedCommand, _ holder: inout LockHolder, hasStayedUp: Bool, hasLock: Bool
+    ) {
         let own = RestartTrial(service.appliedKeys, prefixes: prefixes)
         func isOutdated(_ other: RestartTrial) -> Bool {
             hasStayedUp && service.takeChange() == nil && other.sharesPrefix(with: own)
@@ -317,7 +337,11 @@ final class RestartTurns {
             do {
                 try records.remove(.failed, if: isOutdated)
                 // Another instance may have got the lock after this one has lost it.
-                return try records.remove(.trial) { $0.instance == own.instance || isOutdated($0) }
+                return try records.remove(.trial) { other in
+                    // With the lock, this instance has completed the trial of one that has ended.
+                    other.instance == own.instance || isOutdated(other)
+                        || hasStayedUp && hasLock && holder.lease != nil && other.hasKeys(of: own)
+                }
             } catch {
                 guard service.runner.commandEnd == nil, !service.runner.isStopping else { return }
                 findEndpoints(by: service.follower)

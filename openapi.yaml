@@ -800,7 +800,7 @@ paths:
       summary: The header fields of the sums
       parameters: *usageParameters
       responses:
-        '200': { description: 'As for `GET`, without a body.', headers: *usageHeaders }
+        '200': { description: 'As for `GET`, without a body.' }
         default: { description: 'As for `GET`, without a body.' }
   /usage/clients:
     get:

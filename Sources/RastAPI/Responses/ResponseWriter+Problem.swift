@@ -56,7 +56,7 @@ extension NoLeader {
         if hasQuorum {
             return """
                 No leader contacts this node, though a majority of the members answers it. Nothing was \
-                applied. `rast status` names the cause.
+                applied. See the warnings of `rast status`.
                 """
         }
         let names = missing.map(String.init).joined(separator: ", ")

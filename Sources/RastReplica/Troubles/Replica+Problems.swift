@@ -107,20 +107,21 @@ extension Replica {
     private var lostMajorityProblem: Trouble? {
         guard knownLeader == nil, knownConfiguration.index > .zero, !isRemoved else { return nil }
         let (members, survey) = (latestMembership, survey)
-        let running = members.voters.filter { $0 == settings.node || survey.isAnswering($0) }
+        // The last leader may have begun to make an empty voter a learner.
+        let running = members.all.filter { $0 == settings.node || survey.isAnswering($0) }
         let empty = running.filter { id in
             guard id != settings.node else { return bootstrap.hasLostData && !bootstrap.isComplete }
             return contacts[id]?.report.map { $0.cluster == nil } ?? false
         }
         guard !members.isQuorum(where: { !empty.contains($0) }) else { return nil }
         func names(_ ids: [NodeID]) -> String { ids.map { "node \($0)" }.joined(separator: ", ") }
-        let rest = members.voters.filter { !empty.contains($0) }
+        let rest = members.all.filter { members.isVoter($0) && !empty.contains($0) }
         let survivor =
             rest.count == 1
             ? "\(names(rest))," : "the node with the newest entry, empty the other directories,"
         return Trouble(
             .majorityLost, nil,
-            "No leader can be elected: these voters run without their data: \(names(empty)).",
+            "No leader can be elected: these members run without their data: \(names(empty)).",
             "If their volumes still exist, mount them, and restart these nodes. Otherwise stop all nodes, "
                 + "run `rast recover --data DIR --yes` on \(survivor) and start all nodes again.",
             command: "rast recover --data DIR")

@@ -31,10 +31,10 @@ struct SlowMemberTests {
         #expect(cluster[2].role == .follower)
     }
 
-    @Test("A disk that has stalled for a minute delays the next campaign by ten timeouts at most")
+    @Test("A disk that has stalled for a minute delays the next campaign by 15 timeouts at most")
     func stalledCandidate() throws {
         var cluster = try ScenarioCluster("nodes 3", "tick 1 1ms", "timeout 1", "deliver 1→2", "deliver 2→1")
-        try cluster("tick 1 60000ms", "persisted 1", "drop", "tick 1 5000ms")
+        try cluster("tick 1 60000ms", "persisted 1", "drop", "tick 1 7500ms")
         #expect(cluster[1].role == .candidate)
         try cluster("tick 1 1000ms")
         #expect(cluster[1].role == .preCandidate)

@@ -24,7 +24,7 @@ extension CLI {
             #expect(try !shell.run("rast usage --token-file ci.token").contains("logs/"))
             try shell.run("rast usage --clients | tr -s ' '", 0, "127.0.0.1 ci", "70 0 ci\n1 0 root")
             try shell.run("rast usage --clients --token-file ci.token", 1, "not an admin token")
-            #expect(try shell.run("rast -o json lease list --by ci | grep -c ci") == "70")
+            #expect(try shell.run("rast -o json lease list --by ci | grep -c ci") == "70\n")
             try shell.run("rast lease revoke 1 --by ci", 1, "no such lease of the token \"ci\": 1.")
             try shell.run("rast lease revoke --by ''", 2, "--by expects")
             try shell.run("rast lease revoke --by ci", 0, "revoked 70 leases")

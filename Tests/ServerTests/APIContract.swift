@@ -200,7 +200,8 @@ private func compare(
             compare(pair.0, pair.1, "\(place)/\(index)", isMasked: false, masked, &found)
         }
     case (.object(let one), .object(let other)):
-        for name in Set(one.keys).symmetricDifference(other.keys).sorted() {
+        // A member's time for syncs appears with its first report, at a moment that no example can fix.
+        for name in Set(one.keys).symmetricDifference(other.keys).sorted() where name != "syncMs" {
             found.append("\(place)/\(name): \(one[name] == nil ? "not in the example" : "not in the answer")")
         }
         for (name, value) in one.sorted(by: { $0.key < $1.key }) {

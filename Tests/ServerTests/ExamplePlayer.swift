@@ -20,7 +20,7 @@ struct ExamplePlayer {
         "url", "peerUrl", "term", "commitIndex", "appliedIndex", "firstIndex", "lastIndex", "snapshotIndex",
         "lastLeaderContactMs", "uptimeSeconds", "logBytes", "snapshotBytes", "freeBytes", "matchIndex", "lag",
         "rttMs", "remaining", "next", "index", "reachable", "missing", "lastLeader", "cluster", "boot",
-        "time",
+        "time", "syncMs", "idempotencyBytes", "idempotencyMaxBytes",
     ]
 
     /// Sends an operation, and compares status, type, fields and body with the document.

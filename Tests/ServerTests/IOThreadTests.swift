@@ -33,7 +33,7 @@ import Testing
             node: NodeConfiguration.nodeID("1", for: "--id"), listen: HostPort(host: "127.0.0.1", port: 0),
             advertise: nil, peers: [], data: "unused")
         let sizes: [UInt64] = [64 << 20, 512 << 20, 1 << 30, .max]
-        #expect(sizes.map { configuration.automaticIOThreads(cores: 64, memory: $0) } == [1, 4, 8, 8])
+        #expect(sizes.map { configuration.automaticIOThreads(cores: 64, memory: $0) } == [1, 2, 4, 8])
     }
 
     @Test("all threads share the threads that write large responses, which bounds their memory")

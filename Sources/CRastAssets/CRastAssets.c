@@ -42,7 +42,7 @@ static const unsigned char openapi[] = {
 // `Tests/Acceptance/check-page --policy` updates the hashes of the page's script and style.
 static const char policy[] =
     "default-src 'none'; connect-src 'self'; img-src data:; "
-    "script-src 'sha256-A9uTHS0qVOeeAdMT0hKLlSTLemiVYKOMS4oOzCcSKgU='; "
+    "script-src 'sha256-gRaPEwBLZsOzv/NxG/W/47ctzkQkHY660gSZjJG4pQY='; "
     "style-src 'sha256-wvcSTx/+wdIA78LTnvZ9AB7k8tOakeskaF73nMNPMdQ='; "
     "base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 

@@ -49,7 +49,7 @@ function take(event) {
   if (event.event === 'put') update({ ...event, seen, readAt });
   else if (event.event === 'delete' || event.event === 'expire') update({ key: event.key, revision: 0, seen, readAt });
 }
-const staleHeads = ['Removed', ...Object.values(unreadyHeads)];
+const staleHeads = ['Removed', ...Object.values(blockingHeads)];
 let isLive = false;
 function showLive(isOn) {
   isLive = isOn;

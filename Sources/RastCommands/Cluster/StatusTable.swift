@@ -136,7 +136,8 @@ struct StatusTable {
 
     private var warnings: [String] {
         view.warnings.flatMap { warning in
-            ["Warning: \(clean(warning.message))"] + (warning.command.map { ["  \(clean(aimed($0)))"] } ?? [])
+            ["Warning: \(clean(warning.message))" + (warning.code.isEmpty ? "" : " [\(clean(warning.code))]")]
+                + (warning.command.map { ["  \(clean(aimed($0)))"] } ?? [])
         }
     }
 

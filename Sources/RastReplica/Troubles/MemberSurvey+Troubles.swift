@@ -106,7 +106,7 @@ extension MemberSurvey {
         let action = isNeeded ? "replace" : "remove"
         return Trouble(
             .memberDown, id, "\(members.isVoter(id) ? "Voter" : "Learner") \(id) does not answer.",
-            "Start it, or \(action) it.",
+            "Start it. Only if its machine is lost for good, \(action) it.",
             command: "rast members \(action) \(id)" + (isNeeded ? " --url URL" : ""))
     }
 

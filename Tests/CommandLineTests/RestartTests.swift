@@ -191,7 +191,7 @@ extension CLI {
                     begin --min-uptime 3s; rast lock restart/e -- sleep 99 &
                     await rast get lock/restart/e; put e/A 3
                     await eval '[ -n "$(rast list lock-queue/restart/e/)" ]'
-                    echo 1 >a.end; recorded failed; await is a 3
+                    echo 1 >a.end; recorded failed; await is a 3; pause b CONT
                     """#)
             }
         }

@@ -10,6 +10,13 @@ extension Failures {
         private func startThree(_ cluster: TestCluster) throws {
             for id in 1...3 { try cluster.start(id, only: ["--id", "\(id)", "--peers", peers(cluster)]) }
             try cluster.store(1, "a")
+            // A follower serves entries before its disk has them. Addresses come with the format.
+            func isDurable(at id: Int) -> Bool {
+                let format = cluster.status(id, "cluster", "format", "active") as? Int ?? 1
+                let members = cluster.status(id, "members") as? [[String: Any]] ?? []
+                return format > 1 && members.count { $0["lag"] as? Int == 0 } == 3
+            }
+            try #require(Clock.poll(seconds: 20) { (1...3).contains(where: isDurable) })
         }
 
         private func peers(_ cluster: TestCluster) -> String {

@@ -66,7 +66,7 @@ let package = Package(
         target("RastHTTP", settings: deterministic),
         .systemLibrary(name: "CRastNghttp2", pkgConfig: "libnghttp2", providers: [.apt(["libnghttp2-dev"])]),
         target("RastHTTP2", ["RastHTTP", "CRastNghttp2"], settings: deterministic + [unchecked]),
-        target("RastIO", settings: deterministic),
+        target("RastCollections", settings: deterministic),
         .systemLibrary(name: "CRastZlib", pkgConfig: "zlib", providers: [.apt(["zlib1g-dev"])]),
         .systemLibrary(
             name: "CRastDeflate", pkgConfig: "libdeflate", providers: [.apt(["libdeflate-dev"])]),
@@ -89,7 +89,8 @@ let package = Package(
             [
                 "RastReplica", "RastSnapshot", "RastJournal", "RastWire", "RastKeyValue", "RaftCore",
                 "RastAPI",
-                "RastHTTP", "RastJSON", "RastIO", .product(name: "DequeModule", package: "swift-collections"),
+                "RastHTTP", "RastJSON", "RastCollections",
+                .product(name: "DequeModule", package: "swift-collections"),
             ],
             settings: deterministic),
         target("RastAPI", ["RastHTTP", "RastJSON", "RastKeyValue"], settings: deterministic),
@@ -101,14 +102,14 @@ let package = Package(
             "RastFrontend",
             [
                 "RastService", "RastAPI", "RastAccess", "RastEtcdAPI", "RastHTTP", "RastHTTP2", "RastJSON",
-                "RastIO", "RastReplica", "RastSnapshot", "RastWire", "RastKeyValue", "RaftCore",
+                "RastCollections", "RastReplica", "RastSnapshot", "RastWire", "RastKeyValue", "RaftCore",
                 .product(name: "DequeModule", package: "swift-collections"),
             ], settings: deterministic),
         target(
             "RastSimulation",
             [
                 "RastReplica", "RastSnapshot", "RastJournal", "RastWire", "RastAPI", "RastHTTP", "RaftCore",
-                "RastKeyValue", "RastJSON", "RastService", "RastIO", "RastFrontend", "RastAccess",
+                "RastKeyValue", "RastJSON", "RastService", "RastCollections", "RastFrontend", "RastAccess",
                 "CRastNghttp2",
                 .product(name: "HeapModule", package: "swift-collections"),
             ],
@@ -117,38 +118,38 @@ let package = Package(
         .target(name: "CRastLinux"),
         .systemLibrary(name: "CRastOpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
         target("RastTLS", ["CRastOpenSSL"]),
-        target("RastNetwork", ["CRastLinux", "RastIO", "RastTLS"]),
-        target("RastProgram", ["RaftCore", "RastJSON", "RastNetwork", "RastSnapshot", "RastTLS"]),
+        target("RastSystem", ["CRastLinux", "RastCollections", "RastTLS"]),
+        target("RastStartup", ["RaftCore", "RastJSON", "RastSystem", "RastSnapshot", "RastTLS"]),
         target(
             "RastStorage",
             [
-                "RastProgram", "RastService", "RastJournal", "RastSnapshot", "RastWire", "RastKeyValue",
-                "RaftCore", "RastNetwork", "RastIO", "CRastLinux",
+                "RastStartup", "RastService", "RastJournal", "RastSnapshot", "RastWire", "RastKeyValue",
+                "RaftCore", "RastSystem", "RastCollections", "CRastLinux",
                 .product(name: "Logging", package: "swift-log"),
             ]),
         target(
             "RastServer",
             [
-                "RastStorage", "RastProgram",
-                "RastAPI", "RastHTTP", "RastJSON", "RastNetwork", "RastJournal", "RastReplica",
+                "RastStorage", "RastStartup",
+                "RastAPI", "RastHTTP", "RastJSON", "RastSystem", "RastJournal", "RastReplica",
                 "RastService", "RastSnapshot", "RastWire", "RaftCore",
-                "RastKeyValue", "RastAccess", "RastFrontend", "RastIO", "RastTLS", "CRastAssets",
+                "RastKeyValue", "RastAccess", "RastFrontend", "RastCollections", "RastTLS", "CRastAssets",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "DequeModule", package: "swift-collections"),
             ]),
         target(
             "RastNode",
             [
-                "RastServer", "RastProgram", "RastNetwork", "RaftCore",
+                "RastServer", "RastStartup", "RastSystem", "RaftCore",
                 .product(name: "Logging", package: "swift-log"),
             ]),
-        target("RastBlockingClient", ["RastHTTP", "RastJSON", "RastNetwork", "RastTLS"]),
+        target("RastBlockingClient", ["RastHTTP", "RastJSON", "RastSystem", "RastTLS"]),
         .systemLibrary(name: "CRastYAML", pkgConfig: "yaml-0.1", providers: [.apt(["libyaml-dev"])]),
-        target("RastImport", ["RastBlockingClient", "RastJSON", "RastNetwork", "CRastYAML"]),
+        target("RastImportExport", ["RastBlockingClient", "RastJSON", "RastSystem", "CRastYAML"]),
         target(
             "RastLoad",
             [
-                "RaftCore", "RastBlockingClient", "RastHTTP", "RastIO", "RastNetwork", "RastTLS",
+                "RaftCore", "RastBlockingClient", "RastHTTP", "RastCollections", "RastSystem", "RastTLS",
                 .product(name: "DequeModule", package: "swift-collections"),
             ]),
         // Embedded files.
@@ -156,17 +157,18 @@ let package = Package(
         target(
             "RastCommands",
             [
-                "RastProgram", "RastBlockingClient", "RastImport", "RastLoad", "RastSnapshot", "RastNetwork",
+                "RastStartup", "RastBlockingClient", "RastImportExport", "RastLoad", "RastSnapshot",
+                "RastSystem",
                 "RastWire", "RastJSON", "RastKeyValue", "RaftCore", "RastAccess", "RastTLS", "CRastLinux",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ], settings: common + [unoptimised]),
         .executableTarget(
             name: "rast",
             dependencies: [
-                "RastServer", "RastStorage", "RastCommands", "RastProgram", "RastBlockingClient",
+                "RastServer", "RastStorage", "RastCommands", "RastStartup", "RastBlockingClient",
                 "RastSnapshot",
                 "RastJournal",
-                "RastNetwork", "RastWire", "RastService", "RastJSON", "RastKeyValue", "RaftCore",
+                "RastSystem", "RastWire", "RastService", "RastJSON", "RastKeyValue", "RaftCore",
                 "CRastLinux", .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
             ], swiftSettings: common + [unoptimised], plugins: [commitStamp]),
@@ -203,29 +205,28 @@ let package = Package(
             "Frontend",
             [
                 "RastFrontend", "RastSimulation", "RastService", "RastAPI", "RastAccess", "RastHTTP",
-                "RastIO",
+                "RastCollections",
                 "RastWire", "RastKeyValue", "RastReplica", "RastSnapshot", "RaftCore", "TestSupport",
             ],
             exclude: ["malformed.requests"]),
         tests("API", ["RastAPI", "RastHTTP", "RastJSON", "RastKeyValue", "TestSupport"]),
         tests("Access", ["RastAccess", "RastAPI", "RastHTTP", "RastKeyValue"]),
         tests("EtcdAPI", ["RastEtcdAPI", "RastAPI", "RastKeyValue"]),
-        tests("Network", ["RastNetwork", "RastIO", "CRastLinux", "TestSupport"]),
+        tests("System", ["RastSystem", "RastCollections", "CRastLinux", "TestSupport"]),
         tests("TLS", ["RastTLS"]),
-        tests("Client", ["RastBlockingClient", "RastTLS"]),
+        tests("BlockingClient", ["RastBlockingClient", "RastTLS"]),
         tests("Load", ["RastLoad", "RaftCore", "TestSupport"]),
-        tests("Import", ["RastImport", "TestSupport"]),
+        tests("ImportExport", ["RastImportExport", "TestSupport"]),
         tests(
             "Server",
             [
-                "RastServer", "RastStorage", "RastProgram",
-                "RastAPI", "RastHTTP", "RastJSON", "RastNetwork", "RastJournal", "RastReplica",
+                "RastServer", "RastStorage", "RastStartup",
+                "RastAPI", "RastHTTP", "RastJSON", "RastSystem", "RastJournal", "RastReplica",
                 "RastService", "RastSnapshot", "RastWire", "RaftCore",
                 "RastKeyValue", "RastAccess", "RastTLS", "CRastZlib", "CRastYAML", "ClusterSupport",
             ]),
         tests("Simulation", ["RastSimulation", "RastKeyValue", "RaftCore"]),
-        .testTarget(
-            name: "PageTests", dependencies: ["CRastAssets"], swiftSettings: common + [unoptimised]),
+        tests("Dashboard", ["RastServer"]),
         .testTarget(name: "TidyTests", swiftSettings: common),
         .target(
             name: "TestSupport", dependencies: ["RaftCore", "RastHTTP"], path: "Tests/Support",
@@ -248,24 +249,24 @@ let package = Package(
             dependencies: [
                 "RastEtcdAPI", "RastAPI", "RaftCore", "RastHTTP", "RastJSON", "RastJournal", "RastKeyValue",
                 "RastReplica", "RastSnapshot", "RastWire", "RastAccess", "RastService", "RastFrontend",
-                "RastSimulation", "RastImport",
+                "RastSimulation", "RastImportExport",
             ],
             path: "Fuzz/Targets", swiftSettings: common),
         .testTarget(name: "FuzzTests", dependencies: ["FuzzTargets", "TestSupport"], swiftSettings: common),
         // Instruction counts (Benchmarks/instructions).
-        .target(name: "CCallgrind", path: "Benchmarks/CCallgrind"),
+        .target(name: "CCallgrind", path: "Benchmarks/parts/CCallgrind"),
         .executableTarget(
             name: "Instructions",
             dependencies: [
                 "RastAPI", "CCallgrind", "RaftCore", "RastHTTP", "RastJSON", "RastJournal", "RastKeyValue",
-                "RastNetwork", "RastReplica", "RastWire", "RastIO", "RastService", "RastFrontend",
+                "RastSystem", "RastReplica", "RastWire", "RastCollections", "RastService", "RastFrontend",
                 "RastSimulation",
             ],
-            path: "Benchmarks/InstructionLoads", swiftSettings: common),
+            path: "Benchmarks/parts/InstructionLoads", swiftSettings: common),
     ]
 )
 
-// Builds of the server and its tests can do without SwiftNIO. Tests/Acceptance/test-products tests this part.
+// Builds of the server and its tests can do without SwiftNIO. Tests/Acceptance/swift tests this part.
 if Context.environment["RAST_SERVER_ONLY", default: ""].isEmpty {
     package.products.append(.library(name: "RastClient", targets: ["RastClient"]))
     package.dependencies.append(.package(url: "https://github.com/apple/swift-nio", from: "2.101.0"))

@@ -2871,8 +2871,8 @@ components:
             - store_full
         reason:
           type: string
-          description: '`no_leader`: the reason why no leader is known.'
-          enum: [no_quorum, election, starting, disk_failed, wiped, damaged, wrong_state, states_differ, other_cluster, not_leading, leader_unreachable, removed, outdated_disk, behind, stalled]
+          description: '`no_leader`: the reason why no leader is known. `token_exists`: `revoked`, if the token was revoked.'
+          enum: [no_quorum, election, starting, disk_failed, wiped, damaged, wrong_state, states_differ, other_cluster, not_leading, leader_unreachable, removed, outdated_disk, behind, stalled, revoked]
         reachable: { type: array, items: { type: integer, format: int64 }, description: '`no_leader`: the members that this node can reach.' }
         missing: { type: array, items: { type: integer, format: int64 }, description: '`no_leader`: the members that this node cannot reach.' }
         blockers: { type: array, items: { type: integer, format: int64 }, description: The members that prevent a change of the members. }

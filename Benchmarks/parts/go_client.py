@@ -6,7 +6,7 @@ import subprocess
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from cluster import ENVIRONMENT, ROOT, die_with_parent
+from lib.cluster import ENVIRONMENT, ROOT, die_with_parent
 
 PROGRAM = ROOT / ".build/benchmark-client"
 LIBRARIES = pathlib.Path("/usr/share/gocode")

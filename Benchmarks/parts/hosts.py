@@ -12,7 +12,7 @@ import shutil
 import struct
 import subprocess
 
-from cluster import ENVIRONMENT, die_with_parent
+from lib.cluster import ENVIRONMENT, die_with_parent
 
 CLIENT = "198.18.0.100"
 CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000

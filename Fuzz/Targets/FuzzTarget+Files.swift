@@ -1,5 +1,5 @@
 // The readers and writers of the files of `rast import` and `rast export`.
-internal import RastImport
+internal import RastImportExport
 
 extension FuzzTarget {
     /// Each reader gives keys, or an error with the file's name. Each export of the keys gives them again.

@@ -13,16 +13,24 @@
 ///     incarnation: Incarnation(1), hardState: HardState(term: .zero, vote: nil, count: 0),
 ///     log: LogShape(), commit: .zero, votingStatus: .healthy, seed: .random(in: 0 ... .max))
 /// raft.initialRoster = Roster(format: .memberRecords)
-/// // A status page:
-/// print("node \(raft.id), start \(raft.incarnation): \(raft.role) in term \(raft.term)")
-/// print("entries: \(raft.log.lastIndex), durable: \(raft.durable), committed: \(raft.commit)")
-/// print("members: \(raft.membership), since \(raft.configuration.index), history: \(raft.configurations)")
-/// print("disk: \(raft.diskSpace), writing: \(raft.isWriting), \(raft.hardState)")
-/// print("status: \(raft.votingStatus), state trusted: \(raft.isStateTrusted)")
-/// if let leadership = raft.leadership {
-///     print("replicates to", leadership.peers.map(\.id))
-/// } else if let leader = raft.leader, let heard = raft.lastLeaderContact {
-///     print("hears node \(leader):", raft.now - heard < raft.settings.electionTimeout)
+/// // The body of the event loop, with the time and a message that has arrived:
+/// let inputs: [RaftInput] = [
+///     .tick(now: raft.now + .milliseconds(10)), .received(message, exchange: Exchange(0)), .iterationEnded,
+/// ]
+/// var queue = inputs[...]
+/// while let input = queue.popFirst() {
+///     var outputs: [RaftOutput] = []
+///     raft.step(input, into: &outputs)
+///     for output in outputs {
+///         switch output {
+///         // A real node confirms each write only after its fsync.
+///         case .persist(let write, _): queue.append(.persisted(write))
+///         case .persistVote(let state): queue.append(.persistedVote(state))
+///         case .send(let message), .answer(_, let message): print("send", message)
+///         case .commit(let index): print("apply the entries through", index)
+///         default: break  // Examples/Counter handles the rest.
+///         }
+///     }
 /// }
 /// ```
 public struct Raft: Sendable {

@@ -1,7 +1,7 @@
 // The token and certificates of a client, which follow changes of their files.
 internal import Glibc
 internal import RastJSON
-internal import RastNetwork
+internal import RastSystem
 public import RastTLS
 internal import Synchronization
 

@@ -1,7 +1,7 @@
 // One HTTP request to one endpoint, as a state machine driven by poll(2) (RFC 9112 §9).
 internal import Glibc
 internal import RastHTTP
-internal import RastNetwork
+internal import RastSystem
 internal import RastTLS
 internal import Synchronization
 

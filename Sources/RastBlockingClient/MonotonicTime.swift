@@ -1,6 +1,6 @@
 // Instants of the monotonic clock, for the client's deadlines.
 internal import Glibc
-internal import RastNetwork
+internal import RastSystem
 
 /// An instant of the monotonic clock, in nanoseconds.
 struct MonotonicTime: Comparable, Sendable {

@@ -5,8 +5,8 @@ internal import RaftCore
 internal import RastBlockingClient
 internal import RastJSON
 internal import RastKeyValue
-internal import RastNetwork
-package import RastProgram
+package import RastStartup
+internal import RastSystem
 
 /// The node that commands use unless they are given others.
 package let endpointDefault = "http://127.0.0.1:8001"

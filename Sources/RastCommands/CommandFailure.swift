@@ -3,8 +3,8 @@ internal import ArgumentParser
 internal import Glibc
 package import RastBlockingClient
 package import RastLoad
-internal import RastNetwork
-package import RastProgram
+package import RastStartup
+internal import RastSystem
 internal import RastTLS
 
 /// An error that ends the program with its description and its exit status.

@@ -3,7 +3,7 @@ internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
 internal import RastJSON
-internal import RastProgram
+internal import RastStartup
 internal import Synchronization
 
 /// No option takes the token itself, because other users can see a command line.

@@ -1,7 +1,7 @@
 // Starts other programs.
 internal import CRastLinux
 package import Glibc
-package import RastNetwork
+package import RastSystem
 
 /// The signal settings that a program inherits. Signal n is bit n - 1.
 struct InheritedSignals: Sendable {

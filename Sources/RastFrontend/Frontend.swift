@@ -2,7 +2,7 @@
 internal import DequeModule
 internal import RaftCore
 public import RastAPI
-internal import RastIO
+internal import RastCollections
 public import RastKeyValue
 internal import RastReplica
 public import RastService

@@ -1,7 +1,7 @@
 // Everything that a frontend needs from the system: sockets, clocks, threads, hashes and logs.
 public import RastAPI
 public import RastAccess
-public import RastIO
+public import RastCollections
 public import RastService
 public import RastSnapshot
 

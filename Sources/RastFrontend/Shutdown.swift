@@ -1,7 +1,7 @@
 // A node's end: it announces it, transfers leadership, finishes requests in flight, and closes the journal
 // (rule 43).
 public import RaftCore
-internal import RastIO
+internal import RastCollections
 internal import RastKeyValue
 public import RastService
 

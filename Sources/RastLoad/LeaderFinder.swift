@@ -1,7 +1,7 @@
 // Finds the leader on a separate thread, so that the load continues meanwhile.
 internal import Glibc
 internal import RastBlockingClient
-internal import RastNetwork
+internal import RastSystem
 internal import Synchronization
 
 /// A node with its resolved address.

@@ -1,5 +1,5 @@
 // A connection to a node, with its requests that have no response yet.
-internal import RastNetwork
+internal import RastSystem
 internal import RastTLS
 
 /// A request that has been sent, or waits for its connection.

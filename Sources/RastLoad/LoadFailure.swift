@@ -1,6 +1,6 @@
 // Errors that prevent a load run, with advice for the user.
 public import RastBlockingClient
-internal import RastNetwork
+internal import RastSystem
 
 /// Why a load run could not start or finish.
 public enum LoadFailure: Error, Sendable, CustomStringConvertible {

@@ -1,7 +1,7 @@
 // Opens, writes to and closes connections, and follows the leader.
 internal import RastBlockingClient
-internal import RastIO
-internal import RastNetwork
+internal import RastCollections
+internal import RastSystem
 internal import RastTLS
 
 extension LoadGenerator {

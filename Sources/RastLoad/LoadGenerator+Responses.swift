@@ -1,8 +1,8 @@
 // Reads and counts responses, handles errors, checks timeouts, and publishes progress.
 internal import DequeModule
 internal import RastBlockingClient
-internal import RastIO
-internal import RastNetwork
+internal import RastCollections
+internal import RastSystem
 internal import RastTLS
 internal import Synchronization
 

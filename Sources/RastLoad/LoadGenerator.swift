@@ -2,8 +2,8 @@
 internal import DequeModule
 internal import RaftCore
 internal import RastBlockingClient
-internal import RastIO
-internal import RastNetwork
+internal import RastCollections
+internal import RastSystem
 internal import Synchronization
 
 /// A phase of a load run.

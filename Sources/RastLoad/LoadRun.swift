@@ -1,7 +1,7 @@
 // A load run: finds the leader, writes the keys, and starts the threads.
 internal import Glibc
 public import RastBlockingClient
-internal import RastNetwork
+internal import RastSystem
 internal import Synchronization
 
 /// The progress of a load run.

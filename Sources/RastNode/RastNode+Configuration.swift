@@ -1,9 +1,9 @@
 // The settings of an embedded node, and their translation to those of the server.
 public import Logging
 internal import RaftCore
-internal import RastNetwork
-internal import RastProgram
 internal import RastServer
+internal import RastStartup
+internal import RastSystem
 
 extension RastNode {
     /// The settings of a node. Each names the flag of `rast serve` with the same meaning.

@@ -1,7 +1,7 @@
 // A node that runs inside a Swift program: its start, its address and its graceful stop.
 internal import FoundationEssentials
-internal import RastNetwork
 internal import RastServer
+internal import RastSystem
 
 /// A running node: the server of `rast serve`, on threads of its own.
 ///

@@ -1,7 +1,7 @@
 // One iteration of the service: time passes, and the replica's effects are carried out.
 public import RaftCore
 internal import RastAPI
-internal import RastIO
+internal import RastCollections
 internal import RastJournal
 internal import RastKeyValue
 internal import RastReplica

@@ -1,7 +1,7 @@
 // Transfers of leadership: at a client's request (http-api.md §8), and before a shutdown (cli.md).
 public import RaftCore
 internal import RastAPI
-internal import RastIO
+internal import RastCollections
 internal import RastJournal
 internal import RastKeyValue
 internal import RastReplica

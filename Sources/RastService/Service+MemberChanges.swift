@@ -1,7 +1,7 @@
 // Changes of the members: between requests of clients and the replica (http-api.md §8).
 internal import RaftCore
 internal import RastAPI
-internal import RastIO
+internal import RastCollections
 internal import RastReplica
 internal import RastWire
 

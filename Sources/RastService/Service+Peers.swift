@@ -1,7 +1,7 @@
 // Messages of peers go to the replica, and the requests that they forward to the frontend (http-api.md §9).
 public import RaftCore
 public import RastAPI
-public import RastIO
+public import RastCollections
 internal import RastKeyValue
 public import RastReplica
 public import RastWire

@@ -2,7 +2,7 @@
 internal import DequeModule
 public import RaftCore
 internal import RastAPI
-public import RastIO
+public import RastCollections
 internal import RastKeyValue
 internal import RastReplica
 internal import RastWire

@@ -1,7 +1,7 @@
 // Requests of frontends: writes are proposed, and each failure is explained.
 internal import RaftCore
 internal import RastAPI
-public import RastIO
+public import RastCollections
 internal import RastKeyValue
 public import RastReplica
 internal import RastWire

@@ -1,7 +1,7 @@
 // The service of a node: its replica with the journal, and the requests that wait for them.
 public import RaftCore
 internal import RastAPI
-public import RastIO
+public import RastCollections
 public import RastJournal
 internal import RastKeyValue
 public import RastReplica

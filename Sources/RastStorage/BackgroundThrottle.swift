@@ -1,8 +1,8 @@
 // Throttles long background work while the log is being written.
 internal import Glibc
-internal import RastIO
+internal import RastCollections
 package import RastJournal
-internal import RastNetwork
+internal import RastSystem
 
 /// Pauses between the steps of one long task while the log is being written.
 ///

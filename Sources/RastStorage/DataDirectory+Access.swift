@@ -2,7 +2,7 @@
 internal import Glibc
 internal import Logging
 internal import RastJournal
-internal import RastNetwork
+internal import RastSystem
 
 /// The modes of new files and folders in a data directory: usually for its user only.
 ///

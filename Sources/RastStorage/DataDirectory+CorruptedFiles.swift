@@ -2,7 +2,7 @@
 internal import Glibc
 internal import Logging
 internal import RastJournal
-internal import RastNetwork
+internal import RastSystem
 
 /// A kept file: `corrupted/NUMBER-NAME`.
 struct KeptFile {

@@ -1,7 +1,7 @@
 // Data that contradict the cluster's are moved aside, and the node starts again without data.
 internal import Glibc
 package import RastJournal
-internal import RastNetwork
+internal import RastSystem
 
 extension DataDirectory {
     static let asideName = "aside"

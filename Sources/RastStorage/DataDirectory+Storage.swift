@@ -2,8 +2,8 @@
 internal import Glibc
 internal import RaftCore
 public import RastJournal
-internal import RastNetwork
 package import RastService
+internal import RastSystem
 
 extension DataDirectory: Storage {
     public func logFiles() throws(DiskFailure) -> [(file: File, bytes: UInt64)] { try files(in: .log) }

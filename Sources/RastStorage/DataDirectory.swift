@@ -2,8 +2,8 @@
 internal import Glibc
 public import Logging
 internal import RastJournal
-internal import RastNetwork
-public import RastProgram
+public import RastStartup
+internal import RastSystem
 internal import Synchronization
 
 /// An open data directory. Its descriptors never change, so any thread may read through it.

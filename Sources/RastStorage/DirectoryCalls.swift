@@ -1,7 +1,7 @@
 // The system calls that open and read a data directory. A test can make any of them fail.
 internal import CRastLinux
 internal import Glibc
-internal import RastNetwork
+internal import RastSystem
 
 /// A kind of system call.
 public enum DirectoryCall: String, CaseIterable, Sendable {

@@ -1,7 +1,7 @@
 // The disk thread: carries out the journal's operations in order, and returns their outcomes in batches.
 internal import Glibc
 package import RastJournal
-package import RastNetwork
+package import RastSystem
 internal import RastWire
 internal import Synchronization
 

@@ -2,8 +2,8 @@
 internal import Glibc
 internal import RaftCore
 internal import RastJournal
-internal import RastNetwork
 internal import RastSnapshot
+internal import RastSystem
 internal import RastWire
 
 /// Reads a data directory as if that snapshot still had its place.

@@ -1,9 +1,9 @@
 // The journal's disk operations as system calls.
 internal import CRastLinux
 internal import Glibc
-internal import RastIO
+internal import RastCollections
 package import RastJournal
-internal import RastNetwork
+internal import RastSystem
 internal import RastWire
 
 /// Carries out the journal's operations in a data directory. Used by one thread only.

@@ -4,10 +4,10 @@ internal import Glibc
 public import RaftCore
 internal import RastJournal
 public import RastKeyValue
-internal import RastNetwork
-public import RastProgram
 internal import RastService
 internal import RastSnapshot
+public import RastStartup
+internal import RastSystem
 public import RastWire
 
 /// A directory for a restored node.

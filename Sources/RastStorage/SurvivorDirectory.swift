@@ -3,9 +3,9 @@ internal import Glibc
 public import RaftCore
 internal import RastJournal
 public import RastKeyValue
-internal import RastNetwork
-public import RastProgram
 public import RastService
+public import RastStartup
+internal import RastSystem
 public import RastWire
 
 /// The locked directory of a member whose majority is lost, and everything that it holds.

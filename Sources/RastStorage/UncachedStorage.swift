@@ -1,7 +1,7 @@
 // Reads files from the disk itself, not from the page cache, to verify what was just written.
 internal import Glibc
 internal import RastJournal
-internal import RastNetwork
+internal import RastSystem
 
 /// A data directory whose files are read by direct I/O. Used by one thread only.
 ///

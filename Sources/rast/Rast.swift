@@ -2,7 +2,7 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RastCommands
-internal import RastProgram
+internal import RastStartup
 
 @main
 struct Rast: ParsableCommand {

@@ -1,6 +1,6 @@
 // A follower passes on the leader's response to a write once it can serve that write (rule 32).
 import RaftCore
-import RastIO
+import RastCollections
 import RastKeyValue
 import RastService
 import RastSimulation

@@ -1,5 +1,5 @@
 // The share of the time that bulk work gets.
-import RastIO
+import RastCollections
 import Testing
 
 @Suite("Throttle")

@@ -1,8 +1,8 @@
 // Backups over real sockets: each is one consistent state, under concurrent writes and slow readers.
 import Glibc
 import RastKeyValue
-import RastNetwork
 import RastSnapshot
+import RastSystem
 import RastWire
 import Testing
 

@@ -1,7 +1,7 @@
 // Large responses with gzip over real sockets: the same content as without, with the same guarantees.
 import CRastZlib
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 /// The content of one gzip member; nil if the bytes are anything but exactly one.

@@ -1,7 +1,7 @@
 // Watches that begin with the current keys: no gap and no duplicate between them and the events
 // (http-api.md §3).
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 private let lines = "Accept: application/x-ndjson\r\n"

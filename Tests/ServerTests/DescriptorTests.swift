@@ -1,7 +1,7 @@
 // Very many connections, and no free descriptors: existing clients are served, and the node recovers
 // (http-api.md §10).
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 @Suite struct DescriptorTests {

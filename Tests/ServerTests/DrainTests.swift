@@ -1,6 +1,6 @@
 // A planned stop with --drain-time: load balancers are warned, and no client is refused.
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 @Suite struct DrainTests {

@@ -1,7 +1,7 @@
 // One client's large or unusual requests do not delay others. Requests before the end of a connection are
 // answered.
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 @Suite struct FairTests {

@@ -1,6 +1,6 @@
 // Three nodes: what a follower does itself, what it forwards, and its response if it cannot (http-api.md §5).
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 @Suite struct ForwardingTests {

@@ -1,6 +1,6 @@
 // Requests that arrive while there is no leader wait for the next one.
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 @Suite struct HeldRequestTests {

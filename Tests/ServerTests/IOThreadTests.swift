@@ -1,8 +1,8 @@
 // Clients on different I/O threads see one node: its order, limits, counts and shutdown.
 import Glibc
-import RastNetwork
-import RastProgram
 import RastServer
+import RastStartup
+import RastSystem
 import Testing
 
 @Suite struct IOThreadTests {

@@ -1,5 +1,5 @@
 // The memory of watchers that catch up on large events: limited by --max-connection-memory.
-import RastNetwork
+import RastSystem
 import Testing
 
 @Suite("Watchers that catch up on large events")

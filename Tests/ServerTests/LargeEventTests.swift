@@ -1,5 +1,5 @@
 // Large events and revisions with many events: sent once to all watchers, and complete in every stream.
-import RastNetwork
+import RastSystem
 import Testing
 
 private let lines = "Accept: application/x-ndjson\r\n"

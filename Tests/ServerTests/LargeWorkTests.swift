@@ -1,6 +1,6 @@
 // Requests with much work do not hold the event loop: others are answered meanwhile.
 import Foundation
-import RastNetwork
+import RastSystem
 import Testing
 
 @Suite("Much work at once")

@@ -1,6 +1,6 @@
 // Leases, keys with a TTL, and idempotency keys over real sockets: on any node, across a change of leader.
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 @Suite struct LeaseTests {

@@ -1,7 +1,7 @@
 // Lists over real sockets: pages from any node during writes, and streams that a client reads slowly.
 import Foundation
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 @Suite struct ListTests {

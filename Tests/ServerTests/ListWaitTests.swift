@@ -1,6 +1,6 @@
 // Long polls for lists: answered when a key of the range changes, or when the time is over (http-api.md §2).
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 extension TestClient {

@@ -1,9 +1,9 @@
 // Where a node listens, and which addresses it accepts for itself and its peers.
 import RaftCore
-import RastIO
-import RastNetwork
-import RastProgram
+import RastCollections
 import RastServer
+import RastStartup
+import RastSystem
 import Testing
 
 @Suite struct ListenTests {

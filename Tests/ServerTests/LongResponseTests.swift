@@ -1,6 +1,6 @@
 // Many long pages at once: short responses and other clients do not wait for all of them.
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 @Suite("Many long pages")

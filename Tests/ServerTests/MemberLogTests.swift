@@ -1,6 +1,6 @@
 // A member that is killed or hangs, and a lost quorum: in the logs, in /metrics and in /status.
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 @Suite struct MemberLogTests {

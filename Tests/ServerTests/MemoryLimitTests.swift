@@ -3,8 +3,8 @@ import Foundation
 import RaftCore
 import RastFrontend
 import RastKeyValue
-import RastNetwork
 import RastServer
+import RastSystem
 import Testing
 
 /// A folder in the place of `/`. It is removed with its owner.

@@ -1,6 +1,6 @@
 // The memory of all connections: bodies beyond the limit get 429, and nothing of them is applied.
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 @Suite struct MemoryTests {

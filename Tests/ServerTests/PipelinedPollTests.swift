@@ -1,5 +1,5 @@
 // Long polls behind a response that the client has not read yet.
-import RastNetwork
+import RastSystem
 import Testing
 
 @Suite("Long polls behind large responses")

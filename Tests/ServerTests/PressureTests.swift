@@ -1,6 +1,6 @@
 // Slow, silent, too many or too fast clients: limits hold, and all others are served (http-api.md §10).
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 @Suite struct PressureTests {

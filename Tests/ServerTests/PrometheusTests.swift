@@ -1,6 +1,6 @@
 // A node's metrics, read by an independent parser (Debian's python3-prometheus-client).
 import Foundation
-import RastNetwork
+import RastSystem
 import Testing
 
 /// A metric family as the parser returns it.

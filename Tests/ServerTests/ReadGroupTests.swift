@@ -1,6 +1,6 @@
 // Reads that reach an I/O thread together share one request to the service, and keep their own results.
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 @Suite struct ReadGroupTests {

@@ -1,7 +1,7 @@
-// The notification for systemd. scripts/try-package tests it with the real one.
+// The notification for systemd. Tests/Acceptance/packaging/try-package tests it with the real one.
 import Glibc
-import RastNetwork
 import RastServer
+import RastSystem
 import Testing
 
 @Suite("Readiness notification")

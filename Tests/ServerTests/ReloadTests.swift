@@ -1,7 +1,7 @@
 // SIGHUP: the configuration is read again, and the node goes on.
 import Foundation
-import RastNetwork
 import RastServer
+import RastSystem
 import Testing
 
 @Suite struct ReloadTests {

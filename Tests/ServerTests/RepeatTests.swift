@@ -1,6 +1,6 @@
 // Writes that a client cannot send twice: a follower forwards them instead of redirecting (http-api.md §5).
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 /// A request with `Expect: 100-continue`, without its body.

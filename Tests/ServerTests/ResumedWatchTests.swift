@@ -1,6 +1,6 @@
 // Watches that resume after an event which their node does not have: of another cluster, or not applied yet.
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 private let lines = "Accept: application/x-ndjson\r\n"

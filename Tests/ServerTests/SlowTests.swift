@@ -1,6 +1,6 @@
 // Many clients that send or read slowly: others are served meanwhile, and memory is limited.
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 @Suite struct SlowTests {

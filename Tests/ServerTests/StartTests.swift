@@ -1,10 +1,10 @@
 // Checks before a node runs: its directory, its flags, and the error messages.
 import Glibc
 import RaftCore
-import RastNetwork
-import RastProgram
 import RastServer
+import RastStartup
 import RastStorage
+import RastSystem
 import Testing
 
 @Suite struct StartTests {

@@ -1,6 +1,6 @@
 // SIGTERM while responses are under way: they are completed within five seconds (cli.md).
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 @Suite struct StoppingTests {

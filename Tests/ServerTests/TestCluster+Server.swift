@@ -1,6 +1,6 @@
 // Starts three nodes with short timeouts, and finds their leader by its index.
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 extension TestCluster {

@@ -1,6 +1,6 @@
 // Starts a node with short timeouts, and reads the kernel's figures about its process.
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 /// Why a test cannot continue.

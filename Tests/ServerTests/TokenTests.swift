@@ -2,7 +2,7 @@
 import Foundation
 import RastAccess
 import RastKeyValue
-import RastNetwork
+import RastSystem
 import Testing
 
 @Suite struct TokenTests {

@@ -1,6 +1,6 @@
 // Transactions and range deletes over real sockets: on the leader, through a follower, from many clients.
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 @Suite struct TransactionTests {

@@ -1,6 +1,6 @@
 // Waits for a condition of a real node.
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 /// Repeats a check until it succeeds, for a minute at most.

@@ -1,6 +1,6 @@
 // Long polls over real sockets: answered when the key changes, or when the time is over (http-api.md §2).
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 /// How long `body` takes, in milliseconds.

@@ -1,7 +1,7 @@
 // Watches over real sockets: every event once and in order, in each format and from each position
 // (http-api.md §3).
 import Glibc
-import RastNetwork
+import RastSystem
 import Testing
 
 private let lines = "Accept: application/x-ndjson\r\n"

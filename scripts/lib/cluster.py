@@ -1,4 +1,4 @@
-"""Starts clusters of rast, and other servers, on loopback. Benchmarks and Tests/Acceptance link to this file."""
+"""Starts clusters of rast, and other servers, on loopback."""
 import atexit
 import contextlib
 import ctypes

@@ -6,9 +6,5 @@
 /// The dashboard page (`GET /`), `text/html; charset=utf-8`. Static memory.
 const unsigned char *_Nonnull rast_asset_dashboard(size_t *_Nonnull count);
 
-/// The page's Content-Security-Policy: allows only its own script and style, and connections to this node.
-/// ASCII, one line.
-const unsigned char *_Nonnull rast_asset_dashboard_policy(size_t *_Nonnull count);
-
 /// `openapi.yaml` (`GET /openapi.yaml`), `application/yaml`. Static memory.
 const unsigned char *_Nonnull rast_asset_openapi(size_t *_Nonnull count);

@@ -37,8 +37,10 @@ extension Refusal {
             case .hashTaken: exists("The cluster has this token already, with another name or other rights.")
             case .certificateTaken:
                 exists("Another token has the grants of this certificate: remove it first.")
-            // `rast token import` recognises the first four words.
-            case .wasRevoked: exists("This token was revoked, and cannot be imported again.")
+            case .wasRevoked:
+                Refusal(
+                    409, .tokenExists, "This token was revoked, and cannot be imported again.",
+                    reason: .revoked)
             case .tooMany:
                 Refusal(409, .tooManyTokens, "A cluster has at most \(limits): remove unused ones.")
             // The name is not repeated, because it may be the token itself.

@@ -73,11 +73,19 @@ public struct Refusal: Error, Equatable, Sendable {
     public let allowing: Route?
     /// The value of the Retry-After field. Every 429 and 503 has one.
     public let retryAfterSeconds: Int?
+    /// Tells the cases of one code apart, for programs.
+    public let reason: Reason?
+
+    public enum Reason: String, Sendable {
+        /// `token_exists`: the cluster remembers the token as revoked.
+        case revoked
+    }
 
     public init(
         _ status: Int, _ code: ErrorCode, _ detail: String, allowing: Route? = nil,
-        retryAfterSeconds: Int? = nil
+        retryAfterSeconds: Int? = nil, reason: Reason? = nil
     ) {
+        self.reason = reason
         self.status = status
         self.code = code
         self.detail = detail

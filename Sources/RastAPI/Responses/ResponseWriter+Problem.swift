@@ -192,6 +192,7 @@ extension ResponseWriter {
             $0.field("status", refusal.status)
             $0.field("detail", refusal.detail)
             $0.field("code", refusal.code.rawValue)
+            if let reason = refusal.reason { $0.field("reason", reason.rawValue) }
             members(&$0)
         }
         end(body.span, to: &out)

@@ -2,7 +2,7 @@
 internal import ArgumentParser
 internal import RastBlockingClient
 internal import RastJSON
-internal import RastProgram
+internal import RastStartup
 
 struct HealthCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

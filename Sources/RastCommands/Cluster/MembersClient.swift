@@ -1,7 +1,7 @@
 // The requests and the output that the subcommands of `rast members` share.
 internal import ArgumentParser
 internal import RastBlockingClient
-internal import RastProgram
+internal import RastStartup
 
 struct MembersOptions: ParsableArguments {
     @Option(help: "text: for people; json: the node's response.")

@@ -3,8 +3,8 @@ internal import ArgumentParser
 internal import Glibc
 internal import RaftCore
 internal import RastBlockingClient
-internal import RastNetwork
-internal import RastProgram
+internal import RastStartup
+internal import RastSystem
 
 struct MembersCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -2,7 +2,7 @@
 internal import ArgumentParser
 internal import RastBlockingClient
 internal import RastJSON
-internal import RastProgram
+internal import RastStartup
 
 struct NewMemberOptions: ParsableArguments {
     @Option(help: "The URL of the new member (required).")

@@ -3,7 +3,7 @@ internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
 internal import RastJSON
-internal import RastProgram
+internal import RastStartup
 
 struct StatusCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

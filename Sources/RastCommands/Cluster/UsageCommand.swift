@@ -1,7 +1,7 @@
 // `rast usage`: shows the largest folders, or the clients of each node.
 internal import ArgumentParser
 internal import RastBlockingClient
-internal import RastProgram
+internal import RastStartup
 
 struct UsageCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

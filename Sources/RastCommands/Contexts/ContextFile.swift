@@ -2,7 +2,7 @@
 internal import Glibc
 internal import RastBlockingClient
 internal import RastJSON
-package import RastProgram
+package import RastStartup
 
 /// A cluster's endpoints, and the files of its credentials. It has no secret itself.
 struct ClusterContext {

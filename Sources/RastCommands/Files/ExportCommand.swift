@@ -1,8 +1,8 @@
 // `rast export`: writes the keys with a prefix as JSON lines, variables, nested settings or files.
 internal import ArgumentParser
 internal import RastBlockingClient
-internal import RastImport
-internal import RastProgram
+internal import RastImportExport
+internal import RastStartup
 
 struct ExportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

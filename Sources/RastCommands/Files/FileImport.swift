@@ -2,10 +2,10 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
-internal import RastImport
+internal import RastImportExport
 internal import RastJSON
 internal import RastKeyValue
-internal import RastProgram
+internal import RastStartup
 
 /// The options and the work of an import from files.
 struct FileImport: ParsableArguments {

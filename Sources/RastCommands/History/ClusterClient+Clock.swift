@@ -1,7 +1,7 @@
 // Reads the clock that gives writes their times (history.md).
 internal import RastBlockingClient
 internal import RastKeyValue
-internal import RastNetwork
+internal import RastSystem
 
 extension ClusterClient {
     /// The time since 1970 by the leader's clock.

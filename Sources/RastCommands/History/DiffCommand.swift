@@ -1,9 +1,9 @@
 // `rast diff`: shows how the values of a folder or a key differ between two states.
 internal import ArgumentParser
 internal import RastBlockingClient
-internal import RastImport
+internal import RastImportExport
 internal import RastJSON
-internal import RastProgram
+internal import RastStartup
 
 struct DiffCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

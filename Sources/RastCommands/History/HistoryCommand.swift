@@ -1,7 +1,7 @@
 // `rast history`: shows the versions of a key or the changes of a folder, or purges them.
 internal import ArgumentParser
 internal import RastBlockingClient
-internal import RastProgram
+internal import RastStartup
 
 struct HistoryCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

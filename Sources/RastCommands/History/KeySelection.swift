@@ -1,6 +1,6 @@
 // The keys of `rast history`, `diff` and `revert`, their requests, and command lines that a user can paste.
 internal import RastBlockingClient
-internal import RastProgram
+internal import RastStartup
 
 /// One key, or all keys with a prefix.
 enum KeySelection {

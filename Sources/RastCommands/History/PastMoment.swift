@@ -3,8 +3,8 @@ internal import ArgumentParser
 internal import RastBlockingClient
 internal import RastJSON
 internal import RastKeyValue
-internal import RastNetwork
-internal import RastProgram
+internal import RastStartup
+internal import RastSystem
 
 /// A state of the store. A duration becomes a time at once, so that all pages and retries mean the same one.
 enum PastMoment {

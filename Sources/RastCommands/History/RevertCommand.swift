@@ -1,7 +1,7 @@
 // `rast revert`: gives a key or a folder its state of a past revision or time.
 internal import ArgumentParser
 internal import RastBlockingClient
-internal import RastProgram
+internal import RastStartup
 
 struct RevertCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

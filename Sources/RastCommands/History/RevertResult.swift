@@ -1,6 +1,6 @@
 // Prints the response to a revert or an undo.
 internal import RastBlockingClient
-internal import RastProgram
+internal import RastStartup
 
 struct RevertResult {
     let document: JSONValue

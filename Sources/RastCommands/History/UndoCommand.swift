@@ -2,7 +2,7 @@
 internal import ArgumentParser
 internal import RastBlockingClient
 internal import RastKeyValue
-internal import RastProgram
+internal import RastStartup
 
 struct UndoCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,7 +1,7 @@
 // `rast delete`: deletes a key, optionally under a condition, or all keys with a prefix.
 internal import ArgumentParser
 internal import RastBlockingClient
-internal import RastProgram
+internal import RastStartup
 
 struct DeleteCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -2,8 +2,8 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
-internal import RastNetwork
-internal import RastProgram
+internal import RastStartup
+internal import RastSystem
 
 struct EditCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -3,7 +3,7 @@ internal import ArgumentParser
 internal import Glibc
 internal import RaftCore
 internal import RastBlockingClient
-internal import RastProgram
+internal import RastStartup
 
 struct GetCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -3,7 +3,7 @@ internal import ArgumentParser
 internal import RastBlockingClient
 internal import RastJSON
 internal import RastKeyValue
-internal import RastProgram
+internal import RastStartup
 
 struct LeaseCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

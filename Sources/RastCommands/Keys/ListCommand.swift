@@ -1,7 +1,7 @@
 // `rast list`: lists keys by prefix.
 internal import ArgumentParser
 internal import RastBlockingClient
-internal import RastProgram
+internal import RastStartup
 
 struct ListCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -3,7 +3,7 @@ internal import ArgumentParser
 internal import RaftCore
 internal import RastBlockingClient
 internal import RastKeyValue
-internal import RastProgram
+internal import RastStartup
 
 struct PutCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

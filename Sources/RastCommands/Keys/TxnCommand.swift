@@ -1,7 +1,7 @@
 // `rast txn`: runs a transaction from a file or standard input.
 internal import ArgumentParser
 internal import RastBlockingClient
-internal import RastProgram
+internal import RastStartup
 
 struct TxnCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

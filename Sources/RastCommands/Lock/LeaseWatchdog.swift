@@ -1,7 +1,7 @@
 // Stops a lock's command when its lease may have ended, even while the main thread waits for a node.
 internal import CRastLinux
 internal import Glibc
-internal import RastNetwork
+internal import RastSystem
 
 /// A thread that stops all descendants of this process (SIGSTOP) at a deadline.
 ///

@@ -3,8 +3,8 @@ internal import ArgumentParser
 internal import Glibc
 internal import RaftCore
 internal import RastBlockingClient
-internal import RastNetwork
-internal import RastProgram
+internal import RastStartup
+internal import RastSystem
 
 struct LockCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

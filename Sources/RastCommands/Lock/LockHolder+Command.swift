@@ -1,7 +1,7 @@
 // Runs the command of `rast lock`, and ends it if the lock is lost.
 internal import Glibc
 internal import RastBlockingClient
-internal import RastNetwork
+internal import RastSystem
 
 extension LockHolder {
     /// Runs the command, and keeps the lock until all its processes are gone. Ends them if the lock is lost.

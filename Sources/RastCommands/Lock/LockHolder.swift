@@ -2,8 +2,8 @@
 internal import Glibc
 internal import RastBlockingClient
 internal import RastKeyValue
-internal import RastNetwork
-internal import RastProgram
+internal import RastStartup
+internal import RastSystem
 
 /// A client that acquires a lock and keeps it alive.
 ///

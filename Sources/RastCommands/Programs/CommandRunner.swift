@@ -1,6 +1,6 @@
 // Runs a user's command for `lock`, `watch`, `exec` and `register`, in the runner's process.
 internal import Glibc
-internal import RastNetwork
+internal import RastSystem
 
 /// A command cannot run, or cannot go on.
 struct CommandError: CommandFailure {

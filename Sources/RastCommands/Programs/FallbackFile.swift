@@ -1,7 +1,7 @@
 // The file of `rast exec --fallback`: the last keys that the command has started with (programs.md).
 internal import RastBlockingClient
 internal import RastJSON
-internal import RastProgram
+internal import RastStartup
 
 struct FallbackFile {
     let path: String

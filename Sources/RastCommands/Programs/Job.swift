@@ -1,7 +1,7 @@
 // The runner's state machine for one command at a time: its signals, its suspension, and its end.
 internal import CRastLinux
 internal import Glibc
-internal import RastNetwork
+internal import RastSystem
 
 /// How a command has ended. As an error, it makes `rast` end in the same way.
 enum CommandEnd: Error, Equatable, CustomStringConvertible {

@@ -1,7 +1,7 @@
 // Ends the processes of a job: SIGTERM, SIGKILL after the time limit, and a message if that fails.
 internal import CRastLinux
 internal import Glibc
-internal import RastNetwork
+internal import RastSystem
 
 /// The steps from the decision to end a job until none of its processes is left.
 struct JobEnding: Sendable {

@@ -2,7 +2,7 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RaftCore
-internal import RastProgram
+internal import RastStartup
 
 /// A command, and how it ends.
 struct CommandArguments: ParsableArguments {

@@ -1,7 +1,7 @@
 // Follows the keys of one or more ranges in threads, and keeps only their latest state.
 internal import Glibc
 internal import RastBlockingClient
-internal import RastNetwork
+internal import RastSystem
 
 /// Threads that read the keys after each change. They outlast any outage.
 final class KeyFollower: Sendable {

@@ -1,7 +1,7 @@
 // The lease of a command that `rast lock` or `rast register` runs: its times, and its creation.
 internal import RaftCore
 internal import RastBlockingClient
-internal import RastProgram
+internal import RastStartup
 
 /// The times of a lease, in nanoseconds.
 struct LeaseTerm {

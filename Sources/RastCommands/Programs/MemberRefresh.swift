@@ -1,6 +1,6 @@
 // Keeps a long-running command informed of the members, so that it outlasts the nodes that it was given.
 internal import RastBlockingClient
-internal import RastNetwork
+internal import RastSystem
 
 struct MemberRefresh {
     private var dueAt: UInt64 = 0

@@ -1,7 +1,7 @@
 // `rast exec --one-at-a-time`: restarts under a lock, and keeps values that have failed from other instances.
 internal import RastBlockingClient
-internal import RastNetwork
-internal import RastProgram
+internal import RastStartup
+internal import RastSystem
 
 /// The turns of one instance.
 ///

@@ -1,6 +1,6 @@
 // Decides which changes of the keys restart the command of `rast exec --restart`.
 internal import RastBlockingClient
-internal import RastNetwork
+internal import RastSystem
 
 /// A command that follows its keys, except through changes that look like a mistake.
 final class RestartedCommand {

@@ -1,6 +1,6 @@
 // The connection between the runner and the supervisor.
 internal import Glibc
-internal import RastNetwork
+internal import RastSystem
 
 /// One end of a socket pair. It closes when its process ends, even by SIGKILL.
 struct RunnerLink: SignalReporter {

@@ -1,7 +1,7 @@
 // Keeps systemd's notifications, sockets and watchdog for a command that is not the unit's main process.
 internal import CRastLinux
 internal import Glibc
-internal import RastNetwork
+internal import RastSystem
 
 /// The protocols of sd_notify(3) and sd_listen_fds(3).
 ///

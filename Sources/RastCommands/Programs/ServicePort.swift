@@ -1,7 +1,7 @@
 // The port that `rast register --wait-for` probes before it publishes the service.
 internal import Glibc
-internal import RastNetwork
-internal import RastProgram
+internal import RastStartup
+internal import RastSystem
 
 struct ServicePort: Sendable, CustomStringConvertible {
     private let address: HostPort

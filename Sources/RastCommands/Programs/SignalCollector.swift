@@ -3,7 +3,7 @@
 // The kernel does not tell a process whether a signal was meant for its whole group. The witness shows it:
 // it is in that group, so such a signal reaches both it and the supervisor.
 internal import Glibc
-internal import RastNetwork
+internal import RastSystem
 
 /// The runner's end of a process that reports its signals.
 protocol SignalReporter: Sendable {

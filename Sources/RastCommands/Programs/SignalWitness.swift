@@ -1,7 +1,7 @@
 // A process in the caller's group that shows the runner which signals have reached the command as well.
 internal import CRastLinux
 internal import Glibc
-internal import RastNetwork
+internal import RastSystem
 
 /// The runner's end of the witness, which copies the records of its own signalfd(2) to a socket.
 ///

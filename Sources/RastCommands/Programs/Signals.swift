@@ -1,7 +1,7 @@
 // The names and default actions of signals (signal(7)), and a queue that receives all of them.
 internal import CRastLinux
 internal import Glibc
-internal import RastNetwork
+internal import RastSystem
 
 enum Signals {
     /// The default action of these stops a process until SIGCONT.

@@ -7,7 +7,7 @@
 // All but the runner stay in the caller's process group.
 internal import CRastLinux
 internal import Glibc
-internal import RastNetwork
+internal import RastSystem
 
 /// Passes its signals to the runner. Ends the command if the runner is killed.
 struct Supervisor {

@@ -3,7 +3,7 @@ internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
 internal import RastJSON
-internal import RastProgram
+internal import RastStartup
 
 extension WatchCommand {
     /// Runs the command until a signal arrives or `--count` is reached.

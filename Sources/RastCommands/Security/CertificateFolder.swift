@@ -1,8 +1,8 @@
 // A folder with a CA and the certificates that it issued: NAME.pem and NAME-key.pem.
 internal import Glibc
 internal import RastKeyValue
-internal import RastNetwork
-internal import RastProgram
+internal import RastStartup
+internal import RastSystem
 internal import RastTLS
 
 /// Creates and renews the files. It locks the folder, so that two commands cannot mix their keys.

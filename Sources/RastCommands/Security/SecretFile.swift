@@ -1,7 +1,7 @@
 // The file of `rast token create --to`, which never replaces another.
 internal import Glibc
-internal import RastNetwork
-internal import RastProgram
+internal import RastStartup
+internal import RastSystem
 
 enum SecretFile {
     /// Creates the file before the secret exists, because a secret is shown only once.

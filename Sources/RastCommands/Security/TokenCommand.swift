@@ -5,8 +5,8 @@ internal import RaftCore
 internal import RastBlockingClient
 internal import RastJSON
 internal import RastKeyValue
-internal import RastNetwork
-internal import RastProgram
+internal import RastStartup
+internal import RastSystem
 
 struct TokenCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -229,9 +229,9 @@ private struct ImportTokens: ParsableCommand {
         var (refusals, revoked) = (0, 0)
         // In a cluster without tokens, the first one must be an admin.
         for token in tokens.filter(\.isAdmin) + tokens.filter({ !$0.isAdmin }) {
-            guard let reason = try client.adopt(token) else { continue }
+            guard let (reason, wasRevoked) = try client.adopt(token) else { continue }
             printError("\(quoted(Array(token.name.utf8))) is not imported: \(reason)")
-            if TokensClient.isRevocation(reason) { revoked += 1 } else { refusals += 1 }
+            if wasRevoked { revoked += 1 } else { refusals += 1 }
         }
         let imported = tokens.count - refusals - revoked
         var summary = "The cluster has \(imported) of the file's \(all.count) tokens."

@@ -2,8 +2,8 @@
 internal import Glibc
 internal import RastAccess
 internal import RastKeyValue
-internal import RastNetwork
-internal import RastProgram
+internal import RastStartup
+internal import RastSystem
 internal import RastTLS
 
 struct TokenFileEditor {

@@ -1,7 +1,7 @@
 // The requests of `rast token` to a cluster.
 internal import RastBlockingClient
 internal import RastKeyValue
-internal import RastProgram
+internal import RastStartup
 
 /// Failures are printed, and thrown as exit statuses.
 struct TokensClient {
@@ -29,20 +29,19 @@ struct TokensClient {
     }
 
     /// Returns the reason if the cluster has another token in its place.
-    mutating func adopt(_ token: AccessToken) throws -> String? {
+    mutating func adopt(_ token: AccessToken) throws -> (reason: String, wasRevoked: Bool)? {
         var request = ClientRequest(.post, path: "/cluster/tokens")
         request.isRepeatable = true
         request.attach(json: token.encoded(as: .imported))
         let response = try send(request)
-        if response.problem?.code == "token_exists" { return response.errorText }
+        if response.problem?.code == "token_exists" {
+            return (response.errorText, response.problem?.reason == "revoked")
+        }
         // A file can have a name that the cluster refuses. Its other tokens are still imported.
-        if response.problem?.code == "bad_request" { return response.errorText }
+        if response.problem?.code == "bad_request" { return (response.errorText, false) }
         guard response.status == 201 else { throw refused(response) }
         return nil
     }
-
-    /// Whether an import was refused because the token is revoked. All conflicts have the same error code.
-    static func isRevocation(_ reason: String) -> Bool { reason.hasPrefix("This token was revoked") }
 
     mutating func list() throws -> [AccessToken] {
         let response = try send(ClientRequest(.get, path: "/cluster/tokens"))

@@ -2,8 +2,8 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
-internal import RastProgram
 internal import RastSnapshot
+internal import RastStartup
 internal import RastWire
 
 struct BackupCommand: ParsableCommand {

@@ -1,9 +1,9 @@
 // A folder of dated backups: the names of its files, and the removal of old ones.
 internal import Glibc
 internal import RastKeyValue
-internal import RastNetwork
-internal import RastProgram
 internal import RastSnapshot
+internal import RastStartup
+internal import RastSystem
 internal import RastWire
 
 /// A folder that may also hold other files, and the backups of other clusters.

@@ -2,9 +2,9 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
-internal import RastImport
+internal import RastImportExport
 internal import RastJSON
-internal import RastProgram
+internal import RastStartup
 
 struct ImportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

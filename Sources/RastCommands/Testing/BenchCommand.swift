@@ -4,8 +4,8 @@ internal import Glibc
 internal import RaftCore
 internal import RastBlockingClient
 internal import RastLoad
-internal import RastNetwork
-internal import RastProgram
+internal import RastStartup
+internal import RastSystem
 
 extension LoadPlan.ReadTargets: ExpressibleByArgument {}
 extension KeyDistribution: ExpressibleByArgument {}

@@ -1,8 +1,8 @@
 // Describes a request and its result for the audit log (security.md).
 internal import RastAPI
 internal import RastAccess
+internal import RastCollections
 internal import RastHTTP
-internal import RastIO
 internal import RastKeyValue
 internal import RastWire
 

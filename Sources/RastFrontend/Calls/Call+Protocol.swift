@@ -1,8 +1,8 @@
 // Reads a call's request, and spells its responses, in the client's protocol: HTTP or gRPC (decision 30).
 internal import RaftCore
 internal import RastAPI
+internal import RastCollections
 internal import RastHTTP
-internal import RastIO
 internal import RastKeyValue
 internal import RastService
 internal import RastWire

@@ -1,8 +1,8 @@
 // One request and its response, independent of the connection that carries them (decision 27).
 internal import RaftCore
 internal import RastAPI
+internal import RastCollections
 internal import RastHTTP
-internal import RastIO
 internal import RastJSON
 internal import RastKeyValue
 internal import RastService

@@ -1,8 +1,8 @@
 // Everything that an API can know of one call, and do with it (decision 27).
 internal import RaftCore
 internal import RastAPI
+internal import RastCollections
 internal import RastHTTP
-internal import RastIO
 internal import RastKeyValue
 internal import RastService
 internal import RastWire

@@ -1,8 +1,8 @@
 // Refusals and failures as responses, and the count of all responses.
 internal import RaftCore
 internal import RastAPI
+internal import RastCollections
 internal import RastHTTP
-internal import RastIO
 internal import RastKeyValue
 internal import RastService
 internal import RastWire

@@ -1,6 +1,6 @@
 // The memory that all calls hold, and which ones are closed when it is short (http-api.md §10).
 internal import RastAPI
-internal import RastIO
+internal import RastCollections
 internal import RastKeyValue
 internal import RastService
 internal import Synchronization

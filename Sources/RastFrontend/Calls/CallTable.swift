@@ -2,7 +2,7 @@
 internal import RaftCore
 internal import RastAPI
 internal import RastAccess
-internal import RastIO
+internal import RastCollections
 internal import RastKeyValue
 internal import RastService
 internal import Synchronization

@@ -1,7 +1,7 @@
 // Passes requests, replies and chunks to the API or owner that continues their call (decision 27).
 internal import RaftCore
 internal import RastAPI
-internal import RastIO
+internal import RastCollections
 internal import RastKeyValue
 public import RastService
 internal import RastWire

@@ -1,7 +1,7 @@
 // The head and body of a call's request.
 internal import RastAPI
+internal import RastCollections
 internal import RastHTTP
-internal import RastIO
 internal import RastWire
 
 /// A request as it has arrived. Its slices share the connection's buffer until ``detach()``.

@@ -1,6 +1,6 @@
+internal import RastCollections
 // The output of a call: unsent bytes, the framing of streams, and backpressure (RFC 9112 §6.3, §7.1).
 internal import RastHTTP
-internal import RastIO
 internal import RastJSON
 
 /// Takes the bytes of a call's responses, and reports whether the client takes them.

@@ -1,6 +1,6 @@
 // Work of calls that waits for a later moment, and the time that an iteration has for it.
 internal import DequeModule
-internal import RastIO
+internal import RastCollections
 internal import RastService
 
 /// Calls with deferred work, by the moment at which the frontend continues it.

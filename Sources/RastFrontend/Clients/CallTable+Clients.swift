@@ -1,7 +1,7 @@
 // Attributes connections and requests to tokens and hosts, and names them in the log.
 internal import RaftCore
 internal import RastAPI
-internal import RastIO
+internal import RastCollections
 internal import RastKeyValue
 internal import RastService
 

@@ -1,6 +1,6 @@
 // Admits connections, and moves them between frontends (http-api.md §10, decision 18).
 internal import RaftCore
-public import RastIO
+public import RastCollections
 internal import Synchronization
 
 /// A connection on its way to a frontend.

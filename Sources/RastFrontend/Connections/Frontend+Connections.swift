@@ -2,7 +2,7 @@
 internal import DequeModule
 internal import RaftCore
 internal import RastAPI
-public import RastIO
+public import RastCollections
 internal import RastService
 
 extension Frontend {

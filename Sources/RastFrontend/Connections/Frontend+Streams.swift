@@ -2,9 +2,9 @@
 internal import DequeModule
 internal import RaftCore
 internal import RastAPI
+internal import RastCollections
 internal import RastHTTP
 internal import RastHTTP2
-internal import RastIO
 internal import RastJSON
 internal import RastService
 internal import RastWire

@@ -1,9 +1,9 @@
 // The reading side of HTTP/1.1: from bytes to the requests of one call (RFC 9112, http-api.md §10).
 internal import RaftCore
 internal import RastAPI
+internal import RastCollections
 internal import RastHTTP
 internal import RastHTTP2
-internal import RastIO
 internal import RastWire
 
 /// Reads one request after the other into its call. Later ones wait in the buffer.

@@ -1,9 +1,9 @@
 // An HTTP/2 connection: its session, its unsent frames, its timer, and its end (decision 30).
 internal import RaftCore
 internal import RastAPI
+internal import RastCollections
 internal import RastHTTP
 internal import RastHTTP2
-internal import RastIO
 internal import RastService
 internal import Synchronization
 

@@ -1,9 +1,9 @@
 // One stream of an HTTP/2 connection, as the transport of a call (decision 30).
 internal import RastAPI
+internal import RastCollections
 internal import RastEtcdAPI
 internal import RastHTTP
 internal import RastHTTP2
-internal import RastIO
 
 /// Collects the request's body, and frames the response. Its call uses it again for a later stream.
 ///

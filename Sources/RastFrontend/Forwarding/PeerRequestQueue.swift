@@ -1,6 +1,6 @@
 // Responses to a peer's pipelined requests, in the order of the requests (RFC 9112 §9.3.2).
 internal import DequeModule
-internal import RastIO
+internal import RastCollections
 internal import RastService
 
 /// A request of a peer: the call of its connection, and its number there.

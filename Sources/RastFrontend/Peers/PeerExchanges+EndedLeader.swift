@@ -1,6 +1,6 @@
 // Evidence that the leader's process has ended: its connections close, and new ones are refused (rule 44).
 internal import RaftCore
-internal import RastIO
+internal import RastCollections
 internal import RastReplica
 public import RastService
 

@@ -1,8 +1,8 @@
 // The responses of peers: each goes to the request that it belongs to (rule 16).
 internal import RaftCore
 internal import RastAPI
+internal import RastCollections
 internal import RastHTTP
-internal import RastIO
 internal import RastReplica
 public import RastService
 internal import RastWire

@@ -2,7 +2,7 @@
 //
 // A machine that loses power closes no connection, and an idle link would notice that only by losing a
 // request. The link for announcements has a request every second, so it tests the path for all links.
-internal import RastIO
+internal import RastCollections
 internal import RastReplica
 
 extension PeerExchanges {

@@ -1,8 +1,8 @@
 // This node's requests to its peers: their connections, back-off, and when a peer is silent (rule 16).
 public import RaftCore
 public import RastAPI
+internal import RastCollections
 internal import RastHTTP
-internal import RastIO
 public import RastReplica
 public import RastService
 

@@ -2,8 +2,8 @@
 internal import DequeModule
 internal import RaftCore
 internal import RastAPI
+internal import RastCollections
 internal import RastHTTP
-internal import RastIO
 internal import RastJSON
 internal import RastKeyValue
 internal import RastReplica

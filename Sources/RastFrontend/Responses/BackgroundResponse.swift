@@ -1,7 +1,7 @@
 // Responses that another thread makes: streams and parts as the client takes them, large or compressed ones
 // at once (http-api.md §2, §5, §7, §8, §10).
 internal import RastAPI
-internal import RastIO
+internal import RastCollections
 internal import RastKeyValue
 internal import RastService
 

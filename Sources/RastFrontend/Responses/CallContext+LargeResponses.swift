@@ -1,7 +1,7 @@
 // Responses of both APIs that may be large: queries, leases with their keys, and compressible bodies.
 internal import RastAPI
+internal import RastCollections
 internal import RastHTTP
-internal import RastIO
 internal import RastKeyValue
 internal import RastSnapshot
 internal import RastWire

@@ -1,5 +1,5 @@
 // Lines that are sent in chunks from a frozen store: a list, or the current keys of a watch.
-internal import RastIO
+internal import RastCollections
 internal import RastService
 
 final class LineStream {

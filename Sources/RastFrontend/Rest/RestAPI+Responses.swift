@@ -1,6 +1,6 @@
 // The results of the service become responses of rast's own API (http-api.md §2, §5, §7).
 internal import RastAPI
-internal import RastIO
+internal import RastCollections
 internal import RastKeyValue
 internal import RastService
 internal import RastWire

@@ -1,7 +1,7 @@
 // Finds the live subscribers of new events, and decides whose turn it is (rule 24).
 internal import DequeModule
 internal import RaftCore
-internal import RastIO
+internal import RastCollections
 internal import RastKeyValue
 
 /// Passes new events to their topics, and gives the subscribers of each topic their turns, in rounds.

@@ -1,7 +1,7 @@
 // Sends events to subscribers: in turns, and as fast as their calls take them (http-api.md §3).
 internal import DequeModule
 internal import RaftCore
-internal import RastIO
+internal import RastCollections
 internal import RastKeyValue
 internal import RastService
 

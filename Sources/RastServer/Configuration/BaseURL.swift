@@ -1,6 +1,6 @@
+public import RastStartup
 // The URL of a node.
-public import RastNetwork
-public import RastProgram
+public import RastSystem
 
 /// The URL of a node: `http://host:port` or `https://host:port`, without a path.
 public struct BaseURL: Hashable, Sendable, CustomStringConvertible {

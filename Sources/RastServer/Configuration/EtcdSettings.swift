@@ -1,8 +1,8 @@
 // The ports and the version of etcd's API.
 internal import RastAPI
 internal import RastFrontend
-public import RastNetwork
-public import RastProgram
+public import RastStartup
+public import RastSystem
 
 /// Where a node serves etcd's API.
 public struct EtcdSettings: Hashable, Sendable {

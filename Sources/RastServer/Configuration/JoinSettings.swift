@@ -1,10 +1,10 @@
 // The flags with which a node joins a cluster, its own URLs, and those that new members may have (cli.md).
 internal import RaftCore
 internal import RastAPI
-internal import RastNetwork
-internal import RastProgram
 internal import RastReplica
 internal import RastService
+internal import RastStartup
+internal import RastSystem
 internal import RastWire
 
 /// `--join` and `--role`.

@@ -1,6 +1,6 @@
 // The memory of this process: the least of the machine's memory, its cgroups' limits and its resource limits.
 internal import Glibc
-internal import RastNetwork
+internal import RastSystem
 
 /// A limit of memory, and its source.
 public struct MemoryLimit: Hashable, Sendable, CustomStringConvertible {

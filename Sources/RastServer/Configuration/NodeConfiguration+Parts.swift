@@ -1,10 +1,10 @@
 // The settings that each deterministic part of a node gets from its configuration.
 internal import RaftCore
 internal import RastFrontend
-internal import RastNetwork
-internal import RastProgram
 internal import RastReplica
 internal import RastService
+internal import RastStartup
+internal import RastSystem
 internal import RastWire
 
 extension NodeConfiguration {

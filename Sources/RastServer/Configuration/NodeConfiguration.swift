@@ -5,9 +5,9 @@ internal import RastFrontend
 internal import RastJSON
 internal import RastJournal
 public import RastKeyValue
-public import RastNetwork
-public import RastProgram
 internal import RastReplica
+public import RastStartup
+public import RastSystem
 internal import RastWire
 
 /// A node's settings.

@@ -1,8 +1,8 @@
 // The flags for TLS, tokens and the proofs of peers, and the checks between them (http-api.md §9, §11).
 internal import RaftCore
 internal import RastAccess
-public import RastNetwork
-internal import RastProgram
+internal import RastStartup
+public import RastSystem
 internal import RastTLS
 
 /// The files and switches that protect a node.

@@ -1,10 +1,10 @@
 // Threads that compress responses, so that neither the loop nor snapshots wait for it.
 internal import DequeModule
 internal import Glibc
+internal import RastCollections
 internal import RastFrontend
-internal import RastIO
-internal import RastNetwork
 internal import RastStorage
+internal import RastSystem
 
 /// Receives the chunks for one frontend, and wakes its loop.
 struct ChunkInbox: Sendable {

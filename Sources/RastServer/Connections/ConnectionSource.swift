@@ -1,9 +1,9 @@
 // The source of new connections: the listener itself, or the thread that completes TLS handshakes.
 internal import Logging
 internal import RaftCore
+internal import RastCollections
 internal import RastFrontend
-internal import RastIO
-internal import RastNetwork
+internal import RastSystem
 
 struct ConnectionSource: ~Copyable {
     var listener: Listener

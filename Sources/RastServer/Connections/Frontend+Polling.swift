@@ -1,8 +1,8 @@
 // Accepts sockets for a frontend, and registers them with its poller (decision 18).
 internal import Logging
+internal import RastCollections
 internal import RastFrontend
-internal import RastIO
-internal import RastNetwork
+internal import RastSystem
 
 extension Frontend {
     /// The most connections that are accepted in one iteration, for the sake of those that exist.

@@ -1,8 +1,8 @@
+internal import RastCollections
 // A socket, with its TLS session, as the transport of a connection.
 internal import RastFrontend
-internal import RastIO
-internal import RastNetwork
 public import RastService
+internal import RastSystem
 internal import RastTLS
 
 extension Certificate: VerifiedCertificate {}

@@ -1,15 +1,14 @@
 // Gives the frontend of one thread the clocks, threads, hashes and logs of the process.
-internal import CRastAssets
 internal import Glibc
 internal import Logging
 internal import RastAPI
 internal import RastAccess
 internal import RastFrontend
-internal import RastNetwork
-internal import RastProgram
 internal import RastService
 internal import RastSnapshot
+internal import RastStartup
 internal import RastStorage
+internal import RastSystem
 internal import RastTLS
 
 /// The parts of a node that all its frontends share.
@@ -41,9 +40,9 @@ struct FrontendResources: Sendable {
 }
 
 private final class SystemClocks: Clocks {
-    var monotonicNanoseconds: UInt64 { RastNetwork.monotonicNanoseconds() }
-    var threadNanoseconds: UInt64 { RastNetwork.threadNanoseconds() }
-    var wallClockMilliseconds: UInt64 { RastNetwork.wallClockMilliseconds() }
+    var monotonicNanoseconds: UInt64 { RastSystem.monotonicNanoseconds() }
+    var threadNanoseconds: UInt64 { RastSystem.threadNanoseconds() }
+    var wallClockMilliseconds: UInt64 { RastSystem.wallClockMilliseconds() }
 }
 
 private struct ThreadHost: FrontendHost {
@@ -64,14 +63,11 @@ private struct ThreadHost: FrontendHost {
     func pause() { usleep(50) }
 
     func document(_ name: DocumentName) -> [UInt8] {
-        var count = 0
-        let start =
-            switch name {
-            case .openapi: rast_asset_openapi(&count)
-            case .dashboard: rast_asset_dashboard(&count)
-            case .dashboardPolicy: rast_asset_dashboard_policy(&count)
-            }
-        return Array(UnsafeBufferPointer(start: start, count: count))
+        switch name {
+        case .openapi: EmbeddedDocuments.openapi
+        case .dashboard: EmbeddedDocuments.dashboard
+        case .dashboardPolicy: EmbeddedDocuments.dashboardPolicy
+        }
     }
 
     func nodeURL(_ text: String, in field: String) throws(Refusal) -> String {

@@ -2,9 +2,9 @@
 internal import Logging
 internal import RaftCore
 internal import RastFrontend
-internal import RastNetwork
 internal import RastReplica
 internal import RastService
+internal import RastSystem
 
 /// Runs after a reload of credentials or a refused handshake, and again while a peer refuses. It uses
 /// connections of its own, so a failure ends none that work.

@@ -1,8 +1,8 @@
 // Returns memory to the kernel after the store has shrunk.
 internal import RastAPI
 internal import RastKeyValue
-internal import RastNetwork
 internal import RastReplica
+internal import RastSystem
 
 /// Releases free pages in another thread. If the remaining records are spread over too many pages, it has the
 /// replica move them together, and releases pages again.

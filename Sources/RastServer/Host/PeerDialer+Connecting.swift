@@ -1,10 +1,10 @@
 // Makes the connections to peers: looks up names, and tries each address.
 internal import Logging
 internal import RaftCore
+internal import RastCollections
 internal import RastFrontend
-internal import RastIO
-internal import RastNetwork
 internal import RastService
+internal import RastSystem
 
 extension PeerDialer {
     mutating func take(_ event: LinkEvent, _ exchanges: inout PeerExchanges) {

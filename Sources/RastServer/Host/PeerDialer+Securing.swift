@@ -1,9 +1,9 @@
 // Runs the handshakes of new connections to peers on other threads, and takes their results.
 internal import Logging
 internal import RaftCore
+internal import RastCollections
 internal import RastFrontend
-internal import RastIO
-internal import RastNetwork
+internal import RastSystem
 internal import RastTLS
 
 /// Starts a thread for each handshake. A link has one at a time, and only after its peer has accepted.

@@ -1,11 +1,11 @@
 // The addresses of the peers, in line with the replica's contacts: peers come, move and go at any time.
 internal import Logging
 internal import RaftCore
+internal import RastCollections
 internal import RastFrontend
-internal import RastIO
-internal import RastNetwork
-internal import RastProgram
 internal import RastReplica
+internal import RastStartup
+internal import RastSystem
 
 /// Makes the connections that ``PeerExchanges`` asks for. Both use the same places and links.
 struct PeerDialer: ~Copyable {

@@ -1,5 +1,5 @@
 // Where a peer is: the addresses of its host name, and why connections fail.
-package import RastNetwork
+package import RastSystem
 
 /// A peer's addresses. They are looked up again for each connection, because a container gets another address
 /// with each restart. The last known ones stay in use while the name cannot be resolved.

@@ -1,7 +1,7 @@
 // The operating system's counters of this process, for /metrics (http-api.md §7).
 internal import Glibc
 internal import RastAPI
-internal import RastNetwork
+internal import RastSystem
 
 /// Numbers of this process. To get them takes microseconds and never waits for a disk.
 enum ProcessNumbers {

@@ -1,9 +1,9 @@
 // The reader thread: entries and snapshots are read back from disk while the loop and writes go on.
 internal import RaftCore
 internal import RastJournal
-internal import RastNetwork
 internal import RastService
 internal import RastStorage
+internal import RastSystem
 internal import RastWire
 
 final class ReaderThread: Sendable {

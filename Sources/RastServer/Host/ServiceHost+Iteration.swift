@@ -2,14 +2,14 @@
 internal import Logging
 internal import RaftCore
 internal import RastAPI
+internal import RastCollections
 internal import RastFrontend
-internal import RastIO
 internal import RastJournal
 internal import RastKeyValue
-internal import RastNetwork
 internal import RastReplica
 internal import RastService
 internal import RastStorage
+internal import RastSystem
 internal import RastWire
 
 extension ServiceHost {

@@ -3,9 +3,9 @@ internal import Logging
 internal import RaftCore
 internal import RastFrontend
 internal import RastKeyValue
-internal import RastNetwork
 internal import RastReplica
 internal import RastService
+internal import RastSystem
 
 /// The reports about the other members, as far as the log has them.
 struct MemberHealth {

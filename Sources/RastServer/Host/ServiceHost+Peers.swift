@@ -1,11 +1,11 @@
 // Connects the exchanges with peers to their sockets, and tells the service their addresses.
 internal import Logging
 internal import RaftCore
+internal import RastCollections
 internal import RastFrontend
-internal import RastIO
-internal import RastNetwork
 internal import RastReplica
 internal import RastService
+internal import RastSystem
 
 extension ServiceHost {
     mutating func take(_ event: PollerEvent, ofLink link: Int) {

@@ -3,14 +3,14 @@ internal import Logging
 internal import RaftCore
 internal import RastAPI
 internal import RastAccess
+internal import RastCollections
 internal import RastFrontend
-internal import RastIO
 internal import RastJournal
 internal import RastKeyValue
-internal import RastNetwork
 internal import RastReplica
 internal import RastService
 internal import RastStorage
+internal import RastSystem
 internal import RastWire
 
 /// Carries out the operations and tasks of a ``Service``, and passes their results back.

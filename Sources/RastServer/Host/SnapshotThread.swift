@@ -3,11 +3,11 @@ internal import Glibc
 internal import RaftCore
 internal import RastJournal
 internal import RastKeyValue
-internal import RastNetwork
 internal import RastReplica
 internal import RastService
 internal import RastSnapshot
 internal import RastStorage
+internal import RastSystem
 internal import RastWire
 
 /// Long work, one task after the other.

@@ -2,8 +2,8 @@
 package import Logging
 internal import RastJSON
 internal import RastKeyValue
-internal import RastNetwork
 package import RastService
+internal import RastSystem
 
 /// A message for the log.
 package struct LogLine: Sendable {

@@ -1,8 +1,8 @@
 // The node's log: one line for each event on standard error, written by a thread of its own.
 internal import Glibc
 public import Logging
-public import RastNetwork
 internal import RastService
+public import RastSystem
 internal import Synchronization
 
 /// Writes log lines. Lines that do not fit in its queue, or cannot be written, are dropped and counted. So a

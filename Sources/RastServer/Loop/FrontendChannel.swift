@@ -2,8 +2,8 @@
 internal import RastAPI
 internal import RastFrontend
 internal import RastKeyValue
-internal import RastNetwork
 internal import RastService
+internal import RastSystem
 
 /// Carries batches in both directions. Each side fills a queue, and then rings the other's doorbell once.
 ///

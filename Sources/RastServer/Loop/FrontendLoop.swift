@@ -3,8 +3,8 @@ internal import Logging
 internal import RastAPI
 internal import RastFrontend
 internal import RastKeyValue
-internal import RastNetwork
 internal import RastService
+internal import RastSystem
 
 /// Serves the clients that the main thread passes to it, and exchanges batches with that thread.
 struct FrontendLoop: ~Copyable {

@@ -3,9 +3,9 @@ internal import Logging
 internal import RastAPI
 internal import RastFrontend
 internal import RastKeyValue
-internal import RastNetwork
 internal import RastReplica
 internal import RastService
+internal import RastSystem
 
 /// Starts and ends the I/O threads, and owns the service's end of each channel.
 struct IOThreads: ~Copyable {

@@ -1,5 +1,5 @@
 // Measures the iterations of the event loop, and names the work that took longest in a long one.
-internal import RastNetwork
+internal import RastSystem
 
 /// The parts of an iteration, by the words that the log has for them.
 enum LoopWork: String {

@@ -1,9 +1,9 @@
 // Carries out a shutdown: passes its phases to the I/O threads, and closes the listener.
 internal import Logging
 internal import RastFrontend
-internal import RastNetwork
 internal import RastService
 internal import RastStorage
+internal import RastSystem
 
 extension Node {
     mutating func take(signal: Int32) {

@@ -3,13 +3,13 @@ internal import Logging
 internal import RaftCore
 internal import RastAPI
 internal import RastAccess
+internal import RastCollections
 internal import RastFrontend
-internal import RastIO
 internal import RastKeyValue
-internal import RastNetwork
 internal import RastReplica
 internal import RastService
 internal import RastStorage
+internal import RastSystem
 
 /// The event loop of a node. It decides nothing: it passes events to their owners, and requests and replies
 /// between them.
@@ -136,7 +136,7 @@ struct Node: ~Copyable {
         frontend.reload(configuration.frontendSettings)
     }
 
-    private mutating func take(_ readiness: RastNetwork.PollerEvent) {
+    private mutating func take(_ readiness: RastSystem.PollerEvent) {
         let slot = readiness.token.slot
         switch slot & EventSource.kindMask {
         case EventSource.connectionBits: frontend.take(readiness)

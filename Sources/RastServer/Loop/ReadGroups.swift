@@ -1,10 +1,10 @@
 // Reads of keys that an I/O thread passes to the service as one request, and looks up itself (decision 18).
 internal import RaftCore
 internal import RastAPI
-internal import RastIO
+internal import RastCollections
 internal import RastKeyValue
-internal import RastNetwork
 internal import RastService
+internal import RastSystem
 internal import RastWire
 
 /// Replaces reads with the same guarantee and timeout by one request for the store's records.

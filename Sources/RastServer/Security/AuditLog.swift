@@ -3,8 +3,8 @@ internal import Glibc
 internal import Logging
 internal import RastAccess
 internal import RastKeyValue
-internal import RastNetwork
-internal import RastProgram
+internal import RastStartup
+internal import RastSystem
 
 /// Appends lines to a file. A slow or full disk does not stop the event loop: lines wait in memory, and those
 /// beyond the limit are counted in the file.

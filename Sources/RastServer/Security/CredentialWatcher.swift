@@ -1,8 +1,8 @@
 // Reads certificates, secrets and tokens again when their files change, and after SIGHUP.
 internal import Logging
-internal import RastNetwork
-internal import RastProgram
 internal import RastService
+internal import RastStartup
+internal import RastSystem
 internal import RastTLS
 internal import RastWire
 internal import Synchronization

@@ -3,9 +3,9 @@ internal import RaftCore
 internal import RastAccess
 internal import RastFrontend
 internal import RastKeyValue
-internal import RastNetwork
-internal import RastProgram
 internal import RastReplica
+internal import RastStartup
+internal import RastSystem
 internal import RastTLS
 internal import RastWire
 

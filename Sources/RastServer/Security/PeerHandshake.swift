@@ -1,10 +1,10 @@
 // Secures a new connection to a peer: TLS, and the challenge for the shared secret. It blocks.
 internal import Glibc
 internal import RastAccess
+internal import RastCollections
 internal import RastHTTP
-internal import RastIO
 internal import RastJSON
-internal import RastNetwork
+internal import RastSystem
 internal import RastTLS
 
 /// The protection of a connection to a peer.

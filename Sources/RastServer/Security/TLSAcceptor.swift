@@ -1,10 +1,10 @@
 // Accepts connections and completes their TLS handshakes on a thread of its own.
 internal import Logging
 internal import RaftCore
+internal import RastCollections
 internal import RastFrontend
-internal import RastIO
-internal import RastNetwork
 internal import RastService
+internal import RastSystem
 internal import RastTLS
 internal import Synchronization
 

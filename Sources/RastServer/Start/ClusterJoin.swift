@@ -4,9 +4,9 @@ internal import Logging
 internal import RaftCore
 internal import RastFrontend
 internal import RastHTTP
-internal import RastNetwork
-internal import RastProgram
 internal import RastService
+internal import RastStartup
+internal import RastSystem
 internal import RastWire
 
 /// The blocking requests of a node that joins.

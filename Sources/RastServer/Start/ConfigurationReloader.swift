@@ -1,8 +1,8 @@
 // SIGHUP: the configuration is read again, and a running node takes over the settings that it can change.
 internal import Glibc
 internal import Logging
-internal import RastNetwork
-public import RastProgram
+public import RastStartup
+internal import RastSystem
 internal import Synchronization
 
 /// Reads the flags, the environment and `--config FILE` again.

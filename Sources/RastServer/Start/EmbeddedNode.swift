@@ -2,9 +2,9 @@
 internal import Glibc
 package import Logging
 internal import RastJournal
-internal import RastNetwork
 internal import RastService
 internal import RastStorage
+internal import RastSystem
 internal import Synchronization
 
 /// Runs a node on threads of its own, and releases all its resources at the end.

@@ -1,7 +1,7 @@
 // Reports to systemd that the node has loaded its data, or begins to stop (sd_notify(3)).
 internal import Glibc
 internal import Logging
-package import RastNetwork
+package import RastSystem
 
 package enum ReadinessNotification {
     package enum ServiceState: String {

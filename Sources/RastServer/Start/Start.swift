@@ -7,11 +7,11 @@ internal import RastFrontend
 internal import RastHTTP
 internal import RastJournal
 internal import RastKeyValue
-internal import RastNetwork
-internal import RastProgram
 internal import RastReplica
 internal import RastService
+internal import RastStartup
 internal import RastStorage
+internal import RastSystem
 internal import RastWire
 
 /// Runs a node until it is asked to end (SIGTERM, SIGINT). Blocks.

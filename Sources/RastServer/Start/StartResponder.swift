@@ -1,8 +1,8 @@
 // Responses while the node reads its data: it is alive, not ready, and how far it is (http-api.md §7).
 internal import RastAPI
+internal import RastCollections
 internal import RastHTTP
-internal import RastIO
-internal import RastNetwork
+internal import RastSystem
 internal import RastTLS
 internal import Synchronization
 

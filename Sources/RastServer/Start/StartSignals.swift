@@ -1,6 +1,6 @@
 // Signals during a start: the event loop does not handle them yet, and recovery may take long.
 internal import Glibc
-internal import RastNetwork
+internal import RastSystem
 internal import Synchronization
 
 /// Ends the process as soon as it is asked to stop (SIGTERM, SIGINT). A start only reads, so nothing is lost.

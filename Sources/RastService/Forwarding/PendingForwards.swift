@@ -1,7 +1,7 @@
 // The requests that this node has forwarded, until their clients have a result (rule 18).
 internal import DequeModule
 internal import RaftCore
-internal import RastIO
+internal import RastCollections
 internal import RastKeyValue
 
 /// A forwarded request whose client waits.

@@ -2,7 +2,7 @@
 internal import DequeModule
 internal import RaftCore
 internal import RastAPI
-internal import RastIO
+internal import RastCollections
 internal import RastKeyValue
 internal import RastReplica
 public import RastWire

@@ -1,7 +1,7 @@
 // Replies of the service to a frontend's requests.
 public import RaftCore
 public import RastAPI
-public import RastIO
+public import RastCollections
 public import RastKeyValue
 public import RastWire
 

@@ -1,7 +1,7 @@
 // Requests of a frontend to the service, one for each request of a client or a peer.
 public import RaftCore
 public import RastAPI
-public import RastIO
+public import RastCollections
 public import RastKeyValue
 public import RastReplica
 public import RastWire

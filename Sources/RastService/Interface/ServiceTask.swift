@@ -1,7 +1,7 @@
 // The work that the service leaves to its host, and the results of that work.
 public import RaftCore
 public import RastAPI
-public import RastIO
+public import RastCollections
 public import RastJournal
 public import RastKeyValue
 public import RastReplica

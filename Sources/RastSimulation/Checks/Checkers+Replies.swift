@@ -1,6 +1,6 @@
 // Checks of writes: each reply must follow from the committed log, and none may exceed the limit (rule 34).
 internal import RaftCore
-internal import RastIO
+internal import RastCollections
 internal import RastKeyValue
 internal import RastReplica
 internal import RastService

@@ -1,7 +1,7 @@
 // Clients of single keys, over HTTP: each makes one call at a time, follows redirects, and records outcomes.
 internal import RaftCore
 internal import RastAPI
-internal import RastIO
+internal import RastCollections
 internal import RastKeyValue
 internal import RastReplica
 internal import RastService

@@ -1,7 +1,7 @@
 // The process of a simulated node: the server's service, frontend and peer exchanges.
 internal import RaftCore
+internal import RastCollections
 internal import RastFrontend
-internal import RastIO
 internal import RastKeyValue
 internal import RastReplica
 internal import RastService

@@ -1,5 +1,5 @@
 // The network, the fault injector and the checks control a node's process through this protocol.
-internal import RastIO
+internal import RastCollections
 internal import RastJournal
 internal import RastService
 

@@ -1,7 +1,7 @@
 // One iteration of a node's event loop: the same steps, in the same order, as in the server.
 internal import RaftCore
+internal import RastCollections
 internal import RastFrontend
-internal import RastIO
 internal import RastJournal
 internal import RastKeyValue
 internal import RastReplica

@@ -1,8 +1,8 @@
 // Requests to the service of a node, and its replies: each is checked, and goes to its sender.
 internal import RaftCore
 internal import RastAPI
+internal import RastCollections
 internal import RastFrontend
-internal import RastIO
 internal import RastKeyValue
 internal import RastReplica
 internal import RastService

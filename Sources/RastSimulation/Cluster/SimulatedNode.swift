@@ -1,7 +1,7 @@
 // A simulated node: its disk, its clock, and the process that runs on them.
 internal import RaftCore
+internal import RastCollections
 internal import RastFrontend
-internal import RastIO
 internal import RastJournal
 internal import RastKeyValue
 internal import RastReplica

@@ -1,6 +1,6 @@
 // An operator who adds, removes, replaces and moves members at random, beside all other faults.
 internal import RaftCore
-internal import RastIO
+internal import RastCollections
 internal import RastReplica
 internal import RastService
 internal import RastWire

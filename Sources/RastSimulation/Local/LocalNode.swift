@@ -1,8 +1,8 @@
 // A whole node without faults, sockets and threads: for tests, fuzzing and instruction counts.
 public import RaftCore
 internal import RastAPI
+internal import RastCollections
 public import RastFrontend
-internal import RastIO
 public import RastJournal
 public import RastReplica
 public import RastService

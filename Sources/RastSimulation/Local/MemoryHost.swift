@@ -2,8 +2,8 @@
 internal import RaftCore
 public import RastAPI
 public import RastAccess
+internal import RastCollections
 public import RastFrontend
-internal import RastIO
 public import RastKeyValue
 internal import RastReplica
 public import RastService

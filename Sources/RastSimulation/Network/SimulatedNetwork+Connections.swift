@@ -1,9 +1,9 @@
 // TCP connections to the frontends of nodes: they carry HTTP, and stall, split bytes or break.
 internal import RaftCore
 internal import RastAccess
+internal import RastCollections
 internal import RastFrontend
 internal import RastHTTP
-internal import RastIO
 internal import RastKeyValue
 internal import RastService
 

@@ -1,8 +1,8 @@
 // The connections of nodes to their peers, under the server's rules for timeouts and retries (rules 16, 18).
 internal import RaftCore
 internal import RastAPI
+internal import RastCollections
 internal import RastFrontend
-internal import RastIO
 internal import RastReplica
 internal import RastService
 internal import RastWire

@@ -1,8 +1,8 @@
 // The network between members: carries encoded messages, and loses, delays, duplicates or corrupts them.
 internal import RaftCore
 internal import RastAPI
+internal import RastCollections
 internal import RastFrontend
-internal import RastIO
 internal import RastReplica
 internal import RastService
 internal import RastWire

@@ -3,9 +3,9 @@ internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
 internal import RastCommands
-internal import RastNetwork
-internal import RastProgram
 internal import RastServer
+internal import RastStartup
+internal import RastSystem
 
 struct DevCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

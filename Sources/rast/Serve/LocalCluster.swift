@@ -3,9 +3,9 @@ internal import Glibc
 internal import RaftCore
 internal import RastBlockingClient
 internal import RastCommands
-internal import RastNetwork
-internal import RastProgram
 internal import RastServer
+internal import RastStartup
+internal import RastSystem
 
 /// Nodes on the loopback interface. Each is a process of this program.
 struct LocalCluster {

@@ -7,9 +7,9 @@ internal import RaftCore
 internal import RastCommands
 internal import RastJSON
 internal import RastKeyValue
-internal import RastNetwork
-internal import RastProgram
 internal import RastServer
+internal import RastStartup
+internal import RastSystem
 
 struct ServeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

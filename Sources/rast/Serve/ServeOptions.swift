@@ -1,9 +1,9 @@
 // Adds options of `rast serve` from the environment and from a file to the command line.
 internal import RastBlockingClient
 internal import RastCommands
-internal import RastNetwork
-internal import RastProgram
 internal import RastServer
+internal import RastStartup
+internal import RastSystem
 
 /// The options of `serve` that the environment and `--config FILE` can set.
 enum ServeOptions {

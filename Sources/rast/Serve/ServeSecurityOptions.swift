@@ -2,9 +2,9 @@
 internal import ArgumentParser
 internal import RastCommands
 internal import RastJSON
-internal import RastNetwork
-internal import RastProgram
 internal import RastServer
+internal import RastStartup
+internal import RastSystem
 
 struct ServeSecurityOptions: ParsableArguments {
     @Option(

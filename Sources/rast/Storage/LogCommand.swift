@@ -4,10 +4,10 @@ internal import Glibc
 internal import RaftCore
 internal import RastCommands
 internal import RastJournal
-internal import RastNetwork
-internal import RastProgram
 internal import RastServer
+internal import RastStartup
 internal import RastStorage
+internal import RastSystem
 internal import RastWire
 
 struct LogCommand: ParsableCommand {

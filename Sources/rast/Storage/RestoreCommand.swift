@@ -3,12 +3,12 @@ internal import ArgumentParser
 internal import RaftCore
 internal import RastCommands
 internal import RastKeyValue
-internal import RastNetwork
-internal import RastProgram
 internal import RastServer
 internal import RastService
 internal import RastSnapshot
+internal import RastStartup
 internal import RastStorage
+internal import RastSystem
 internal import RastWire
 
 struct RestoreCommand: ParsableCommand {

@@ -1,0 +1,23 @@
+// Reads the durations and files that options name.
+internal import Glibc
+public import RaftCore
+internal import RastJSON
+internal import RastSystem
+
+/// Reads a duration of less than 31 years, such as `500ms` or `7d`; nil if the text is none.
+public func interval(_ text: String) -> Interval? {
+    Notation.nanoseconds(text).flatMap { $0 < 1_000_000_000_000_000_000 ? Interval(nanoseconds: $0) : nil }
+}
+
+/// The content of the file that `option` names.
+///
+/// - Throws: ``UsageError`` if it cannot be read, or has more than `bytesMax` bytes.
+public func contents(of path: String, for option: String, bytesMax: Int) throws(UsageError) -> [UInt8] {
+    do throws(SystemError) {
+        return try Descriptor.contents(ofFile: path, bytesMax: bytesMax)
+    } catch {
+        if error.code == EFBIG { throw UsageError("\(option) \(path) is larger than \(bytesMax >> 10) KiB.") }
+        let fix = error.code == EACCES ? "Let user \(geteuid()) read it." : "Check the path."
+        throw UsageError("\(option) \(path) cannot be read: \(error.reason). \(fix)")
+    }
+}

@@ -1,0 +1,1 @@
+"""Shared by Benchmarks and Tests/Acceptance, whose folders link to this one."""

@@ -284,7 +284,7 @@ def run_checks(names: list[str], options: argparse.Namespace, tools: pathlib.Pat
 
 def main() -> int:
     parser = argparse.ArgumentParser(
-        "Tests/Acceptance/kubernetes/try-kubernetes", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+        "try-kubernetes", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rast", metavar="FILE", type=pathlib.Path, help="default: $RAST, or the release build",
                         default=os.environ.get("RAST", str(ROOT / ".build/release/rast")))
     parser.add_argument("--only", metavar="NAME", action="append", choices=[*CHECKS, "move"], help="one of %(choices)s")

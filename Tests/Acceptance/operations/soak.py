@@ -54,8 +54,10 @@ class LimitedCluster(Cluster):
         super().spawn(node, ["prlimit", f"--data={self.memory}", *command])
 
     def resize(self, size: int) -> None:
+        # Otherwise mount repeats the volume's `uid=`, which is invalid inside a user namespace.
+        remount = ["mount", "--options-mode", "ignore", "-o", f"remount,size={size}"]
         for node in self.running:
-            subprocess.run(["mount", "-o", f"remount,size={size}", self.data(node)], check=True)
+            subprocess.run([*remount, self.data(node)], check=True)
 
     def unmount(self) -> None:
         for volume in filter(os.path.ismount, map(self.data, NODES)):

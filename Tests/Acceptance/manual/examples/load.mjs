@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Rast } from '../../../Examples/javascript/rast.mjs';
+import { Rast } from '../../../../Examples/javascript/rast.mjs';
 
 const rast = new Rast();
 const ODD_KEY = 'odd/a b+%?#&/../Zürich';

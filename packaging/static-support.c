@@ -1,5 +1,7 @@
-// Linked into the static binary only: it keeps the C library and Swift's runtime from looking for files of their own.
+// Linked into the static binary only: it keeps the C library, OpenSSL and Swift's runtime from loading the machine's
+// code. packaging/build-binary redirects each call of NAME to __wrap_NAME.
 #include <nss.h>
+#include <openssl/conf.h>
 #include <stddef.h>
 
 #if !__GLIBC_PREREQ(2, 34)
@@ -12,6 +14,26 @@ __attribute__((constructor)) static void use_built_in_sources(void) {
     __nss_configure_lookup("hosts", "files dns");
     __nss_configure_lookup("passwd", "files");
     __nss_configure_lookup("group", "files");
+}
+
+// A shared library would bring the machine's C library into the process, and two versions of it crash. OpenSSL loads
+// the providers and engines that openssl.cnf names.
+void *__wrap_dlopen(const char *path, int flags) {
+    (void)path;
+    (void)flags;
+    return NULL;
+}
+
+// The C library's own dlopen, for name services, iconv's character sets and libidn2.
+void *__wrap___libc_dlopen_mode(const char *path, int flags) { return __wrap_dlopen(path, flags); }
+
+// Weak, because rast-simulate has no OpenSSL.
+__attribute__((weak))
+int __real_CONF_modules_load_file_ex(OSSL_LIB_CTX *library, const char *file, const char *name, unsigned long flags);
+
+// OpenSSL would silently stop reading openssl.cnf at an engine that it cannot load, and miss `system_default`.
+int __wrap_CONF_modules_load_file_ex(OSSL_LIB_CTX *library, const char *file, const char *name, unsigned long flags) {
+    return __real_CONF_modules_load_file_ex(library, file, name, flags | CONF_MFLAGS_IGNORE_ERRORS);
 }
 
 // Before main, the runtime searches for the toolchain's swift-backtrace. Without /proc, as in a chroot, that crashes.

@@ -1,7 +1,24 @@
 # The values of the chart, which docs/operations/containers.md explains.
 
-# The number of nodes: 3, 5 or 7. Changing it changes the members. 0 stops the cluster, and keeps its data.
+# The number of nodes: 3, 5 or 7, or 1 for development. Changing it changes the members. 0 stops the cluster, and keeps
+# its data.
 replicas: 3
+
+# A stopping pod waits for at most this long while the others have no quorum without it. Its grace period is one minute
+# longer.
+waitForQuorumMinutes: 10
+
+# Only for the `condition` of a parent chart. This chart reads neither it nor `global`.
+enabled: true
+
+# Resources are named RELEASE-rast, or RELEASE if that contains "rast". The first value replaces "rast", and the second the
+# whole name. Set them at the installation: another name is another cluster, with empty volumes.
+nameOverride: ""
+fullnameOverride: ""
+
+# For all resources and pods, except the claims of the nodes.
+commonLabels: {}
+commonAnnotations: {}
 
 # Shown by the dashboard and by commands, such as production. Empty: NAMESPACE/NAME.
 clusterName: ""
@@ -18,6 +35,10 @@ image:
 
 # Further options of `rast serve`, such as --election-timeout=1s.
 extraArgs: []
+# For the container of the nodes, in the notation of Kubernetes.
+extraEnv: []
+extraVolumes: []
+extraVolumeMounts: []
 
 # All keys and values are in memory, so its limit sets the size of the store.
 resources:
@@ -35,10 +56,24 @@ storage:
 
 # `required` gives each node its own machine. With `preferred`, the loss of one machine can stop the cluster.
 antiAffinity: required
+# For the nodes. A podAntiAffinity replaces the rule above. A nodeAffinity applies to all pods.
+affinity: {}
+# For the nodes. Empty: spread over the zones, where possible.
+topologySpreadConstraints: []
+podLabels: {}
+podAnnotations: {}
+
+# For all pods.
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
-podAnnotations: {}
+
+# For all pods. rast needs no rights in Kubernetes, and gets no token of this account.
+serviceAccount:
+  create: false
+  # Empty: the name of the StatefulSet with `create`, else the namespace's default.
+  name: ""
+  annotations: {}
 
 # For all pods. On OpenShift, set the three ids to null.
 podSecurityContext:
@@ -64,7 +99,7 @@ tls:
 
 # By default, Helm makes the tokens at the installation, and keeps them.
 tokens:
-  # Instead, a secret with tokens.json, and with the tokens `nodes` (an admin), `backup` and `metrics`.
+  # Instead, a secret with tokens.json, and with the tokens `backup` and `metrics`.
   existingSecret: ""
 
 backup:

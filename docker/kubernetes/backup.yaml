@@ -48,17 +48,17 @@ spec:
             - name: backup
               image: "rast:0.4.0"
               imagePullPolicy: IfNotPresent
+              securityContext:
+                allowPrivilegeEscalation: false
+                readOnlyRootFilesystem: true
+                capabilities:
+                  drop: [ALL]
               resources:
                 limits:
                   memory: 1Gi
                 requests:
                   cpu: 250m
                   memory: 1Gi
-              securityContext:
-                allowPrivilegeEscalation: false
-                readOnlyRootFilesystem: true
-                capabilities:
-                  drop: [ALL]
               args: [backup, /backups, --keep=14, --timeout=60s]
               env:
                 - name: RAST_ENDPOINTS

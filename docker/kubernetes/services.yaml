@@ -21,28 +21,12 @@ kind: Service
 metadata:
   name: rast-peers
   labels:
-    app.kubernetes.io/name: rast
     app.kubernetes.io/component: peers
+    app.kubernetes.io/name: rast
 spec:
   clusterIP: None
   # Nodes must find each other to become ready.
   publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/name: rast
-  ports:
-    - name: https
-      port: 8001
-      targetPort: https
----
-# For node.sh: this name resolves while a pod is ready and not stopping.
-apiVersion: v1
-kind: Service
-metadata:
-  name: rast-ready
-  labels:
-    app.kubernetes.io/name: rast
-spec:
-  clusterIP: None
   selector:
     app.kubernetes.io/name: rast
   ports:

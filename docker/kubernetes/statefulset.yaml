@@ -7,7 +7,7 @@ metadata:
   labels:
     app.kubernetes.io/name: rast
 spec:
-  # At least 3. The members follow this number: see node.sh.
+  # The members follow this number. The pods in --peers stay members, and need a majority.
   replicas: 3
   serviceName: rast-peers
   # Start all nodes at once, because none is ready before a majority runs.
@@ -42,8 +42,8 @@ spec:
         runAsUser: 10001
         seccompProfile:
           type: RuntimeDefault
-      # A stop takes about 10 s. But `node.sh stop` waits while the quorum needs this node, for at most a week.
-      terminationGracePeriodSeconds: 604800
+      # The limit of --wait-for-quorum, and a minute for --drain-time and the shutdown.
+      terminationGracePeriodSeconds: 660
       affinity:
         # If a machine with two of three nodes fails, the majority is lost.
         podAntiAffinity:
@@ -63,19 +63,26 @@ spec:
         - name: rast
           image: "rast:0.4.0"
           imagePullPolicy: IfNotPresent
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
           resources:
             limits:
               memory: 1Gi
             requests:
               cpu: 250m
               memory: 1Gi
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
-          command: [bash, /scripts/node.sh, start]
           args:
+            - serve
+            - --id=hostname
+            - --advertise=https://$(POD_NAME).rast-peers.$(NAMESPACE).svc:8001
+            - --peers=1=https://rast-0.rast-peers.$(NAMESPACE).svc:8001,2=https://rast-1.rast-peers.$(NAMESPACE).svc:8001,3=https://rast-2.rast-peers.$(NAMESPACE).svc:8001
+            # Further pods join these peers when they start, and leave when they stop.
+            - --auto-join
+            # After SIGTERM, a node keeps running while the others have no quorum without it.
+            - --wait-for-quorum=10m
             # All IPv4 and IPv6 addresses of the pod.
             - --listen=*:8001
             - --data=/data
@@ -89,27 +96,24 @@ spec:
             - --redirect=no
             # A pod gets new connections for a moment after SIGTERM, until the service no longer names it.
             - --drain-time=5s
-          lifecycle:
-            preStop:
-              exec:
-                command: [bash, /scripts/node.sh, stop]
           env:
             - name: NAMESPACE
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
-            # Names that end in `svc` resolve in all namespaces, with any cluster domain.
-            - name: PEER_DOMAIN
-              value: rast-peers.$(NAMESPACE).svc
+            - name: POD_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
             - name: RAST_CLUSTER_NAME
               value: "$(NAMESPACE)/rast"
-            # For node.sh, and for `kubectl exec`.
+            # For `kubectl exec POD -- rast status`. This token has no access to keys.
             - name: RAST_ENDPOINTS
               value: https://localhost:8001
             - name: RAST_CACERT
               value: /tls/ca.crt
             - name: RAST_TOKEN_FILE
-              value: /tokens/nodes
+              value: /tokens/metrics
           ports:
             - name: https
               containerPort: 8001
@@ -145,9 +149,6 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
-            - name: scripts
-              mountPath: /scripts
-              readOnly: true
             # Without subPath, Kubernetes updates these files when a secret changes, and the node reloads them.
             - name: tls
               mountPath: /tls
@@ -156,20 +157,22 @@ spec:
               mountPath: /tokens
               readOnly: true
       volumes:
-        - name: scripts
-          configMap:
-            name: rast
-            items: [{key: node.sh, path: node.sh}]
         # Mode 288 is 0440: the files belong to root, and the node reads them through fsGroup.
         - name: tls
           secret:
             secretName: rast-tls
             defaultMode: 288
         - name: tokens
-          secret:
-            secretName: rast-tokens
+          projected:
             defaultMode: 288
-            items: [{key: tokens.json, path: tokens.json}, {key: nodes, path: nodes}]
+            sources:
+              - secret:
+                  name: rast-tokens
+                  items: [{key: tokens.json, path: tokens.json}]
+              - secret:
+                  name: rast-tokens
+                  items: [{key: metrics, path: metrics}]
+                  optional: true
   volumeClaimTemplates:
     - metadata:
         name: data

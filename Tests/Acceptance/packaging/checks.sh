@@ -2,7 +2,7 @@
 # The assertions of try-containers and try-chart. The caller sets `scratch` to a temporary folder.
 # shellcheck disable=SC2154
 
-say() { printf 'scripts/%s: %s\n' "${0##*/}" "$*" >&2; }
+say() { printf '%s: %s\n' "${0##*/}" "$*" >&2; }
 fail() {
     say "FAILED: $*"
     exit 1
@@ -38,8 +38,8 @@ expect() {
     say "  passed: $what"
 }
 
-# manual HEADING: prints the commands below this heading of containers.md.
+# manual HEADING: prints the commands below this heading of containers.md, or of the file in `page`.
 manual() {
     awk -v heading="$1" '/^```/ { code = !code; next } !code && /^#/ { sub(/^#+ /, ""); here = $0 == heading }
-        here && code { print; found = 1 } END { exit !found }' "$root/docs/operations/containers.md"
+        here && code { print; found = 1 } END { exit !found }' "$root/docs/operations/${page-containers.md}"
 }

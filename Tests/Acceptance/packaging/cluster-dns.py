@@ -1,4 +1,4 @@
-# The DNS server of Tests/Acceptance/packaging/try-chart: answers A queries for services, and for the pods of headless ones.
+# The DNS server of try-chart: answers A queries for services, and for the pods of headless ones.
 import json
 import socket
 import sys

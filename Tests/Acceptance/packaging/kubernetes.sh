@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Starts Kubernetes with one node, for Tests/Acceptance/packaging/try-chart. The caller has its own namespaces for the network, mounts
-# and processes, and has set `root`, `scratch` and `image`.
+# Starts Kubernetes with one node, for try-chart. The caller has its own namespaces for the network, mounts and processes,
+# and has set `root`, `scratch` and `image`.
 # shellcheck disable=SC2154
 
 # RFC 5737 reserves this address for documentation.
@@ -61,14 +61,18 @@ import_images() {
         >pause/config.json
     echo '[{"Config":"config.json","RepoTags":["pause:latest"],"Layers":["layer.tar"]}]' >pause/manifest.json
     tar -C pause -c manifest.json config.json layer.tar | images import -
-    images import "$image"
-    images tag "$(images list --quiet | grep /rast:latest)" "docker.io/library/rast:$1"
+    import_rast "$image" "$1"
     mkdir image bin
     images mount "docker.io/library/rast:$1" "$PWD/image"
     cp image/usr/local/bin/rast bin
     PATH=$PWD/bin:$PATH
 }
-images() { ctr --address "$PWD/containerd.sock" --namespace k8s.io images "$@"; }
+images() { ctr --address "$scratch/kubernetes/containerd.sock" --namespace k8s.io images "$@"; }
+
+# import_rast FILE TAG: imports an image that try-containers has saved.
+import_rast() {
+    images import "$1" && images tag "$(images list --quiet | grep /rast:latest)" "docker.io/library/rast:$2"
+}
 
 # start_node TAG: runs the kubelet, with the image of rast under this tag.
 start_node() {

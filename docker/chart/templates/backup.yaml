@@ -5,8 +5,7 @@ apiVersion: batch/v1
 kind: CronJob
 metadata:
   name: {{ $name }}-backup
-  labels:
-    app.kubernetes.io/name: {{ $name }}-backup
+  {{- include "rast.metadata" (dict "root" . "suffix" "-backup") | nindent 2 }}
 spec:
   schedule: {{ quote .Values.backup.schedule }}
   concurrencyPolicy: Forbid
@@ -19,10 +18,7 @@ apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: {{ include "rast.backupClaim" . }}
-  labels:
-    app.kubernetes.io/name: {{ $name }}-backup
-  annotations:
-    helm.sh/resource-policy: keep
+  {{- include "rast.metadata" (dict "root" . "suffix" "-backup" "annotations" (dict "helm.sh/resource-policy" "keep")) | nindent 2 }}
 spec:
   {{- include "rast.claim" .Values.backup.storage | nindent 2 }}
 {{- end }}

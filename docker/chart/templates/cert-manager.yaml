@@ -5,10 +5,15 @@ apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
   name: {{ $name }}
+  {{- include "rast.metadata" (dict "root" .) | nindent 2 }}
 spec:
   secretName: {{ include "rast.tlsSecret" . }}
   commonName: {{ $name }}
   dnsNames: {{ include "rast.hosts" . }}
+  {{- /* Another issuer may refuse addresses. */}}
+  {{- if not .Values.tls.certManager.issuerRef }}
+  ipAddresses: [127.0.0.1]
+  {{- end }}
   # Peers show it as clients too.
   usages: [digital signature, server auth, client auth]
   privateKey: {algorithm: ECDSA}
@@ -19,6 +24,7 @@ apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:
   name: {{ $name }}-ca
+  {{- include "rast.metadata" (dict "root" .) | nindent 2 }}
 spec:
   ca:
     secretName: {{ $name }}-ca
@@ -27,6 +33,7 @@ apiVersion: cert-manager.io/v1
 kind: Certificate
 metadata:
   name: {{ $name }}-ca
+  {{- include "rast.metadata" (dict "root" .) | nindent 2 }}
 spec:
   isCA: true
   secretName: {{ $name }}-ca
@@ -41,6 +48,7 @@ apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:
   name: {{ $name }}-self-signed
+  {{- include "rast.metadata" (dict "root" .) | nindent 2 }}
 spec:
   selfSigned: {}
 {{- end }}

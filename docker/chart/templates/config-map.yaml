@@ -1,14 +1,16 @@
 {{- $name := include "rast.name" . -}}
-# The script of the nodes, and the pods that an operator starts for a restore.
+# The pods that an operator starts for a restore.
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}
-  labels:
-    app.kubernetes.io/name: {{ $name }}
+  {{- include "rast.metadata" (dict "root" .) | nindent 2 }}
 data:
-  node.sh: |
-    {{- .Files.Get "files/node.sh" | trim | nindent 4 }}
+  {{- if include "rast.hasOldPods" . }}
+  {{- with ((lookup "v1" "ConfigMap" .Release.Namespace $name).data | default dict) }}
+  node.sh: {{ get . "node.sh" | toJson }}
+  {{- end }}
+  {{- end }}
   {{- if .Values.backup.enabled }}
   backups: |
     {{- include "rast.idlePod" (dict "root" . "name" (printf "%s-backups" $name) "claim" (include "rast.backupClaim" .) "folder" "/backups") | nindent 4 }}
@@ -18,8 +20,7 @@ data:
     kind: PersistentVolumeClaim
     metadata:
       name: data-{{ $name }}-0
-      labels:
-        app.kubernetes.io/name: {{ $name }}
+      {{- include "rast.metadata" (dict "root" .) | nindent 6 }}
     spec:
       {{- include "rast.claim" .Values.storage | nindent 6 }}
     ---

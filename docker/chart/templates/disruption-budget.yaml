@@ -4,8 +4,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}
-  labels:
-    app.kubernetes.io/name: {{ $name }}
+  {{- include "rast.metadata" (dict "root" .) | nindent 2 }}
 spec:
   maxUnavailable: 1
   # Without a leader no pod is ready, and by default none could be evicted.

@@ -7,8 +7,7 @@ kind: Job
 metadata:
   # A job cannot be changed, so its name follows its content.
   name: {{ $name }}-backup-{{ include "rast.backupJob" . | sha256sum | trunc 8 }}
-  labels:
-    app.kubernetes.io/name: {{ $name }}-backup
+  {{- include "rast.metadata" (dict "root" . "suffix" "-backup") | nindent 2 }}
 spec:
   {{- include "rast.backupJob" . | nindent 2 }}
 {{- end }}

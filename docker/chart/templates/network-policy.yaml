@@ -5,8 +5,7 @@ apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
   name: {{ $name }}
-  labels:
-    app.kubernetes.io/name: {{ $name }}
+  {{- include "rast.metadata" (dict "root" .) | nindent 2 }}
 spec:
   podSelector:
     matchLabels:
@@ -16,7 +15,7 @@ spec:
     - from:
         - podSelector:
             matchExpressions:
-              - {key: app.kubernetes.io/name, operator: In, values: [{{ $name }}, {{ $name }}-backup]}
+              - {key: app.kubernetes.io/name, operator: In, values: [{{ $name }}, {{ $name }}-backup{{ if include "rast.hasOldPods" . }}, {{ $name }}-upgrade{{ end }}]}
         {{- with .Values.networkPolicy.from }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

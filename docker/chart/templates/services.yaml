@@ -4,13 +4,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
-  labels:
-    app.kubernetes.io/name: {{ $name }}
-  {{- /* After `helm upgrade --reuse-values`, values that are newer than the installation are missing. */}}
-  {{- with (.Values.service).annotations }}
-  annotations:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
+  {{- include "rast.metadata" (dict "root" . "annotations" (.Values.service).annotations) | nindent 2 }}
 spec:
   type: {{ (.Values.service).type | default "ClusterIP" }}
   selector:
@@ -25,29 +19,11 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-peers
-  labels:
-    app.kubernetes.io/name: {{ $name }}
-    app.kubernetes.io/component: peers
+  {{- include "rast.metadata" (dict "root" . "labels" (dict "app.kubernetes.io/component" "peers")) | nindent 2 }}
 spec:
   clusterIP: None
   # Nodes must find each other to become ready.
   publishNotReadyAddresses: true
-  selector:
-    app.kubernetes.io/name: {{ $name }}
-  ports:
-    - name: https
-      port: 8001
-      targetPort: https
----
-# For node.sh: this name resolves while a pod is ready and not stopping.
-apiVersion: v1
-kind: Service
-metadata:
-  name: {{ $name }}-ready
-  labels:
-    app.kubernetes.io/name: {{ $name }}
-spec:
-  clusterIP: None
   selector:
     app.kubernetes.io/name: {{ $name }}
   ports:

@@ -1,17 +1,15 @@
 {{- $name := include "rast.name" . }}
-{{- if has (int .Values.replicas) (list 1 2) }}
-{{- fail "replicas must be 0 or at least 3: the first three pods are always members, and two of them must run." }}
-{{- end }}
-{{- include "rast.checkUpgrade" . -}}
+{{- $waitMinutes := .Values.waitForQuorumMinutes | default 10 | int }}
+{{- $affinity := .Values.affinity | default dict }}
+{{- include "rast.checkValues" . -}}
 # The nodes: pod 0 is node 1, and so on.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
-  labels:
-    app.kubernetes.io/name: {{ $name }}
+  {{- include "rast.metadata" (dict "root" .) | nindent 2 }}
 spec:
-  # At least 3. The members follow this number: see node.sh.
+  # The members follow this number. The pods in --peers stay members, and need a majority.
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-peers
   # Start all nodes at once, because none is ready before a majority runs.
@@ -31,17 +29,16 @@ spec:
       app.kubernetes.io/name: {{ $name }}
   template:
     metadata:
-      labels:
-        app.kubernetes.io/name: {{ $name }}
-      {{- with .Values.podAnnotations }}
-      annotations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- include "rast.metadata" (dict "root" . "labels" .Values.podLabels "annotations" .Values.podAnnotations) | nindent 6 }}
     spec:
       {{- include "rast.pod" . | nindent 6 }}
-      # A stop takes about 10 s. But `node.sh stop` waits while the quorum needs this node, for at most a week.
-      terminationGracePeriodSeconds: 604800
+      # The limit of --wait-for-quorum, and a minute for --drain-time and the shutdown.
+      terminationGracePeriodSeconds: {{ mul (add1 $waitMinutes) 60 }}
       affinity:
+        {{- with $affinity }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
+        {{- if not (hasKey $affinity "podAntiAffinity") }}
         # If a machine with two of three nodes fails, the majority is lost.
         podAntiAffinity:
           {{- if eq .Values.antiAffinity "required" }}
@@ -59,18 +56,30 @@ spec:
                   matchLabels:
                     app.kubernetes.io/name: {{ $name }}
           {{- end }}
+        {{- end }}
       topologySpreadConstraints:
+        {{- with .Values.topologySpreadConstraints }}
+        {{- toYaml . | nindent 8 }}
+        {{- else }}
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
             matchLabels:
               app.kubernetes.io/name: {{ $name }}
+        {{- end }}
       containers:
         - name: rast
           {{- include "rast.container" . | nindent 10 }}
-          command: [bash, /scripts/node.sh, start]
           args:
+            - serve
+            - --id=hostname
+            - --advertise={{ include "rast.url" (dict "root" . "pod" "$(POD_NAME)") }}
+            - --peers={{ include "rast.peers" . }}
+            # Further pods join these peers when they start, and leave when they stop.
+            - --auto-join
+            # After SIGTERM, a node keeps running while the others have no quorum without it.
+            - --wait-for-quorum={{ $waitMinutes }}m
             # All IPv4 and IPv6 addresses of the pod.
             - --listen=*:8001
             - --data=/data
@@ -87,27 +96,27 @@ spec:
             {{- range .Values.extraArgs }}
             - {{ quote . }}
             {{- end }}
-          lifecycle:
-            preStop:
-              exec:
-                command: [bash, /scripts/node.sh, stop]
           env:
             - name: NAMESPACE
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
-            # Names that end in `svc` resolve in all namespaces, with any cluster domain.
-            - name: PEER_DOMAIN
-              value: {{ $name }}-peers.$(NAMESPACE).svc
+            - name: POD_NAME
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.name
             - name: RAST_CLUSTER_NAME
               value: {{ .Values.clusterName | default (printf "$(NAMESPACE)/%s" $name) | quote }}
-            # For node.sh, and for `kubectl exec`.
+            # For `kubectl exec POD -- rast status`. This token has no access to keys.
             - name: RAST_ENDPOINTS
               value: https://localhost:8001
             - name: RAST_CACERT
               value: /tls/ca.crt
             - name: RAST_TOKEN_FILE
-              value: /tokens/nodes
+              value: /tokens/metrics
+            {{- with .Values.extraEnv }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           ports:
             - name: https
               containerPort: 8001
@@ -143,9 +152,6 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
-            - name: scripts
-              mountPath: /scripts
-              readOnly: true
             # Without subPath, Kubernetes updates these files when a secret changes, and the node reloads them.
             - name: tls
               mountPath: /tls
@@ -153,21 +159,29 @@ spec:
             - name: tokens
               mountPath: /tokens
               readOnly: true
+            {{- with .Values.extraVolumeMounts }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
       volumes:
-        - name: scripts
-          configMap:
-            name: {{ $name }}
-            items: [{key: node.sh, path: node.sh}]
         # Mode 288 is 0440: the files belong to root, and the node reads them through fsGroup.
         - name: tls
           secret:
             secretName: {{ include "rast.tlsSecret" . }}
             defaultMode: 288
         - name: tokens
-          secret:
-            secretName: {{ include "rast.tokensSecret" . }}
+          projected:
             defaultMode: 288
-            items: [{key: tokens.json, path: tokens.json}, {key: nodes, path: nodes}]
+            sources:
+              - secret:
+                  name: {{ include "rast.tokensSecret" . }}
+                  items: [{key: tokens.json, path: tokens.json}]
+              - secret:
+                  name: {{ include "rast.tokensSecret" . }}
+                  items: [{key: metrics, path: metrics}]
+                  optional: true
+        {{- with .Values.extraVolumes }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data

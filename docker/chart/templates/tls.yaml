@@ -11,7 +11,7 @@
 {{- end }}
 {{- if not $node }}
 {{- $signer := buildCustomCert (get $ca "tls.crt") (get $ca "tls.key") }}
-{{- $new := genSignedCert $name nil (include "rast.hosts" . | fromJsonArray) 825 $signer }}
+{{- $new := genSignedCert $name (list "127.0.0.1") (include "rast.hosts" . | fromJsonArray) 825 $signer }}
 {{- $_ := set $missing "tls" (dict "tls.crt" (b64enc $new.Cert) "tls.key" (b64enc $new.Key) "ca.crt" (get $ca "tls.crt")) }}
 {{- end }}
 {{- range $suffix, $data := $missing }}
@@ -20,10 +20,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $name }}-{{ $suffix }}
-  labels:
-    app.kubernetes.io/name: {{ $name }}
-  annotations:
-    {{- include "rast.secretAnnotations" $ | nindent 4 }}
+  {{- include "rast.secretMetadata" $ | nindent 2 }}
 type: kubernetes.io/tls
 data:
   {{- toYaml $data | nindent 2 }}

@@ -1,7 +1,9 @@
 {{- if not (or .Values.tokens.existingSecret (lookup "v1" "Secret" .Release.Namespace (include "rast.tokensSecret" .))) }}
 {{- $data := dict }}
 {{- $tokens := list }}
-{{- range $name, $rights := dict "admin" (dict "admin" true) "nodes" (dict "admin" true) "backup" (dict "backup" true) "metrics" dict }}
+{{- $all := dict "admin" (dict "admin" true) "backup" (dict "backup" true) "metrics" dict }}
+{{- if include "rast.hasOldPods" . }}{{ $_ := set $all "nodes" (dict "admin" true) }}{{ end }}
+{{- range $name, $rights := $all }}
 {{- $secret := printf "rast_%s" (randBytes 32 | sha256sum) }}
 {{- $_ := set $data $name (b64enc $secret) }}
 {{- $tokens = append $tokens (merge (dict "name" $name "sha256" (sha256sum $secret) "grants" list) $rights) }}
@@ -11,10 +13,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ include "rast.tokensSecret" . }}
-  labels:
-    app.kubernetes.io/name: {{ include "rast.name" . }}
-  annotations:
-    {{- include "rast.secretAnnotations" . | nindent 4 }}
+  {{- include "rast.secretMetadata" . | nindent 2 }}
 data:
   {{- toYaml $data | nindent 2 }}
 {{- end }}

@@ -323,7 +323,11 @@ int rast_processes(struct rast_process *processes, int capacity) {
 
 void rast_name_thread(const char *name) { pthread_setname_np(pthread_self(), name); }
 
-void rast_use_one_malloc_arena(void) { mallopt(M_ARENA_MAX, 1); }
+uintptr_t rast_use_one_malloc_arena(void) {
+    mallopt(M_ARENA_MAX, 1);
+    uintptr_t end = (uintptr_t)sbrk(0), size = mallinfo2().arena;
+    return size < end ? end - size : 0;
+}
 
 void rast_trim_heap(void) { malloc_trim(0); }
 

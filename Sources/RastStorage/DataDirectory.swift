@@ -242,7 +242,7 @@ public final class DataDirectory: Sendable {
         let advice =
             switch code {
             case EROFS: ": the file system is read-only"
-            case EACCES, EPERM: ": this user may not; change its owner or its mode, or --data"
+            case EACCES, EPERM: ": let user \(geteuid()) (group \(getegid())) write there, or change --data"
             case ENOSPC, EDQUOT: ": free some space"
             case ENOTDIR: ": a part of the path is a file"
             case EMFILE, ENFILE: ": raise ulimit -n"

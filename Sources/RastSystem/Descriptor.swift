@@ -53,8 +53,7 @@ public func raiseOpenFilesLimit(to wanted: Int) -> Int {
 /// With several arenas, memory that one thread frees is not reused by others. A store that another thread
 /// loads would need additional memory.
 public func useSingleMallocArena() {
-    rast_use_one_malloc_arena()
-    MallocHeap.own()
+    MallocHeap.own(from: rast_use_one_malloc_arena())
 }
 
 /// Ignores SIGPIPE, so that a write to a broken connection returns an error.

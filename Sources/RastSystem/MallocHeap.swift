@@ -6,11 +6,15 @@ internal import Synchronization
 /// The heap of a process that has only one malloc arena.
 public enum MallocHeap {
     private static let hasOneArena = Atomic(false)
+    private static let start = Atomic<UInt>(0)
 
     /// Whether ``useSingleMallocArena()`` was called. A node in another program leaves the heap alone.
     public static var isOwned: Bool { hasOneArena.load(ordering: .relaxed) }
 
-    static func own() { hasOneArena.store(true, ordering: .relaxed) }
+    static func own(from address: UInt) {
+        start.store(address, ordering: .relaxed)
+        hasOneArena.store(true, ordering: .relaxed)
+    }
 
     /// Releases free ranges from 64 KiB on, while other threads can allocate.
     ///
@@ -47,13 +51,15 @@ public enum MallocHeap {
     private static func takeFreeRanges(
         of sizes: [UInt], _ body: (UnsafeMutableRawPointer, _ bytes: UInt) -> Void
     ) -> [UnsafeMutableRawPointer] {
-        let end = UInt(bitPattern: sbrk(0))
+        let lowest = start.load(ordering: .relaxed)
+        let heap = lowest..<max(lowest, UInt(bitPattern: sbrk(0)))
         var blocks: [UnsafeMutableRawPointer] = []
         for bytes in sizes {
             while let block = malloc(Int(bytes)) {
-                let start = UInt(bitPattern: block)
-                // A block from a new mapping or a grown heap shows that no free range is left.
-                guard start < end, end - start >= bytes else {
+                let first = UInt(bitPattern: block)
+                // A block from a new mapping or a grown heap shows that no free range is left. Mappings lie
+                // below the heap if the stack is unlimited.
+                guard heap.contains(first), heap.upperBound - first >= bytes else {
                     free(block)
                     break
                 }

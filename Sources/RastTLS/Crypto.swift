@@ -13,13 +13,12 @@ public enum Crypto {
     /// The SHA-256 hash, 32 bytes.
     public static func sha256(_ bytes: [UInt8]) -> [UInt8] { bytes.withUnsafeBytes { sha256($0) } }
 
-    /// Unpredictable bytes for secrets and nonces.
+    /// Unpredictable bytes for secrets and nonces. They come from getrandom(2), whatever OpenSSL's
+    /// configuration is.
     public static func randomBytes(_ count: Int) -> [UInt8] {
-        OpenSSL.initialise()
-        var bytes = [UInt8](repeating: 0, count: count)
-        let result = RAND_bytes(&bytes, Int32(count))
-        precondition(result == 1, "OpenSSL has no source of random bytes")
-        return bytes
+        var (generator, bytes) = (SystemRandomNumberGenerator(), [UInt8]())
+        while bytes.count < count { withUnsafeBytes(of: generator.next() as UInt64) { bytes += $0 } }
+        return Array(bytes.prefix(count))
     }
 
     /// Compares in a time that depends only on the lengths.

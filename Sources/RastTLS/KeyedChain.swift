@@ -9,7 +9,7 @@ final class PrivateKey: @unchecked Sendable {
     deinit { EVP_PKEY_free(raw) }
 
     static func generate() throws(TLSError) -> PrivateKey {
-        OpenSSL.initialise()
+        try OpenSSL.requireProvider()
         guard let raw = openssl_generate_ec_key("P-256") else { throw OpenSSL.failure(to: "create a key") }
         return PrivateKey(owning: raw)
     }

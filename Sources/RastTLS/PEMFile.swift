@@ -21,7 +21,7 @@ struct PEMFile {
     private let isDER: Bool
 
     init(path: String) throws(TLSError) {
-        OpenSSL.initialise()
+        try OpenSSL.requireProvider()
         ERR_clear_error()
         defer { ERR_clear_error() }
         let bytes = try Self.contents(of: path)

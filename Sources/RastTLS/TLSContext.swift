@@ -72,7 +72,7 @@ public final class TLSContext: @unchecked Sendable {
     }
 
     private init(chain: KeyedChain?, caFile: String?, purpose: Int32) throws(TLSError) {
-        OpenSSL.initialise()
+        try OpenSSL.requireProvider()
         guard let raw = SSL_CTX_new(TLS_method()) else { throw OpenSSL.failure(to: "set up TLS") }
         self.raw = raw
         self.chain = chain

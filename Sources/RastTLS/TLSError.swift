@@ -16,6 +16,17 @@ enum OpenSSL {
     /// Call it before creating an object of the library.
     static func initialise() { _ = isInitialised }
 
+    /// The same, but throws if the machine's configuration activates no provider that can be loaded.
+    static func requireProvider() throws(TLSError) {
+        initialise()
+        guard RAND_status() != 1 else { return }
+        ERR_clear_error()
+        throw TLSError(
+            "OpenSSL has no usable provider: activate `default` in openssl.cnf, or set "
+                + "OPENSSL_CONF=/dev/null."
+        )
+    }
+
     /// Empties the thread's error queue. An old entry would make a call on another connection fail.
     static func clearErrors() { if ERR_peek_error() != 0 { ERR_clear_error() } }
 

@@ -227,7 +227,8 @@ public final class TLSSession: @unchecked Sendable {
     private func recordFailure() -> String {
         defer { ERR_clear_error() }
         let reason: String
-        if ERR_peek_error() != 0 {
+        // OpenSSL 3.5 also queues the errno of a failed write, which is a failure of the network.
+        if ERR_peek_error() != 0, ERR_GET_LIB(ERR_peek_error()) != ERR_LIB_SYS {
             // A server reports its own temporary problems as an internal error.
             isRejected = ERR_GET_REASON(ERR_peek_error()) != SSL_R_TLSV1_ALERT_INTERNAL_ERROR
             let isVerification = ERR_GET_REASON(ERR_peek_last_error()) == SSL_R_CERTIFICATE_VERIFY_FAILED

@@ -27,6 +27,14 @@ extension CLI {
                 "echo x >bad.pem; rast cert list .", 1, "alice.pem", "bad.pem: it has no certificate")
         }
 
+        @Test("an openssl.cnf without a usable provider gets an error, and secrets do not need one")
+        func withoutProvider() throws {
+            try shell.run(
+                #"printf 'openssl_conf=i\n[i]\nproviders=p\n[p]\nbase=b\n[b]\nactivate=1\n' >base.cnf"#)
+            try shell.run("OPENSSL_CONF=base.cnf rast cert create-ca other", 1, "no usable provider")
+            try shell.run("OPENSSL_CONF=base.cnf rast cert create-secret s && grep -Ex '[0-9a-f]{64}' s")
+        }
+
         @Test("a renewal keeps keys and hosts, and old and new files verify each other")
         func renewal() throws {
             try shell.run("cp -r . ../old; rast cert create-ca . --force", 0, "Renewed")

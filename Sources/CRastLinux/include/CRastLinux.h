@@ -107,7 +107,8 @@ int rast_processes(struct rast_process *processes, int capacity);
 /// Names the calling thread, for debuggers and top.
 void rast_name_thread(const char *name);
 /// Makes all threads share one malloc arena.
-void rast_use_one_malloc_arena(void);
+/// Returns the address at which the heap begins.
+uintptr_t rast_use_one_malloc_arena(void);
 
 /// Returns the free pages of the heap to the kernel.
 void rast_trim_heap(void);

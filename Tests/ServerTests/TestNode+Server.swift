@@ -15,8 +15,13 @@ let descriptorLimit: Int = {
     return Int(limit.rlim_max)
 }()
 
-/// By how much time limits are extended: the thread sanitizer checks every access.
-let slowness = getenv("RAST_SANITIZER").map { strcmp($0, "thread") == 0 } == true ? 10 : 1
+#if DEBUG
+    /// By how much time limits are extended: a debug node takes 7 to 17 times as long.
+    let slowness = 10
+#else
+    /// By how much time limits are extended: the thread sanitizer checks every access.
+    let slowness = getenv("RAST_SANITIZER").map { strcmp($0, "thread") == 0 } == true ? 10 : 1
+#endif
 
 /// For nodes whose test does not choose.
 let ioThreads = getenv("TEST_IO_THREADS").flatMap { Int(String(cString: $0)) } ?? 0

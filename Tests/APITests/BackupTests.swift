@@ -17,7 +17,6 @@ func backupRequest() throws {
     for parameter in ["prefix=a", "limit=3", "keys", "cursor=x", "format=json", "verbose", "wait=1s"] {
         #expect(try refusal("GET /backup?\(parameter)")?.code == .unknownParameter, "\(parameter)")
     }
-    #expect(try refusal("GET /backup", "Idempotency-Key: a|")?.status == 400)
     #expect(try refusal("POST /backup")?.allowing == .backup)
 }
 

@@ -63,8 +63,6 @@ func edges() throws {
     #expect(try ParsedRequest("GET /kv/a?min-revision=9").request.revisionMin == Revision(9))
     #expect(try ParsedRequest("GET /kv?min-revision=9&consistency=local").request.revisionMin == Revision(9))
     #expect(try refusal("PUT /kv/a?min-revision=9", "Content-Length: 0|")?.code == .unknownParameter)
-    #expect(try refusal("GET /kv", "Idempotency-Key: k|")?.status == 400)
-    #expect(try refusal("GET /status", "Idempotency-Key: k|")?.status == 400)
     #expect(try refusal("PUT /kv/a", "Idempotency-Key: k|Content-Length: 0|") == nil)
     #expect(try refusal("POST /cluster/leader", "Content-Length: 65537|")?.status == 413)
     #expect(try refusal("GET /metrics?timeout=1s")?.code == .unknownParameter)

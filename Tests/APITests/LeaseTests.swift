@@ -182,7 +182,7 @@ struct IdempotencyTests {
         #expect(try idempotencyKey("PUT /kv/a", length + "Idempotency-Key: \(longest)|")?.key.count == 128)
         #expect(try refusal("PUT /kv/a", length + "Idempotency-Key: \(longest)k|")?.status == 400)
         for line in ["GET /leases", "GET /kv", "POST /leases/7/keepalive", "GET /leases/7"] {
-            #expect(try refusal(line, "Idempotency-Key: k|")?.status == 400)
+            #expect(try idempotencyKey(line, "Idempotency-Key: k|") == nil)
         }
     }
 

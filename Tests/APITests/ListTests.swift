@@ -258,7 +258,8 @@ func stream() throws {
     let text = String(decoding: head, as: UTF8.self)
     #expect(text.hasPrefix("HTTP/1.1 200 OK\r\n") && text.hasSuffix("Transfer-Encoding: chunked\r\n\r\n"))
     for line in [
-        "application/x-ndjson", "X-Accel-Buffering: no", "Vary: Accept, Accept-Encoding", "Rast-Revision: 9",
+        "application/x-ndjson; charset=utf-8", "X-Accel-Buffering: no", "Vary: Accept, Accept-Encoding",
+        "Rast-Revision: 9",
     ] {
         #expect(text.contains(line))
     }
@@ -292,6 +293,9 @@ func emptyStream() throws {
     walk = ListWalk(try #require(parsed.request.listing))
     walk.appendLines(from: store(["a/b", "a/c"]), now: .zero, bytesMax: 100, to: &lines)
     #expect(String(decoding: lines, as: UTF8.self) == "{\"prefix\":\"a/\"}\n")
+    (walk, lines) = (ListWalk(try #require(parsed.request.listing)), [])
+    walk.appendLines(from: store(["\u{2028}/b"]), now: .zero, bytesMax: 100, to: &lines)
+    #expect(String(decoding: lines, as: UTF8.self) == #"{"prefix":"\u2028/"}"# + "\n")
 }
 
 @Test(

@@ -81,7 +81,7 @@ struct EventSourceTests {
             try response(options.closing) { $0.appendTimeout(nil, to: &$1) },
         ]
         for answer in answers {
-            #expect(answer.status == 200 && answer["Content-Type"] == "text/event-stream")
+            #expect(answer.status == 200 && answer["Content-Type"] == "text/event-stream; charset=utf-8")
             #expect(answer["Cache-Control"] == "no-store" && answer["X-Accel-Buffering"] == "no")
             let lines = String(decoding: answer.content, as: UTF8.self).components(separatedBy: "\n")
             #expect(lines.count == 4 && lines[0] == "retry: 1000" && lines[1].hasPrefix(": "))

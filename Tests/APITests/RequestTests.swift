@@ -230,9 +230,12 @@ func badPuts(fields: String, status: Int, code: ErrorCode) throws {
     #expect(refused?.code == code)
 }
 
-@Test("a read with an Idempotency-Key is refused")
+@Test("an Idempotency-Key is refused only by writes that cannot honour it")
 func idempotencyKey() throws {
-    #expect(try refusal("GET /kv/a", "Idempotency-Key: k|")?.code == .badRequest)
+    for line in ["GET /kv/a", "GET /status", "GET /watch?key=a", "GET /backup", "POST /leases/7/keepalive"] {
+        #expect(try refusal(line, "Idempotency-Key: k|") == nil, "\(line)")
+    }
+    #expect(try refusal("DELETE /cluster/tokens/a", "Idempotency-Key: k|")?.code == .badRequest)
     #expect(try refusal("DELETE /kv/a", "Idempotency-Key: k|") == nil)
 }
 

@@ -152,6 +152,17 @@ struct WatchTests {
         #expect(delete.contains(#""id":"3.1""#))
     }
 
+    @Test("an event escapes the characters that other readers take for line breaks", arguments: 0..<9)
+    func lineSeparators(padding: Int) {
+        let start = String(repeating: "x", count: padding)
+        let put = #"{"at":1,"put":{"key":"\u2028","value":"\#(start)\u0085\u2027\u2029\u2028ü\u00c5\u2028"}}"#
+        let escaped = #""key":"\u2028","value":"\#(start)\u0085\#u{2027}\u2029\u2028üÅ\u2028","#
+        let event = events([put])[0]
+        #expect(text { WatchFormat.lines.append(event, isLast: true, now: .zero, to: &$0) }.contains(escaped))
+        #expect(
+            text { WatchFormat.events.append(current: event.record, now: .zero, to: &$0) }.contains(escaped))
+    }
+
     @Test("progress and lagging events have the stream's position")
     func progress() {
         let whole = EventID.end(of: Revision(9))
@@ -176,7 +187,7 @@ struct WatchTests {
         ] {
             let head = try response { $0.appendWatchHead(form, storeRevision: Revision(4), to: &$1) }
             #expect(head.status == 200)
-            #expect(head["Content-Type"] == type && head["Vary"] == "Accept")
+            #expect(head["Content-Type"] == type + "; charset=utf-8" && head["Vary"] == "Accept")
             #expect(head["X-Accel-Buffering"] == "no" && head["Cache-Control"] == "no-store")
             #expect(head["Rast-Revision"] == "4" && head["Transfer-Encoding"] == "chunked")
         }

@@ -40,7 +40,7 @@ struct CurrentKeysTests {
         for key in ["flags/b", "flags/a", "other"] { try writer.put(key) }
         let watch = try TestClient(node.port)
         let head = try watch.open("/watch?prefix=flags/&initial")
-        #expect(head.status == 200 && head.has("Content-Type: text/event-stream"))
+        #expect(head.status == 200 && head.has("Content-Type: text/event-stream; charset=utf-8"))
         #expect(head.has("Rast-Revision: 4"))
         func entry(_ id: String, _ revision: Int, _ key: String) -> String {
             """

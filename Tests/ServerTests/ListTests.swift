@@ -56,7 +56,9 @@ import Testing
                 written += 1
             }
         }
-        #expect(stream.has("Rast-Revision: 1001") && stream.has("Content-Type: application/x-ndjson"))
+        #expect(
+            stream.has("Rast-Revision: 1001")
+                && stream.has("Content-Type: application/x-ndjson; charset=utf-8"))
         #expect(written == 100)
         let lines = stream.text.split(separator: "\n")
         #expect(lines.count == 1_000)

@@ -56,7 +56,7 @@ struct WatchTests {
         try writer.put("before")
         let watch = try TestClient(node.port)
         let head = try watch.open("/watch?prefix=a")
-        #expect(head.status == 200 && head.has("Content-Type: text/event-stream"))
+        #expect(head.status == 200 && head.has("Content-Type: text/event-stream; charset=utf-8"))
         #expect(head.has("Rast-Revision: 2") && head.has("X-Accel-Buffering: no"))
         try writer.put("b")
         try writer.put("a", "1")

@@ -92,6 +92,18 @@ extension RequestAction {
             }
     }
 
+    /// Whether a repetition changes nothing more. Some clients send an idempotency key with every request.
+    var isHarmlessToRepeat: Bool {
+        switch self {
+        case .changeTokens, .importKeys, .terraform, .etcd, .peer: false
+        case .put, .delete, .transaction, .deleteRange, .grant, .revoke, .changeMembers, .revert: false
+        case .read, .list, .usage, .tokens, .clientUsage, .leases, .lease, .keepAlive, .backup, .watch,
+            .transfer,
+            .members, .live, .ready, .status, .metrics, .openapi, .dashboard, .snapshot, .token, .options:
+            true
+        }
+    }
+
     public var traits: ActionTraits {
         switch self {
         case .put, .delete, .transaction, .deleteRange, .grant, .revoke, .changeMembers, .revert:

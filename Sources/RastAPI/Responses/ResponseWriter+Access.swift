@@ -8,10 +8,11 @@ extension ResponseWriter {
     @discardableResult
     public func appendUnauthorized(_ refusal: Refusal, offersBasic: Bool, to out: inout [UInt8]) -> Int {
         var fields: [UInt8] = []
-        fields.append(literal: "WWW-Authenticate: Bearer realm=\"rast\"\r\n")
+        // Python's urllib and Ansible give up at a scheme that they do not know.
         if offersBasic {
             fields.append(literal: "WWW-Authenticate: Basic realm=\"rast\", charset=\"UTF-8\"\r\n")
         }
+        fields.append(literal: "WWW-Authenticate: Bearer realm=\"rast\"\r\n")
         return appendProblem(refusal, fields: fields.span, to: &out)
     }
 

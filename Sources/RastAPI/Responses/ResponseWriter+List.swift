@@ -48,7 +48,7 @@ extension ResponseWriter {
         let status = beginStream(
             200,
             """
-            Cache-Control: no-cache\r\nContent-Type: application/x-ndjson\r\n\
+            Cache-Control: no-cache\r\nContent-Type: application/x-ndjson; charset=utf-8\r\n\
             Vary: Accept, Accept-Encoding\r\nX-Accel-Buffering: no\r\n
             """, to: &out)
         if isGzip { out.append(literal: "Content-Encoding: gzip\r\n") }
@@ -152,7 +152,8 @@ extension ListWalk {
     ) {
         let hasValues = listing.parameters.hasValues
         forEach(in: store) { item in
-            guard lines.count < bytesMax else { return false }
+            let start = lines.count
+            guard start < bytesMax else { return false }
             switch item {
             case .entry(let record): lines.append(record: record, hasValue: hasValues, now: now)
             case .prefix(let prefix):
@@ -160,6 +161,7 @@ extension ListWalk {
                 lines.append(keyText: prefix.span)
                 lines.append(UInt8(ascii: "}"))
             }
+            lines.escapeLineSeparators(from: start)
             lines.append(UInt8(ascii: "\n"))
             return true
         }

@@ -5,11 +5,11 @@ public import RastKeyValue
 
 extension ResponseWriter {
     static let eventStream: StaticString = """
-        Cache-Control: no-store\r\nContent-Type: text/event-stream\r\n\
+        Cache-Control: no-store\r\nContent-Type: text/event-stream; charset=utf-8\r\n\
         Vary: Accept\r\nX-Accel-Buffering: no\r\n
         """
     private static let eventLines: StaticString = """
-        Cache-Control: no-store\r\nContent-Type: application/x-ndjson\r\n\
+        Cache-Control: no-store\r\nContent-Type: application/x-ndjson; charset=utf-8\r\n\
         Vary: Accept\r\nX-Accel-Buffering: no\r\n
         """
 
@@ -71,6 +71,8 @@ extension WatchFormat {
             case .expire: "expire"
             }
         let id = isLast ? .end(of: event.revision) : event.id
+        let start = out.count
+        defer { out.escapeLineSeparators(from: start) }
         append(
             kind, id, event.revision, event.record, hasValue: event.kind == .put, now: now, to: &out)
         if hasPrevious, let previous = event.previous {
@@ -84,6 +86,8 @@ extension WatchFormat {
     ///
     /// Its id is 0. A client that continues after it has not received all current keys, and gets them again.
     public func append(current record: Record, now: ClusterTime, to out: inout [UInt8]) {
+        let start = out.count
+        defer { out.escapeLineSeparators(from: start) }
         append("put", .end(of: Revision(0)), record.revision, record, hasValue: true, now: now, to: &out)
         end(to: &out)
     }

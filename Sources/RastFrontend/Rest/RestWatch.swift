@@ -142,7 +142,10 @@ extension WatchFormat: EventCoding {
 extension Record {
     /// A control character takes six bytes, so a value may grow as much.
     fileprivate var encodedBytesMax: Int {
-        let value = withValue { jsonStringCount($0) ?? ($0.count + 2) / 3 * 4 }
+        let value = withValue { text in
+            guard let count = jsonStringCount(text) else { return (text.count + 2) / 3 * 4 }
+            return count + lineSeparatorGrowth(of: text)
+        }
         return value + 6 * (keyCount + contentTypeCount) + 1_024
     }
 }

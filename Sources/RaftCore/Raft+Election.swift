@@ -29,6 +29,17 @@ extension Raft {
         leadership == nil && isHardStateDurable ? max(electionDeadline, campaignsFrom) : nil
     }
 
+    /// No follower campaigns before this time, and no leader steps down for its followers' silence. The next
+    /// message of a leader ends that.
+    package mutating func postponeTimeouts(until moment: Instant) {
+        if let check = leadership?.nextQuorumCheck {
+            leadership?.nextQuorumCheck = max(check, moment)
+        } else if electionDeadline < moment {
+            let spread = random.next(below: max(settings.electionTimeout.nanoseconds, 1))
+            electionDeadline = moment + Interval(nanoseconds: spread)
+        }
+    }
+
     var mayCampaign: Bool {
         votingStatus == .healthy && isStateTrusted && term.rawValue < maxSafeInteger
             && (membership.isVoter(id) || isVoterUntilCommit)

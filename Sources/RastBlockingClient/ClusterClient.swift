@@ -124,7 +124,7 @@ public struct ClusterClient: Sendable {
         return members?.learn(from: status)
     }
 
-    /// A node without room for clients still answers `/status`, and its peers can forward requests to it.
+    /// A node at its connection limit still answers `/status`, and its peers can forward requests to it.
     private mutating func learnMembers(fromFullNodeOf pending: HedgedRequest) {
         guard let full = endpoints.first(where: { pending.failures[$0]?.cause == .failed }) else { return }
         let time = min(pending.deadline.since(.now) / 3, pending.checkTimeout)

@@ -104,6 +104,8 @@ enum FrontendTimes {
     static let repeatedSignal = Interval.milliseconds(1_000)
     /// A stopping node checks this often whether its threads are done.
     static let shutdownCheck = Interval.milliseconds(5)
+    /// A node logs why it waits to stop only after this time. The leader needs less to permit it.
+    static let quietStopWait = Interval.milliseconds(1_500)
 }
 
 extension Interval {

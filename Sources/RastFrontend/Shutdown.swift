@@ -3,6 +3,7 @@
 public import RaftCore
 internal import RastCollections
 internal import RastKeyValue
+internal import RastReplica
 public import RastService
 
 /// Sets the phase of the node's frontend, which the host passes on to those of other threads.
@@ -13,6 +14,8 @@ public struct Shutdown {
         /// serves those that still come. Only leadership is transferred already: then no write waits for an
         /// election when the node ends.
         case announced(until: UInt64)
+        /// The same, until the leader lets this node go (rule 47). `logged` is the last reason in the log.
+        case awaitingPermit(since: UInt64, logged: StopVerdict?)
         /// Until this moment at most, long polls and locks get the results of acknowledged writes. A follower
         /// first learns these writes through `read`.
         case endingWaits(until: UInt64, read: SlotToken?)
@@ -50,6 +53,8 @@ public struct Shutdown {
     /// `nextTransferAt`, another one is asked.
     private var successors: [NodeID] = []
     private var nextTransferAt: UInt64 = 0
+    /// `--wait-for-quorum`, at the time of the first signal.
+    private var quorumWait: UInt64 = 0
     private let electionTimeout: UInt64
 
     public init(electionTimeout: Interval) { self.electionTimeout = electionTimeout.nanoseconds }
@@ -63,36 +68,38 @@ public struct Shutdown {
         switch stage {
         case .running: .max
         case .announced(let until): until
-        case .endingWaits, .draining, .closingJournal, .over: now + FrontendTimes.shutdownCheck
+        case .awaitingPermit, .endingWaits, .draining, .closingJournal, .over:
+            now + FrontendTimes.shutdownCheck
         }
     }
 
     /// Begins the shutdown, or skips a stage.
     public mutating func request(
-        signal: Int32, drainTime: Interval, _ frontend: inout Frontend, _ service: inout Service
+        signal: Int32, drainTime: Interval, quorumWait: Interval = .milliseconds(0),
+        _ frontend: inout Frontend, _ service: inout Service
     ) {
         let now = frontend.now
         if let requestedAt, now < requestedAt + FrontendTimes.repeatedSignal { return }
         requestedAt = now
         switch stage {
         case .running:
-            service.beginLeaving()
+            self.quorumWait = quorumWait.nanoseconds
+            if self.quorumWait > 0 { service.beginLeaving() } else { service.beginExit() }
             // A transfer that a client has requested has its time first.
             nextTransferAt = service.isTransferring ? now + electionTimeout : now
             let asked = "asked to stop (signal \(signal))"
-            guard drainTime.nanoseconds > 0 else {
+            guard drainTime.nanoseconds > 0 || self.quorumWait > 0 else {
                 log(.notice, "\(asked): transferring leadership and finishing requests in flight")
                 return stopServing(&frontend, &service)
             }
             let milliseconds = drainTime.milliseconds
             let time = milliseconds % 1_000 == 0 ? "\(milliseconds / 1_000) s" : "\(milliseconds) ms"
-            log(
-                .notice,
-                "\(asked): /readyz answers 503, and requests are served for another \(time) (--drain-time)")
+            let span = milliseconds > 0 ? "for another \(time) (--drain-time)" : "until the leader lets it go"
+            log(.notice, "\(asked): /readyz answers 503, and requests are served \(span)")
             frontend.phase.isLeaving = true
             stage = .announced(until: now + drainTime.nanoseconds)
             transferLeadership(&service, at: now)
-        case .announced:
+        case .announced, .awaitingPermit:
             log(.notice, "asked to stop again: finishing requests in flight")
             stopServing(&frontend, &service)
         case .endingWaits, .draining, .closingJournal, .over:
@@ -109,7 +116,16 @@ public struct Shutdown {
         case .announced(let until):
             // This node may have become the leader again.
             guard now >= until else { return transferLeadership(&service, at: now) }
+            guard quorumWait == 0 else {
+                stage = .awaitingPermit(since: now, logged: nil)
+                return
+            }
             log(.notice, "--drain-time is over: finishing requests in flight")
+            stopServing(&frontend, &service)
+        case .awaitingPermit(let since, let logged):
+            guard mayStop(service.askToStop(), after: now - since, since: since, logged: logged) else {
+                return transferLeadership(&service, at: now)
+            }
             stopServing(&frontend, &service)
         case .endingWaits(let until, let read):
             if let read, service.isWaiting(read), now < until { return }
@@ -130,7 +146,39 @@ public struct Shutdown {
         }
     }
 
+    /// Logs the end of the wait, or a new reason for it.
+    private mutating func mayStop(
+        _ verdict: StopVerdict, after time: UInt64, since: UInt64, logged: StopVerdict?
+    ) -> Bool {
+        let reason: String
+        switch verdict {
+        case .permitted:
+            log(.notice, "no quorum depends on this node: finishing requests in flight")
+            return true
+        case .unsupported:
+            log(.warning, "stopping without --wait-for-quorum, which needs format 6: upgrade all members")
+            return true
+        case .undecided: reason = "the leader has not let this node go yet"
+        case .needed(let others):
+            let ids = others.map(\.description).joined(separator: ", ")
+            reason = "the quorum needs this node while node \(ids) is down, behind or stopping"
+        }
+        if time >= quorumWait {
+            log(.warning, "--wait-for-quorum is over, so this node stops though \(reason)")
+            return true
+        }
+        if time >= FrontendTimes.quietStopWait.nanoseconds, verdict != logged {
+            let seconds = (quorumWait - time) / 1_000_000_000
+            log(
+                .warning, "waiting to stop: \(reason). The wait ends in \(seconds) s, or with another SIGTERM"
+            )
+            stage = .awaitingPermit(since: since, logged: verdict)
+        }
+        return false
+    }
+
     private mutating func stopServing(_ frontend: inout Frontend, _ service: inout Service) {
+        service.beginExit()
         let read = service.catchUp(until: Instant(nanoseconds: frontend.now + FrontendTimes.shutdownCatchUp))
         stage = .endingWaits(until: frontend.now + FrontendTimes.shutdownWaits, read: read)
         frontend.phase.isStopping = true

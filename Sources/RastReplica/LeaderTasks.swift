@@ -15,6 +15,7 @@ struct LeaderTasks: Sendable {
     var snapshots = OutgoingSnapshots()
     var admissions = Admissions()
     var memberChanges = MemberChanges()
+    var stopPermits = StopPermits()
     var hashCheck = StateHashCheck()
     /// Deadlines of leases, once the leader has applied its first entry.
     var leaseClock: LeaseClock?

@@ -22,6 +22,10 @@ extension Replica {
         public var namedURLs: [(id: NodeID, url: String)] = []
         /// This node belongs to an existing cluster, and never starts a new one.
         public var isJoining = false
+        /// `--auto-join`: a node that is no member asks to become a voter, and a leader admits it.
+        public var joinsByItself = false
+        /// It removes itself from the members when it asks to stop.
+        public var leavesAtStop = false
         /// The URLs in `--join`, without this node's own.
         public var joinURLs: [String] = []
         /// The members in the response to this node's `join`.
@@ -33,7 +37,7 @@ extension Replica {
         public var heartbeat = Raft.Settings.defaultHeartbeat
         /// The minimum election timeout. The actual one is random, up to twice as long.
         public var electionTimeout = Raft.Settings.defaultElectionTimeout
-        /// A leader hands over to a healthy voter with a higher one (rule 45).
+        /// Leadership moves to a healthy voter with a higher one (rule 45).
         public var leaderPriority = LeadershipReport.defaultPriority
         /// See `Raft.Settings.overlapTime` and `readRoundTimeout`.
         public var overlapTime: Interval? = ReplicaTimes.overlap
@@ -54,6 +58,8 @@ extension Replica {
         public var versionBytesMax = Versions.defaultBytesMax
         /// The number of leases of earlier leaders whose deadlines a new leader sets in one iteration.
         public var leasesPerIteration = 4_000
+        /// Entries that change more keys than this can delay heartbeats (rule 48).
+        public var longEntryKeys = Transaction.changesMax
         public var readsMax = 20_000
         /// A snapshot is taken when the log has grown by this many bytes or entries since the last one.
         public var snapshotBytes = defaultSnapshotBytes

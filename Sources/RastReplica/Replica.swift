@@ -53,8 +53,8 @@ public struct Replica: Sendable {
     public internal(set) var stateIntegrity = StateIntegrity.trusted
     var bootstrap: Bootstrap
     var isStarted = false
-    /// The node has been asked to stop, so it is no candidate for leadership.
-    public var isLeaving = false
+    var departure = Departure()
+    var longEntries = LongEntries()
     public private(set) var isClosing = false
     public var disk = DiskCondition()
     var storeLimit: StoreLimit
@@ -150,6 +150,7 @@ public struct Replica: Sendable {
         let isCheckDue = self.now >= nextExpiry
         if isRunning {
             if isCheckDue, raft.leadership != nil { health.review(raft, at: self.now, settings) }
+            excuseLongEntries()
             step(.tick(now: self.now))
             if hasUnappliedEntries { applyCommitted() }
             if leading.admissions.isReadmissionDue(at: self.now),
@@ -193,6 +194,9 @@ public struct Replica: Sendable {
         waiting.unpark(applied: applied) { effects.append(.readable($0)) }
         waiting.release(through: store.revision, applied: applied) { effects.append(.readable($0)) }
         cache.trim(to: settings.cacheBytesMax, keepingAfter: min(raft.durable, applied))
+        if ApplyProgress.effortMax - progress.effortLeft > settings.longEntryKeys {
+            longEntries.appliedSince = freshness.tickedAt
+        }
         progress.effortLeft = ApplyProgress.effortMax
     }
 

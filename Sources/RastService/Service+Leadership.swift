@@ -4,7 +4,7 @@ internal import RastAPI
 internal import RastCollections
 internal import RastJournal
 internal import RastKeyValue
-internal import RastReplica
+public import RastReplica
 
 /// A transfer of leadership that a client has requested.
 struct RequestedTransfer {
@@ -69,8 +69,14 @@ extension Service {
 
     // Before a shutdown -----------------------------------------------------------------------------------
 
-    /// From now on, no leader hands over to this node by itself.
-    public mutating func beginLeaving() { replica.isLeaving = true }
+    /// From now on, no leader transfers leadership to this node by itself.
+    public mutating func beginLeaving() { replica.beginDraining() }
+
+    /// Whether the other members can do without this node (rule 47).
+    public mutating func askToStop() -> StopVerdict { replica.askToStop() }
+
+    /// From now on, no leader counts on this node when it lets another one stop.
+    public mutating func beginExit() { replica.beginExit() }
 
     /// Takes no further request of a client.
     public mutating func close() { replica.close() }
@@ -96,9 +102,11 @@ extension Service {
     /// The fittest of the active voters that were asked least often.
     private func successor(after asked: [NodeID]) -> NodeID? {
         func attempts(_ id: NodeID) -> Int { asked.count { $0 == id } }
-        let successors = replica.raft.successors
+        let successors = replica.raft.successors.filter { replica.mayPassLeadership(to: $0.id) }
         let least = successors.map { attempts($0.id) }.min()
-        return successors.filter { attempts($0.id) == least }.max { $0.rank < $1.rank }?.id
+        let due = successors.filter { attempts($0.id) == least }
+        let staying = due.filter { replica.isStaying($0.id) }
+        return (staying.isEmpty ? due : staying).max { $0.rank < $1.rank }?.id
     }
 
     /// Writes the journal's last batch. ``end`` is set when it is durable.

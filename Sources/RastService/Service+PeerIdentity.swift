@@ -36,6 +36,10 @@ extension Service {
         let hosts = peers.filter { sender == nil || $0.id == sender }.map(\.host)
         // A message without a sender is malformed. Only members learn that.
         if hosts.contains(where: certificate.matches(host:)) { return nil }
+        // A node that is about to join by itself greets the members first, and may still campaign.
+        if replica.settings.joinsByItself, sender != nil, hosts.isEmpty {
+            return call == .hello ? nil : .notReady("this node does not know the sender as a member")
+        }
         let claimed = sender.map { "node \($0)" } ?? "a member"
         let refusal = Refusal.forbidden(
             """

@@ -28,4 +28,6 @@ extension FormatVersion {
     package static var alarmReports: Self { Self(5) }
     /// Reports have ``NodeReport/vitals``, and the alarms after ``MemberAlarms/corrupted``.
     package static var vitals: Self { Self(6) }
+    /// Reports have ``NodeReport/presence``.
+    package static var presence: Self { Self(6) }
 }

@@ -75,6 +75,7 @@ public struct NodeReport: Hashable, Sendable {
     public var leadership: LeadershipReport?
     /// In a response, once format 6 is active.
     public var vitals: Vitals?
+    public var presence: Presence?
     /// The end of a restored cluster's log, in a response to a node of another cluster that reads format 5.
     public var restoredLogEnd: LogIndex?
 
@@ -126,6 +127,7 @@ public struct NodeReport: Hashable, Sendable {
                 isReady: try reader.boolean(",\"ready\":", in: bytes))
         }
         if reader.accept(",\"vitals\":[", in: bytes) { vitals = try Vitals(from: &reader, in: bytes) }
+        if reader.accept(",\"intent\":", in: bytes) { presence = try Presence(from: &reader, in: bytes) }
         if reader.accept(",\"restored\":", in: bytes) {
             restoredLogEnd = LogIndex(try reader.number(from: 1, in: bytes))
         }
@@ -159,6 +161,7 @@ public struct NodeReport: Hashable, Sendable {
             out.append(",\"ready\":", leadership.isReady)
         }
         vitals?.append(to: &out)
+        presence?.append(to: &out)
         if let restoredLogEnd { out.append(",\"restored\":", restoredLogEnd.rawValue) }
         if let members {
             out.append(literal: ",\"members\":")

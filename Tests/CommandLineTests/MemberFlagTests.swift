@@ -50,6 +50,10 @@ extension CLI {
             arguments: [
                 ("--role learner", "needs --join"), ("--role boss", "learner or voter"),
                 ("--hold-format 0", "from 1 on"), ("--join nowhere", "expects a URL"),
+                ("--auto-join --join http://127.0.0.1:1", "leave out --join"),
+                ("--auto-join --peers 2=http://127.0.0.1:1", "needs --id"),
+                ("--id 4 --peers 1=http://127.0.0.1:1", "--auto-join"),
+                ("--wait-for-quorum soon", "expects a time"),
                 ("--leader-priority 101", "from 0 to 100"),
                 ("--join http://127.0.0.1:1 --peers 1=http://127.0.0.1:2", "leave out --peers"),
             ])

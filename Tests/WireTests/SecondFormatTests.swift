@@ -52,6 +52,13 @@ struct SecondFormatTests {
         try check(#"{"node":1,"boot":3,\#(Self.cluster),"reads":6,"allows":6,\#(Self.urls),\#(offer)}"#) {
             try NodeReport($0.span).encoded
         }
+        for needs in ["", #","needs":[]"#, #","needs":[2,5]"#] {
+            let intent = #""configuration":17,"intent":3,"term":7\#(needs)"#
+            try check(#"{"node":1,"boot":3,\#(Self.cluster),"reads":6,"allows":6,\#(Self.urls),\#(intent)}"#)
+            {
+                try NodeReport($0.span).encoded
+            }
+        }
         try check(#"{"node":null,"reads":2,\#(Self.urls),"voter":true}"#) { try JoinRequest($0.span).encoded }
         try check(#"{"node":4,\#(Self.cluster),\#(known)}"#) { try JoinResponse($0.span).encoded }
         try check(#"{"leader":"http://a:1"}"#) { try JoinResponse($0.span).encoded }

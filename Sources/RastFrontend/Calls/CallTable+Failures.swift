@@ -90,6 +90,7 @@ extension CallTable {
 
     @inline(never)
     private func logSlow(_ id: CallID, _ status: Int, _ duration: UInt64) {
+        guard let foundedAt, now - foundedAt >= settings.slowRequest.nanoseconds else { return }
         let head = calls[id].message.head
         let line = calls[id].message.slice((head.methodName.lowerBound..<head.target.upperBound).prefix(200))
         let text = "\(String(decoding: line.copied, as: UTF8.self)) took \(duration / 1_000_000) ms"

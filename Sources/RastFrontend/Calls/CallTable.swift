@@ -27,6 +27,8 @@ struct CallTable: ~Copyable {
     /// As the service last published it.
     private(set) var service = ServiceState()
     var phase = ServicePhase()
+    /// Since when the node has a cluster. A new node makes requests wait for that (rule 35).
+    private(set) var foundedAt: UInt64?
     /// Nanoseconds of the monotonic clock. It is read after each input, so no request is later (rule 17).
     private(set) var now: UInt64 = 0
     var settings: FrontendSettings { didSet { limits = FrontendLimits(settings) } }
@@ -62,6 +64,7 @@ struct CallTable: ~Copyable {
     }
 
     mutating func beginIteration(at now: UInt64, _ service: ServiceState) {
+        if foundedAt == nil, service.cluster != 0 { foundedAt = now }
         self.now = max(now, self.now)
         follow(service)
         budget.begin(at: now)

@@ -22,10 +22,11 @@ extension Versions {
     @inline(never)
     mutating func trim(beside tree: Tree, newerBytesBefore: Int) -> Int {
         let earned = max(0, newerBytes - newerBytesBefore) / Self.addedBytesPerStep
-        let steps = min(Self.entrySteps.lowerBound + earned, Self.entrySteps.upperBound)
         // Only an entry that adds versions has made the newest revision.
         let isChecked = isIncremental && newerBytes > max(bytesMax, newerBytesBefore)
-        var effort = isChecked ? limitOversizedChange() : 0
+        var (effort, isOversized) = isChecked ? limitOversizedChange() : (0, false)
+        // Such an entry has taken long enough. The leader's next ones evict its versions.
+        let steps = isOversized ? 0 : min(Self.entrySteps.lowerBound + earned, Self.entrySteps.upperBound)
         effort += isIncremental ? evict(steps: steps, beside: tree) : evictAtOnce(beside: tree)
         return effort + (hasNewGaps ? mergeGaps(beside: tree) : 0)
     }

@@ -8,17 +8,17 @@ extension Versions {
     private static let sparedDepthMax: Int16 = 16
 
     /// Shortens the lists of the newest revision if they exceed the budget, and condemns them if they still
-    /// do. Returns its effort.
-    mutating func limitOversizedChange() -> Int {
+    /// do.
+    mutating func limitOversizedChange() -> (effort: Int, isOversized: Bool) {
         let revision = order.newestSlot.map { self[$0].lastChange }
         let change: [Int] = order.newestFirst.prefix { self[$0].lastChange == revision }
-        guard storedBytes(of: change) > bytesMax else { return change.count / 16 }
+        guard storedBytes(of: change) > bytesMax else { return (change.count / 16, false) }
         let large = withoutSmallestFolders(inKeyOrder(change.reversed()))
         let (share, before) = (large.count == 1 ? bytesMax : bytesMax / 2 / large.count, bytes)
         for slot in large { shorten(slot) { $0.storedBytes > share && $0.valueCount > 1 } }
         if bytes < before { displacedCount += 1 }
         if storedBytes(of: change) > bytesMax { for slot in large { condemn(slot) } }
-        return change.count / 4
+        return (change.count / 4, true)
     }
 
     private func storedBytes(of slots: [Int]) -> Int { slots.reduce(0) { $0 + self[$1].storedBytes } }

@@ -8,9 +8,12 @@ struct PendingMemberRequest: Sendable {
     enum Requester: Sendable {
         case client(Ticket)
         case joiningNode(Exchange)
+        /// A node repeats its announcement until it sees the change (rule 47).
+        case announcement
 
-        func effect(of failure: RequestFailure) -> Effect {
+        func effect(of failure: RequestFailure) -> Effect? {
             switch self {
+            case .announcement: nil
             case .client(let ticket): .failed(ticket, failure)
             case .joiningNode(let exchange):
                 .refuse(exchange, .notReady("This node knows no leader that can add a member."))
@@ -18,8 +21,9 @@ struct PendingMemberRequest: Sendable {
         }
 
         /// `members` are the committed ones.
-        func effect(of result: Result<MemberOutcome, MemberRefusal>, _ members: ReportedMembers) -> Effect {
+        func effect(of result: Result<MemberOutcome, MemberRefusal>, _ members: ReportedMembers) -> Effect? {
             switch (self, result) {
+            case (.announcement, _): return nil
             case (.client(let ticket), _): return .changedMembers(ticket, result)
             case (.joiningNode(let exchange), .failure(let refusal)):
                 let text = refusal.description
@@ -51,11 +55,7 @@ struct PendingMemberRequest: Sendable {
     func plan(in replica: Replica) throws(MemberRefusal) -> (Membership, MemberOutcome) {
         let (raft, survey) = (replica.raft, replica.survey)
         var members = raft.membership
-        let unhealthy = members.all.filter { id in
-            guard let peer = raft.progress(of: id) else { return id != raft.id }
-            return peer.round <= round || peer.match < commit || peer.isFull == true
-                || replica.leading.hashCheck.diverged.contains(id)
-        }
+        let unhealthy = members.all.filter { !replica.isHealthy($0, after: round, holding: commit) }
         guard raft.acceptsMembershipChange else {
             throw .inProgress(blockers: unhealthy.filter(members.isVoter))
         }
@@ -71,7 +71,8 @@ struct PendingMemberRequest: Sendable {
                 throw .formatNotActive(.memberRecords, survey.holders(of: .memberRecords))
             }
         }
-        var planner = MemberPlanner(members: members, freeID: replica.nextMemberID)
+        var planner = MemberPlanner(
+            members: members, freeID: replica.nextMemberID, readmits: replica.settings.joinsByItself)
         let outcome = try planner.apply(request)
         let target = planner.members
         if case .join = request, case .known(let id) = outcome, members.roster[id]?.hasStarted == true {
@@ -112,12 +113,13 @@ struct MemberChanges: Sendable {
             let at = requests.firstIndex(where: { $0.proposal != nil }),
             let proposal = requests[at].proposal, proposal.index <= members.configuration.index
         else { return }
-        out.append(requests.remove(at: at).requester.effect(of: .success(proposal.outcome), members))
+        let requester = requests.remove(at: at).requester
+        if let effect = requester.effect(of: .success(proposal.outcome), members) { out.append(effect) }
     }
 
     /// The responses to all requests, if this node no longer leads.
     func failures(_ failure: RequestFailure) -> [Effect] {
-        requests.map { $0.requester.effect(of: $0.proposal == nil ? failure : .timedOut(.unknown)) }
+        requests.compactMap { $0.requester.effect(of: $0.proposal == nil ? failure : .timedOut(.unknown)) }
     }
 }
 
@@ -149,15 +151,29 @@ extension Replica {
         enqueue(.join(request), isForced: false, for: .joiningNode(exchange), until: deadline)
     }
 
+    /// Whether a member has answered a heartbeat after `round`, holds these entries, and can take more.
+    func isHealthy(_ id: NodeID, after round: UInt64, holding commit: LogIndex) -> Bool {
+        guard let peer = raft.progress(of: id) else { return id == raft.id }
+        return peer.round > round && peer.match >= commit && peer.isFull != true
+            && !leading.hashCheck.diverged.contains(id)
+    }
+
+    /// Queues a request that gets no response, unless it is waiting already.
+    mutating func requestUnattended(_ request: MemberRequest) {
+        if leading.memberChanges.requests.contains(where: { $0.request == request }) { return }
+        enqueue(request, isForced: false, for: .announcement, until: now + settings.lagMax)
+    }
+
     private mutating func enqueue(
         _ request: MemberRequest, isForced: Bool, for requester: PendingMemberRequest.Requester,
         until deadline: Instant
     ) {
-        guard isServing, let round = raft.leadership?.lastRound else {
-            return effects.append(requester.effect(of: unavailableFailure))
-        }
-        guard leading.memberChanges.requests.count < MemberChanges.countMax else {
-            return effects.append(requester.effect(of: .overloaded))
+        guard isServing, let round = raft.leadership?.lastRound,
+            leading.memberChanges.requests.count < MemberChanges.countMax
+        else {
+            let failure = isServing && raft.leadership != nil ? .overloaded : unavailableFailure
+            if let effect = requester.effect(of: failure) { effects.append(effect) }
+            return
         }
         leading.memberChanges.requests.append(
             PendingMemberRequest(
@@ -172,8 +188,8 @@ extension Replica {
     mutating func continueMemberChanges() {
         var at = 0
         while at < leading.memberChanges.requests.count {
-            if let response = advance(leading.memberChanges.requests[at], at: at) {
-                effects.append(response)
+            if case .ended(let response) = advance(leading.memberChanges.requests[at], at: at) {
+                if let response { effects.append(response) }
                 leading.memberChanges.requests.remove(at: at)
             } else {
                 at += 1
@@ -181,34 +197,42 @@ extension Replica {
         }
     }
 
-    /// Returns the response, if the request has ended.
-    private mutating func advance(_ pending: PendingMemberRequest, at: Int) -> Effect? {
+    private enum RequestProgress {
+        case waiting
+        case ended(response: Effect?)
+    }
+
+    private mutating func advance(_ pending: PendingMemberRequest, at: Int) -> RequestProgress {
         let requester = pending.requester
         if now >= pending.deadline {
-            return requester.effect(of: .timedOut(pending.proposal == nil ? .notApplied : .unknown))
+            return .ended(
+                response: requester.effect(of: .timedOut(pending.proposal == nil ? .notApplied : .unknown)))
         }
-        guard pending.proposal == nil, let cluster = bootstrap.cluster else { return nil }
+        guard pending.proposal == nil, let cluster = bootstrap.cluster else { return .waiting }
         if case .client(let ticket) = requester, let author = pending.author,
             store.tokens?.admits(author) == false
         {
-            return .replied(ticket, .tokenRefused(.unauthorized), revision: store.revision)
+            return .ended(response: .replied(ticket, .tokenRefused(.unauthorized), revision: store.revision))
         }
         guard mayChangeMembers else {
-            return requester.effect(
-                of: raft.lacksDiskSpace ? .diskFull : .noLeader(identity.unavailability ?? unavailability))
+            let failure: RequestFailure =
+                raft.lacksDiskSpace ? .diskFull : .noLeader(identity.unavailability ?? unavailability)
+            return .ended(response: requester.effect(of: failure))
         }
         let committed = ReportedMembers(cluster: cluster, configuration: raft.configuration(at: raft.commit))
         do throws(MemberRefusal) {
             let (target, outcome) = try pending.plan(in: self)
-            if target == raft.membership { return requester.effect(of: .success(outcome), committed) }
+            if target == raft.membership {
+                return .ended(response: requester.effect(of: .success(outcome), committed))
+            }
             let index = raft.log.lastIndex.next
             step(.changeMembership(.become(target, isForced: pending.isForced)))
             guard raft.configuration.index == index else { throw .inProgress(blockers: []) }
             leading.memberChanges.requests[at].proposal = (index, outcome)
-            return nil
+            return .waiting
         } catch {
-            if error.isTemporary, now < pending.patienceEnd { return nil }
-            return requester.effect(of: .failure(error), committed)
+            if error.isTemporary, now < pending.patienceEnd { return .waiting }
+            return .ended(response: requester.effect(of: .failure(error), committed))
         }
     }
 }

@@ -41,6 +41,8 @@ struct MemberPlanner {
     private(set) var members: Membership
     /// An id that no node has or had.
     let freeID: NodeID
+    /// Whether a removed node may join again with its id.
+    let readmits: Bool
 
     mutating func apply(_ request: MemberRequest) throws(MemberRefusal) -> MemberOutcome {
         switch request {
@@ -139,7 +141,7 @@ struct MemberPlanner {
         guard request.reads >= members.roster.format else { throw .outdated(members.roster.format) }
         let owner = owner(of: request.urls)
         let id = request.node ?? owner ?? freeID
-        guard !members.roster.removed.contains(id) else { throw .wasRemoved(id, request.urls) }
+        guard readmits || !members.roster.removed.contains(id) else { throw .wasRemoved(id, request.urls) }
         guard members.contains(id) else { return try add(id, request.urls, rises: request.isVoter) }
         if let owner, owner != id { throw .urlTaken(request.urls.peer, by: owner) }
         if members.roster[id]?.hasStarted == false {

@@ -103,7 +103,7 @@ extension Replica {
         bootstrap.setPeers(all.map(\.id))
         let isRemoved =
             known.membership.roster.removed.contains(settings.node) && !latest.contains(settings.node)
-        if isRemoved, !contacts.isRemoved { effects.append(.report(.members(.removed))) }
+        if isRemoved, !contacts.isRemoved, !expectsRemoval { effects.append(.report(.members(.removed))) }
         contacts.isRemoved = isRemoved
     }
 
@@ -130,12 +130,17 @@ extension Replica {
         guard settings.newestFormat > .first else { return }
         askFormerAddress()
         if isCopy { return }
+        let isUrgent = continueDeparture()
         var report = ownReport
+        if announcesPresence, ownPresence.intent != .stay { report.presence = ownPresence }
         for at in contacts.all.indices {
             // The reports tell whether an election is under way, and so whether requests wait for it.
-            if leaderlessSince != nil, activeFormat >= .vitals { contacts.all[at].nextAskAt = now }
+            if isUrgent || leaderlessSince != nil && activeFormat >= .vitals {
+                contacts.all[at].nextAskAt = now
+            }
             contacts.all[at].ask(report, at: now, &effects)
         }
+        report.presence = nil
         for at in contacts.probes.indices {
             // Without a configuration, this is no call. Only a node without a cluster gets foreign members.
             (report.configuration, report.cluster) = (
@@ -177,6 +182,9 @@ extension Replica {
             response.leadership = ownLeadershipReport
         }
         if isSameCluster, min(format, request.reads) >= .vitals { response.vitals = ownVitals }
+        if isSameCluster || request.cluster == nil, min(format, request.reads) >= .presence {
+            response.presence = presence(answering: request)
+        }
         if !isSameCluster, request.cluster != nil, request.reads >= .alarmReports, isRestored {
             response.restoredLogEnd = raft.log.lastIndex
         }
@@ -229,6 +237,7 @@ extension Replica {
                 report.cluster == nil || bootstrap.cluster == nil || report.cluster == bootstrap.cluster
             else { return }
             var report = report
+            if let presence = report.presence { received(presence, from: peer) }
             contacts.all[at].takeVitals(from: &report, at: now, clock: wallClock)
             let isNew = contacts.all[at].report != report
             contacts.all[at].answered(with: report)

@@ -20,12 +20,12 @@ extension Replica {
         LeadershipReport(
             priority: settings.leaderPriority,
             storeBytesMax: min(settings.storeBytesMax, Int(maxSafeInteger)),
-            isReady: raft.wantsLeadership && obstacle == nil && !isLeaving)
+            isReady: raft.wantsLeadership && obstacle == nil && !departure.intent.isEnding)
     }
 
     /// On the leader: transfers leadership if another voter should lead.
     mutating func reviewLeadership() {
-        // A new leader that cannot take writes hands over as soon as it has committed an entry.
+        // A new leader that cannot take writes transfers leadership once it has committed an entry.
         let hasCommitted = raft.log.term(at: raft.commit) == raft.term
         leading.nextReview = hasCommitted || !isStoreFull ? now + settings.heartbeat : now
         let candidacies = raft.membership.voters.compactMap(candidacy)
@@ -47,7 +47,7 @@ extension Replica {
 
     /// Whether a member with this limit for the store has more capacity than this node (1), or less (-1).
     ///
-    /// A leader hands over at 7/8 of its limit, before it refuses writes. It comes back only below 3/4.
+    /// A leader transfers leadership at 7/8 of its limit, before it refuses writes. It regains it below 3/4.
     private func capacity(comparedWith other: Int) -> Int {
         let (own, used) = (ownLeadershipReport.storeBytesMax, storeLimit.countedBytes(of: store))
         // Default limits differ a little between equal machines.

@@ -8,11 +8,10 @@ extension Replica {
         if isRemoved {
             let (node, urls) = (settings.node, settings.urls)
             let peer = urls.peer == urls.client ? "" : " --peer-url \(urls.peer)"
-            return [
-                Trouble(
-                    .removed, node, "Node \(node) was removed from the cluster.", "Stop it, or add it again.",
-                    command: "rast members add \(node) --url \(urls.client)\(peer) --role voter")
-            ]
+            let trouble = Trouble(
+                .removed, node, "Node \(node) was removed from the cluster.", "Stop it, or add it again.",
+                command: "rast members add \(node) --url \(urls.client)\(peer) --role voter")
+            return [expectsRemoval ? trouble.onceLasting : trouble]
         }
         guard isRunning, knownConfiguration.index > .zero else { return vitalSurvey.troubles }
         let (survey, members) = (survey, latestMembership)

@@ -89,7 +89,7 @@ struct VitalSurvey {
         member.leadership.map { member.vitals.storeBytes * 100 / UInt64(max(1, $0.storeBytesMax)) } ?? 0
     }
 
-    /// No keys need to go if the other members have room for them.
+    /// Does not advise deleting keys if the other members have enough memory for them.
     private func storeStep(for member: MemberVitals) -> String {
         guard members.contains(where: { $0.isVoter && percent(ofStoreAt: $0) < Self.nearPercent - 5 }),
             !members.allSatisfy({ $0.alarms.contains(.storeFull) }),

@@ -15,6 +15,7 @@ extension NodeConfiguration {
         settings.peerURL = peerURL.description
         settings.namedURLs = peers.map { ($0.id, $0.url.description) }
         settings.isJoining = join != nil
+        (settings.joinsByItself, settings.leavesAtStop) = (joinsByItself, joinsByItself && join != nil)
         settings.joinURLs = joinURLs
         settings.joinedMembers = joinedMembers
         settings.heldFormat = heldFormat

@@ -22,6 +22,8 @@ public struct NodeConfiguration: Sendable {
     let hasNamedPeers: Bool
     public var advertisePeer: BaseURL?
     public var join: JoinSettings?
+    /// `--auto-join`. If `--peers` does not name this node, ``join`` has their URLs.
+    public var joinsByItself = false
     /// The members in the response to `join`, at a start without data.
     var joinedMembers: ReportedMembers?
     /// No newer format is activated.
@@ -123,7 +125,10 @@ public struct NodeConfiguration: Sendable {
         self.advertise = advertise ?? security.clientURL(from: url)
         if !peers.isEmpty && own == nil {
             let ids = peers.map(\.id.description).joined(separator: ", ")
-            throw UsageError("--peers names \(ids) but not this node, \(node): it expects all members.")
+            throw UsageError(
+                "--peers names \(ids) but not this node, \(node): it expects all members. A further node "
+                    + "needs --join or --auto-join."
+            )
         }
         self.peers = (peers.isEmpty ? [Peer(id: node, url: self.advertise)] : peers).sorted { $0.id < $1.id }
     }

@@ -8,6 +8,8 @@ public struct ProcessSettings: Sendable {
     public var logLevel = Logger.Level.info
     /// How long a node that was asked to stop still accepts requests, while `/readyz` answers 503.
     public var drainTime = Interval.milliseconds(0)
+    /// How long it then waits at most until the other members have a quorum without it.
+    public var quorumWait = Interval.milliseconds(0)
     /// The number of threads that serve clients. With 0, the main thread does. Nil: automatic.
     public var ioThreads: Int?
     /// Remarks about the options, which the node logs at its start.
@@ -59,6 +61,7 @@ extension NodeConfiguration {
     private static let flags: [Flag] = [
         Flag("--log-level", \.process.logLevel, isReloadable: true),
         Flag("--drain-time", \.process.drainTime, isReloadable: true),
+        Flag("--wait-for-quorum", \.process.quorumWait, isReloadable: true),
         Flag("--slow-request", \.slowRequest, isReloadable: true),
         Flag("--head-time", \.headTime, isReloadable: true),
         Flag("--idle-time", \.idleTime, isReloadable: true),
@@ -78,6 +81,7 @@ extension NodeConfiguration {
         Flag("--peers", \.peers),
         Flag("--advertise-peer", \.advertisePeer),
         Flag("--join", \.join),
+        Flag("--auto-join", \.joinsByItself),
         Flag("--hold-format", \.heldFormat),
         Flag("--leader-priority", \.leaderPriority),
         Flag("--data", \.data),

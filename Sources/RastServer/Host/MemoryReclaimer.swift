@@ -31,6 +31,9 @@ struct MemoryReclaimer {
 
     /// Without memory to fill the gaps, each relocation merges only some of them.
     private static let relocationsMax = 12
+    /// These margins keep a small store or history from causing a release after each delete.
+    private static let storeMarginBytes = 1 << 20
+    private static let historyMarginBytes = 8 << 20
     /// The resident memory of a node without keys, with its buffers.
     private static let programBytes = 18 << 20
     /// `malloc_trim` takes some milliseconds for this much free resident memory.
@@ -48,7 +51,9 @@ struct MemoryReclaimer {
         peak = (max(peak.store, store), max(peak.history, history))
         switch phase {
         case .idle:
-            let hasShrunk = store + 1 << 20 < peak.store / 4 * 3 || history + 8 << 20 < peak.history / 2
+            let hasLostAQuarter = store + Self.storeMarginBytes < peak.store / 4 * 3
+            let hasLostHalfItsHistory = history + Self.historyMarginBytes < peak.history / 2
+            let hasShrunk = hasLostAQuarter || hasLostHalfItsHistory
             guard hasShrunk || now >= retryAt else { return }
             if hasShrunk { relocations = 0 }
             phase = .shrinking(to: .max)

@@ -99,6 +99,7 @@ extension ServiceHost {
             return log.notice(
                 "after a lost disk, this node may start a new cluster: add --join \(other.urls.peer)")
         }
+        if configuration.joinsByItself { return }
         var differences = roster.removed.filter { configuration.peer($0) != nil }.map {
             "node \($0) was removed"
         }

@@ -86,7 +86,7 @@ struct FrontendLoop: ~Copyable {
 
     /// When the next iteration is due though no event comes.
     private func nextIteration() -> UInt64 {
-        // Without the history or the store, the doorbell tells when they have come.
+        // The main thread wakes this loop when it sends a requested history or store.
         let isWaiting =
             frontend.needsHistory && input.history == nil || frontend.needsStore && input.store == nil
         if frontend.hasWork || frontend.hasHistoryWork && !isWaiting { return 0 }

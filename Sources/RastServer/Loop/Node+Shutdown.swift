@@ -10,7 +10,9 @@ extension Node {
         if reloader.handle(signal) { return }
         if !shutdown.hasBegun { onShutdown() }
         let phase = frontend.phase
-        shutdown.request(signal: signal, drainTime: configuration.process.drainTime, &frontend, &host.service)
+        shutdown.request(
+            signal: signal, drainTime: configuration.process.drainTime,
+            quorumWait: configuration.process.quorumWait, &frontend, &host.service)
         followShutdown(from: phase)
     }
 

@@ -82,6 +82,10 @@ public enum Fault: Int, CaseIterable, Hashable, Sendable {
     case machinesCloned
     /// A node gets SIGTERM under load.
     case stoppedGracefully
+    /// Several nodes with `--wait-for-quorum` get SIGTERM at once.
+    case stoppedTogether
+    /// Nodes with `--auto-join` come and go, as the pods of a StatefulSet.
+    case clusterScaled
     /// Not faults, but counted too, to show that runs contain them.
     case snapshotTaken, snapshotInstalled
     /// A node lost power after it had applied more entries than it had synced.

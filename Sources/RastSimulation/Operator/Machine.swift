@@ -17,6 +17,8 @@ struct NodeFlags {
     var valueBytesMax = RequestLimits.defaultValueBytesMax
     var leaderPriority = LeadershipReport.defaultPriority
     var storeBytesMax = Int.max
+    /// With `join`, it stands for a `--peers` that does not name the node.
+    var autoJoin = false
 }
 
 /// Its disk never fails: the other runs test that.
@@ -47,8 +49,11 @@ final class Machine {
     var longIterationSince: Instant?
     /// Until it is killed, the process hangs, while its kernel accepts connections and acknowledges bytes.
     var isFrozen = false
+    /// The time that an entry takes if it changes more than ``longEntryKeys`` keys.
+    var longEntryTime: UInt64 = 0
 
     static let chunkBytes = 16 << 10
+    static let longEntryKeys = 40
 
     private unowned let site: Site
     private var random: Random
@@ -87,9 +92,12 @@ final class Machine {
         kill()
     }
 
-    func terminate(drainTime: Interval) {
+    func terminate(drainTime: Interval, quorumWait: Interval = .milliseconds(0)) {
         isEnabled = false
-        iterate { shutdown.request(signal: 15, drainTime: drainTime, &$0.frontend, &$0.service) }
+        iterate {
+            shutdown.request(
+                signal: 15, drainTime: drainTime, quorumWait: quorumWait, &$0.frontend, &$0.service)
+        }
     }
 
     func kill() {
@@ -153,6 +161,8 @@ final class Machine {
         (options.snapshotEntries, options.chunkBytes) = (site.snapshotEntries, Self.chunkBytes)
         (options.store.historyEvents, options.unsyncedBytesMax) = (50, site.unsyncedBytesMax)
         (options.leaderPriority, options.storeBytesMax) = (flags.leaderPriority, flags.storeBytesMax)
+        (options.joinsByItself, options.leavesAtStop) = (flags.autoJoin, flags.autoJoin && options.isJoining)
+        options.longEntryKeys = Self.longEntryKeys
         var frontend = FrontendSettings(node: node)
         (frontend.electionTimeout, frontend.valueBytesMax) = (options.electionTimeout, flags.valueBytesMax)
         let service = Service(
@@ -168,7 +178,8 @@ final class Machine {
     /// Runs one iteration with this event, and those that the disk causes.
     func iterate(_ event: (NodeProcess) -> Void) {
         guard let process, !isFrozen else { return }
-        checkElectionTimer(of: process)
+        if longEntryTime == 0 { checkElectionTimer(of: process) }
+        let effort = process.replica.store.effort
         process.beginIteration(at: longIterationSince ?? site.clock)
         process.host.time = site.now
         process.exchanges.beginIteration(for: &process.service)
@@ -222,6 +233,23 @@ final class Machine {
             site.after(0) { [site] in for connection in connections { site.transmit(connection) } }
             return kill()
         }
+        guard longEntryTime > 0, process.replica.store.effort > effort + Self.longEntryKeys else {
+            return send(from: process)
+        }
+        isFrozen = true
+        site.after(longEntryTime) { [self] in
+            guard self.process === process else { return }
+            isFrozen = false
+            send(from: process)
+            // A tick that was due meanwhile is lost, and the timers come before the sockets.
+            nextTick = .max
+            iterate { _ in }
+            site.notifyAll(of: self)
+        }
+    }
+
+    /// Ends an iteration.
+    private func send(from process: NodeProcess) {
         process.exchanges.flush()
         for case .connect(let attempt) in exchange(&process.exchanges.events, with: []) {
             site.dial(peers[attempt.link / PeerExchanges.linksPerPeer]?.url ?? "", for: attempt, from: self)

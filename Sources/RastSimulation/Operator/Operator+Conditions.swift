@@ -84,7 +84,7 @@ extension Operator {
         then { leader.start() }
     }
 
-    /// Disks that can commit can elect. No leader hands over to a disk that is no better.
+    /// Slow disks must not prevent an election, and leadership must not move to a disk that is no faster.
     private func checkSlowMajority(ledBy leader: Machine) {
         let time = site.random.draw(300...2_200)
         let fast = [[], [leader], [leader, anyMember(besides: leader)]][site.random.index(3)]

@@ -40,7 +40,7 @@ extension Operator {
         }
         then { preferred.iterate { $0.replica.transferLeadership(to: small.id) } }
         wait(300...300)
-        // It hands over to the first voter that responds. The priority counts after that.
+        // It transfers leadership to the first voter that responds. The priority counts after that.
         expect("another member leads", within: 1) { [checker] _ in (checker.leader ?? small) !== small }
         expectLeader(preferred, within: 10)
     }

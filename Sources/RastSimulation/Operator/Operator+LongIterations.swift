@@ -1,4 +1,4 @@
-// A request that arrives late in a long iteration counts from its arrival (rule 17).
+// A request counts from its arrival (rule 17), and a long entry causes no election (rule 48).
 internal import RaftCore
 internal import RastKeyValue
 internal import RastReplica
@@ -11,6 +11,32 @@ extension Operator {
         administer("POST /leases", body: #"{"id":"7","ttl":"1s"}"#, until: [200, 201, 409])
         then { [self] in if let leader = checker.leader { checkLifetimes(at: leader) } }
         if plan.faults.contains(.partitioned) { then { [self] in checkStaleness(at: anyMember()) } }
+        if plan.faults.contains(.paused), happens(400_000) { then { [self] in checkLongEntry() } }
+    }
+
+    /// Each member takes longer than an election timeout to delete a range.
+    private func checkLongEntry() {
+        let puts = (0...Machine.longEntryKeys).map { #"{"put":{"key":"z\#($0)","value":""}}"# }
+        administer("POST /txn", body: #"{"then":[\#(puts.joined(separator: ","))]}"#)
+        wait(300...300)
+        then { [self] in
+            guard let leader = checker.leader, let term = leader.process?.replica.raft.term else { return }
+            site.counts.count(.paused)
+            let time = site.random.draw(800...1_200) * millisecond
+            for machine in members { machine.longEntryTime = time / 4 * site.random.draw(4...6) }
+            // From "z" to "{".
+            let range = Array(#"{"key":"eg==","range_end":"ew=="}"#.utf8)
+            site.request("POST /v3/kv/deleterange", body: range, to: leader) { _ in }
+            wait(5_000...5_000)
+            then { [self] in
+                for machine in members { machine.longEntryTime = 0 }
+                guard leader.process?.leads != true || leader.process?.replica.raft.term != term else {
+                    return
+                }
+                site.fail("promptness: a long entry unseats the healthy n\(leader.number)")
+            }
+        }
+        heal()
     }
 
     /// A follower may forward the requests.

@@ -29,12 +29,14 @@ extension Operator {
         case .connectionsVanished: loseConnections(of: checker.leader ?? machine)
         case .machinesCloned: cloneMachines(including: machine)
         case .stoppedGracefully: stopGracefully(machine)
+        case .stoppedTogether: stopTogether()
+        case .clusterScaled: scale()
         default: preconditionFailure("only mistakes are made")
         }
     }
 
     /// The machine that is no member.
-    private var spare: Machine { site.machines.filter { one in !members.contains { $0 === one } }[0] }
+    var spare: Machine { site.machines.filter { one in !members.contains { $0 === one } }[0] }
     private var peers: [(id: NodeID, url: String)] { members.map { ($0.id, $0.url) } }
 
     /// Restarts a node with the same command line, after a change while it is down.

@@ -19,6 +19,7 @@ extension Operator {
         let watch = checker.open("/watch?prefix=w", at: watched)
         // Links may still pause after their attempts to reach a node that had not started.
         wait(1_100...1_200)
+        checkDeferredAppends()
         checkPacedWrites(under: watch, at: watched)
         then { [checker] in checker.resumeWatches() }
         checkEvents()
@@ -75,6 +76,22 @@ extension Operator {
         site.request("POST /cluster/leader?redirect=no", body: body, to: machine, delay: delay) { [site] in
             if $0?.status != 404 { site.fail("transfer: a member that does not exist gets no 404") }
         }
+    }
+
+    /// A follower without clients gets the end of a burst 10 ms later, though nothing wakes the leader.
+    private func checkDeferredAppends() {
+        var isDone = false
+        then { [self] in
+            write(4, at: checker.leader ?? members[0]) { [self] number in
+                site.after(eventTimeMax + 10 * millisecond) { [self] in
+                    isDone = true
+                    for member in members where !member.has(write: number) {
+                        site.fail("promptness: n\(member.number) still lacks the deferred w\(number)")
+                    }
+                }
+            }
+        }
+        expect("all nodes have the burst") { _ in isDone }
     }
 
     /// Writes with short pauses may reach a node 10 ms later, but only one without watchers and local reads.

@@ -274,6 +274,13 @@ final class Site {
         after(connection.arrivesAt[end] - now, arrive)
     }
 
+    /// Reports the events that a frozen process has missed.
+    func notifyAll(of machine: Machine) {
+        for connection in machine.connections {
+            notify(connection.dialer === machine ? 0 : 1, of: connection)
+        }
+    }
+
     private func notify(_ end: Int, of connection: TCPConnection) {
         let pipe = connection.ends[end]
         if pipe.hasNodeEnded { return }

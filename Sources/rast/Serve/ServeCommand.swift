@@ -127,6 +127,11 @@ struct ServeCommand: ParsableCommand {
     )
     var drainTime = Self.text(ProcessSettings().drainTime)
     @Option(
+        help: .time(
+            "How long to wait at most after SIGTERM, until the other members have a quorum without this node."
+        ))
+    var waitForQuorum = Self.text(ProcessSettings().quorumWait)
+    @Option(
         help: .value(
             "n|auto", "The number of threads that serve clients; auto: two fewer than cores, at most 8."))
     var ioThreads = "auto"
@@ -187,7 +192,9 @@ struct ServeCommand: ParsableCommand {
         if let advertise { url = try BaseURL(advertise, for: "--advertise") }
         let node = try RastServer.NodeConfiguration.nodeID(
             id == "hostname" ? try hostNumber() : id ?? "1", for: "--id")
-        let peers = try peers.map(RastServer.NodeConfiguration.peers) ?? []
+        var peers = try peers.map(RastServer.NodeConfiguration.peers) ?? []
+        let isJoining = members.autoJoin && !peers.contains { $0.id == node }
+        let peersToJoin = isJoining ? exchange(&peers, with: []).map(\.url) : []
         var peerURL = peers.first { $0.id == node }?.url
         if let text = members.advertisePeer { peerURL = try BaseURL(text, for: "--advertise-peer") }
         // With its own certificate for clients, the node needs that of --certs only for its peers.
@@ -231,13 +238,14 @@ struct ServeCommand: ParsableCommand {
         }
         configuration.process.logLevel = level
         configuration.process.drainTime = try time(drainTime, for: "--drain-time", min: 0)
+        configuration.process.quorumWait = try time(waitForQuorum, for: "--wait-for-quorum", min: 0)
         configuration.process.ioThreads = Int(ioThreads)
         if Int(ioThreads) == nil, ioThreads != "auto" {
             throw UsageError("--io-threads expects auto or a number, not \"\(ioThreads)\".")
         }
         try configuration.setHTTP2(http2)
         try etcd.apply(to: &configuration.etcd)
-        try members.apply(to: &configuration, hasID: id != nil)
+        try members.apply(to: &configuration, hasID: id != nil, peersToJoin: peersToJoin)
         try configuration.check()
         return configuration
     }

@@ -15,6 +15,8 @@ struct ServeMemberOptions: ParsableArguments {
             "learner|voter",
             "With --join: whether a new member votes once it has caught up. Without it: learner."))
     var role: String?
+    @Flag(help: "Become a voter if --peers does not name this node, or if it was removed. For all nodes.")
+    var autoJoin = false
     @Option(
         help: .value(
             "url", "The node's URL for peers. Without it: its URL in --peers, or else that for clients."))
@@ -26,8 +28,20 @@ struct ServeMemberOptions: ParsableArguments {
             "number", "0 to 100. A leader hands over to a healthy voter with a higher one."))
     var leaderPriority = LeadershipReport.defaultPriority
 
-    /// `hasID`: whether `--id` is given.
-    func apply(to configuration: inout RastServer.NodeConfiguration, hasID: Bool) throws(UsageError) {
+    /// `hasID`: whether `--id` is given. `peersToJoin`: the URLs of a `--peers` without this node.
+    func apply(
+        to configuration: inout RastServer.NodeConfiguration, hasID: Bool, peersToJoin: [BaseURL]
+    ) throws(UsageError) {
+        configuration.joinsByItself = autoJoin
+        if autoJoin, join != nil {
+            throw UsageError("--auto-join finds the cluster by --peers: leave out --join.")
+        }
+        if !peersToJoin.isEmpty {
+            guard hasID else {
+                throw UsageError("--auto-join needs --id, because --peers does not name node 1.")
+            }
+            configuration.join = JoinSettings(urls: peersToJoin, isVoter: true, hasID: true)
+        }
         if let advertisePeer {
             configuration.advertisePeer = try BaseURL(advertisePeer, for: "--advertise-peer")
         }

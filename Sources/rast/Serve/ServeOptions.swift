@@ -18,7 +18,7 @@ enum ServeOptions {
         "etcd-version", "leader-priority",
         "scrub-interval", "peer-allow-name", "certs", "cluster-name",
     ]
-    static let flags = ["insecure-peers", "allow-plain-http", "open-metrics"]
+    static let flags = ["auto-join", "insecure-peers", "allow-plain-http", "open-metrics"]
     private static let lists = ["peers", "join", "allow-origin", "allow-host", "peer-allow-name"]
     /// A node creates these paths, so a boolean must not become their name.
     private static let createdPaths = ["data", "audit-log"]

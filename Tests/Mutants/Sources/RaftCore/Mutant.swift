@@ -480,6 +480,22 @@ public enum Mutant: String, CaseIterable, Sendable {
     case ownClockTrusted
     /// No node reports a leader that is far from the others (rule 46).
     case farLeaderUnreported
+    /// The leader counts on a member that it has permitted to stop (rule 47).
+    case permitForgotten
+    /// A new leader counts on a member that its predecessor has permitted to stop (rule 47).
+    case earlierPermitIgnored
+    /// The members wait for each other when the whole cluster stops (rule 47).
+    case wholeClusterWaits
+    /// A node that `--peers` does not name stops without leaving the members (rule 47).
+    case leavingNodeStaysMember
+    /// The leader ignores a removed node with `--auto-join` that has started again (rule 47).
+    case removedNodeStaysOut
+    /// A running node with `--auto-join` undoes its removal by an operator (rule 47).
+    case removalUndoneAtOnce
+    /// The time that a node takes for a long entry counts toward its timeouts (rule 48).
+    case ownLongEntryCountsAsSilence
+    /// A follower campaigns while its leader applies a long entry (rule 48).
+    case leadersLongEntryCountsAsSilence
 
     /// The active mutant of this process. It is set before a run, and does not change during it.
     nonisolated(unsafe) public static var active: Mutant?

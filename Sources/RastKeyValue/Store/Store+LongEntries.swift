@@ -1,0 +1,37 @@
+// Recognises the small entries that can take long to apply (rule 48).
+
+extension Store {
+    /// Whether the command can change or read more keys than any transaction of the HTTP API.
+    ///
+    /// - Parameters:
+    ///   - command: the command of an entry that is not applied yet.
+    ///   - keysMax: a range with more keys than this takes long to delete.
+    public func mayTakeLong(_ command: Span<UInt8>, keysMax: Int) -> Bool {
+        var command = command.extracting(WriteOrigin.read(command)?.command ?? command.indices)
+        if let (_, inner) = try? LeaderClock.read(command) { command = command.extracting(inner) }
+        if let (_, _, inner) = try? CommandReader.readAuthor(command) { command = command.extracting(inner) }
+        switch (try? CommandReader.read(command))?.operation {
+        case .revert, .undo, .forget, .compact: return true
+        case .deleteRange(let range): return tree.count(in: range) > keysMax
+        case .transaction(let transaction):
+            var count = 0
+            for case .other(let step) in transaction.then + transaction.otherwise {
+                count += deletedKeyCount(by: step)
+            }
+            return count > keysMax
+        case .none?, .put, .delete, .grant, .revoke, .expire, .settings, .members, .expireReplies,
+            .createToken,
+            .revokeToken, .importKeys, nil:
+            return false
+        }
+    }
+
+    private func deletedKeyCount(by step: Transaction.Step) -> Int {
+        switch step {
+        case .deleteRange(let range): tree.count(in: range)
+        case .withPrevious(let step), .conditional(_, _, let step): deletedKeyCount(by: step)
+        case .nested(let inner): (inner.then + inner.otherwise).reduce(0) { $0 + deletedKeyCount(by: $1) }
+        case .put, .get, .list, .delete, .deleteAll, .add, .update, .count, .select: 0
+        }
+    }
+}

@@ -1,0 +1,45 @@
+// The time that members take to apply a long entry does not count as their silence (rule 48).
+internal import RaftCore
+internal import RastKeyValue
+
+/// Each member applies the same entry, the leader first. So a successor would stall just as long.
+struct LongEntries: Sendable {
+    /// The start of the last iteration, if that has spent all its effort on entries.
+    var appliedSince: Instant?
+    /// The leader's last message before a silence that was examined already.
+    fileprivate var examinedContact: Instant?
+
+    /// The leader applies the first entries that a follower holds. Reading more would stall the follower.
+    fileprivate static let examinedBytesMax = 1 << 20
+    /// Larger entries have values, so their work grows with their size.
+    fileprivate static let commandBytesMax = 64 << 10
+}
+
+extension Replica {
+    /// Precedes each tick of consensus.
+    mutating func excuseLongEntries() {
+        // The others may only begin now, and may be slower.
+        if let time = longEntries.appliedSince.take().map({ now - $0 }) {
+            raft.postponeTimeouts(
+                until: now + min(Interval(nanoseconds: 2 * time.nanoseconds), settings.lagMax))
+        }
+        guard let deadline = raft.campaignDeadline, now >= deadline, raft.leader != nil,
+            let heard = raft.lastLeaderContact, exchange(&longEntries.examinedContact, with: heard) != heard,
+            holdsLongEntry
+        else { return }
+        raft.postponeTimeouts(until: heard + settings.lagMax)
+    }
+
+    private var holdsLongEntry: Bool {
+        var (index, bytes, isLong) = (applied.next, 0, false)
+        func examine(_ command: Span<UInt8>) {
+            guard command.count <= LongEntries.commandBytesMax else { return }
+            bytes += command.count
+            isLong = store.mayTakeLong(command, keysMax: settings.longEntryKeys)
+        }
+        while !isLong, bytes < LongEntries.examinedBytesMax, cache.withCommand(at: index, examine) {
+            index = index.next
+        }
+        return isLong
+    }
+}

@@ -6,6 +6,7 @@ extension Store {
     /// - Parameters:
     ///   - command: the command of an entry that is not applied yet.
     ///   - keysMax: a range with more keys than this takes long to delete.
+    /// - Returns: false for a malformed command, too.
     public func mayTakeLong(_ command: Span<UInt8>, keysMax: Int) -> Bool {
         var command = command.extracting(WriteOrigin.read(command)?.command ?? command.indices)
         if let (_, inner) = try? LeaderClock.read(command) { command = command.extracting(inner) }

@@ -55,7 +55,7 @@ import Testing
         "once writes wait for a leader's disk, a fast voter that is not ready beats a ready one that is slow")
     func lastResort() throws {
         var network = try TestNetwork.led(3) { $0.unsyncedBytesMax = 1_000 }
-        network.members[2].replica.isLeaving = true
+        network.members[2].replica.beginExit()
         network.advance(2_000)
         let term = network.members[0].replica.raft.term
         for at in [0, 1] { network.hangDisk(of: at) }
@@ -78,7 +78,7 @@ import Testing
     @Test("a node that is stopping does not get leadership back")
     func leaving() throws {
         var network = try network(priorities: [1, 9, 1])
-        network.members[1].replica.isLeaving = true
+        network.members[1].replica.beginExit()
         network.advance(8_000)
         #expect(network.leader == 0)
     }

@@ -1,5 +1,5 @@
-internal import RastCollections
 // The output of a call: unsent bytes, the framing of streams, and backpressure (RFC 9112 §6.3, §7.1).
+internal import RastCollections
 internal import RastHTTP
 internal import RastJSON
 

@@ -1,5 +1,5 @@
-public import RastStartup
 // The URL of a node.
+public import RastStartup
 public import RastSystem
 
 /// The URL of a node: `http://host:port` or `https://host:port`, without a path.

@@ -1,5 +1,5 @@
-internal import RastCollections
 // A socket, with its TLS session, as the transport of a connection.
+internal import RastCollections
 internal import RastFrontend
 public import RastService
 internal import RastSystem

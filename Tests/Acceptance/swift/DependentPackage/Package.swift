@@ -1,5 +1,5 @@
-// swift-tools-version: 6.3
 // A user's package. test-products copies it out of the checkout, and adds generated sources.
+// swift-tools-version: 6.3
 import PackageDescription
 
 let url = "file://\(Context.packageDirectory.dropLast("/app".count))/rast"

@@ -49,10 +49,13 @@ const attempt = (url, options, timeoutMs) => new Promise(resolve => {
 export class Rast {
   #preferred = 0;
 
-  /** The defaults are the variables of the `rast` command. */
+  /** The defaults are RAST_ENDPOINTS and RAST_TOKEN. */
   constructor({
     endpoints = (env.RAST_ENDPOINTS ?? 'http://127.0.0.1:8001').split(','), token = env.RAST_TOKEN, timeoutMs = 30_000,
   } = {}) {
+    if (!endpoints.every(url => /^https?:\/\//.test(url))) {
+      throw new TypeError(`Each endpoint must begin with http:// or https://: ${endpoints}`);
+    }
     this.endpoints = endpoints.map(url => url.replace(/\/$/, ''));
     this.token = token;
     // Nodes remember an idempotency key for ten minutes, so retries must end before that.

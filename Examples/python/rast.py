@@ -29,10 +29,12 @@ class Response(NamedTuple):
 
 
 class Rast:
-    """Threads can share one client. The defaults are the variables of the `rast` command."""
+    """Threads can share one client. The defaults are RAST_ENDPOINTS, RAST_TOKEN and RAST_CACERT."""
 
     def __init__(self, endpoints: Sequence[str] = (), token: str = "", cacert: str = "", timeout: float = 30) -> None:
         self.endpoints = list(endpoints or os.environ.get("RAST_ENDPOINTS", "http://127.0.0.1:8001").split(","))
+        if not all(url.startswith(("http://", "https://")) for url in self.endpoints):
+            raise ValueError(f"Each endpoint must begin with http:// or https://: {self.endpoints}")
         self.token = token or os.environ.get("RAST_TOKEN")
         self.tls = ssl.create_default_context(cafile=cacert or os.environ.get("RAST_CACERT"))
         # Nodes remember an idempotency key for ten minutes, so retries must end before that.

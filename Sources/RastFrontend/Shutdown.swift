@@ -75,7 +75,7 @@ public struct Shutdown {
 
     /// Begins the shutdown, or skips a stage.
     public mutating func request(
-        signal: Int32, drainTime: Interval, quorumWait: Interval = .milliseconds(0),
+        signal: Int32, drainTime: Interval, quorumWait: Interval,
         _ frontend: inout Frontend, _ service: inout Service
     ) {
         let now = frontend.now
@@ -126,6 +126,9 @@ public struct Shutdown {
             guard mayStop(service.askToStop(), after: now - since, since: since, logged: logged) else {
                 return transferLeadership(&service, at: now)
             }
+            if service.replica.awaitsRemoval {
+                log(.notice, "this node stays a member: unless it returns, use `rast members remove`")
+            }
             stopServing(&frontend, &service)
         case .endingWaits(let until, let read):
             if let read, service.isWaiting(read), now < until { return }
@@ -155,13 +158,17 @@ public struct Shutdown {
         case .permitted:
             log(.notice, "no quorum depends on this node: finishing requests in flight")
             return true
+        case .leaderless:
+            log(.notice, "stopping without a permit, because there is no leader")
+            return true
         case .unsupported:
-            log(.warning, "stopping without --wait-for-quorum, which needs format 6: upgrade all members")
+            log(.warning, "--wait-for-quorum needs format 6: upgrade all members, and remove --hold-format")
             return true
         case .undecided: reason = "the leader has not let this node go yet"
         case .needed(let others):
             let ids = others.map(\.description).joined(separator: ", ")
-            reason = "the quorum needs this node while node \(ids) is down, behind or stopping"
+            let nodes = others.count == 1 ? "node \(ids) is" : "the nodes \(ids) are"
+            reason = "the quorum needs this node while \(nodes) down, behind, full or stopping"
         }
         if time >= quorumWait {
             log(.warning, "--wait-for-quorum is over, so this node stops though \(reason)")

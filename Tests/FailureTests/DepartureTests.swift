@@ -5,10 +5,12 @@ import Testing
 extension Failures {
     @Suite("Joining and stopping", .serialized)
     struct Departures {
-        private func start(_ id: Int, in cluster: TestCluster, wait: String = "5m") throws {
+        private func start(
+            _ id: Int, in cluster: TestCluster, wait: String = "5m", with options: [String] = ["--auto-join"]
+        ) throws {
             let peers = (1...3).map { "\($0)=\(cluster[$0].url)" }.joined(separator: ",")
             try cluster.start(
-                id, only: ["--id", "\(id)", "--peers", peers, "--auto-join", "--wait-for-quorum", wait])
+                id, only: ["--id", "\(id)", "--peers", peers, "--wait-for-quorum", wait] + options)
         }
 
         private func startThree(in cluster: TestCluster, wait: String = "5m") throws {
@@ -50,6 +52,48 @@ extension Failures {
                 #expect(
                     cluster.log(2).contains(
                         wait == "5m" ? "asked to stop again" : "--wait-for-quorum is over"))
+            }
+        }
+
+        @Test("a node waits for a member whose disk is full, and that member may stop")
+        func fullDisk() throws {
+            try withCluster(isStarted: false) { cluster in
+                try startThree(in: cluster)
+                cluster.kill(3)
+                try start(3, in: cluster, with: ["--disk-reserve", "\(1 << 50)"])
+                try cluster.store(1, "b")
+                cluster.signal(2, SIGTERM)
+                try #require(cluster.logs(2, "while node 3 is down, behind, full or stopping", seconds: 20))
+                cluster.signal(3, SIGTERM)
+                #expect(cluster.waitForExit(3, seconds: 20) == 0)
+                try cluster.store(1, "c")
+            }
+        }
+
+        @Test("before format 6, a node stops at once and says so")
+        func olderFormat() throws {
+            try withCluster(isStarted: false) { cluster in
+                for id in 1...3 { try start(id, in: cluster, with: ["--hold-format", "5"]) }
+                try cluster.store(1, "a")
+                cluster.kill(1)
+                cluster.signal(2, SIGTERM)
+                #expect(cluster.waitForExit(2, seconds: 20) == 0)
+                #expect(cluster.log(2).contains("--wait-for-quorum needs format 6"))
+            }
+        }
+
+        @Test("a leader without --auto-join removes no node, because it would not take it back")
+        func staysMember() throws {
+            try withCluster(of: 4, isStarted: false) { cluster in
+                for id in 1...3 { try start(id, in: cluster, with: []) }
+                try start(4, in: cluster, with: ["--auto-join", "--leader-priority", "0"])
+                try cluster.expectMembers("1 2 3 4", at: 4)
+                try #require(cluster.logs(1, "format 6 is active", seconds: 20))
+                try cluster.ready([4])
+                cluster.signal(4, SIGTERM)
+                try #require(cluster.waitForExit(4, seconds: 20) == 0)
+                #expect(cluster.log(4).contains("this node stays a member"))
+                try cluster.expectMembers("1 2 3 4", at: 1)
             }
         }
 

@@ -6,9 +6,11 @@ internal import RastWire
 public enum StopVerdict: Equatable, Sendable {
     /// No leader has decided yet.
     case undecided
-    /// The quorum needs this node, because these members are down, behind or stopping.
+    /// The quorum needs this node, because these members are down, behind, full or stopping.
     case needed(inPlaceOf: [NodeID])
     case permitted
+    /// No leader can give a permit, and waiting would not bring one back.
+    case leaderless
     /// The cluster's format has no permits.
     case unsupported
 }
@@ -41,7 +43,12 @@ extension Replica {
         departure.leaderSeenAt = knownLeader != nil ? now : departure.leaderSeenAt ?? leaderlessSince ?? now
         guard knownLeader == nil, let seenAt = departure.leaderSeenAt else { return departure.verdict }
         let hasNoQuorum = now - seenAt >= ReplicaTimes.absence
-        return hasNoQuorum || !hasStayingVoter(besides: settings.node) ? .permitted : .undecided
+        return hasNoQuorum || !hasStayingVoter(besides: settings.node) ? .leaderless : .undecided
+    }
+
+    /// Whether this node is to leave when it stops, and is still a member.
+    public var awaitsRemoval: Bool {
+        settings.leavesAtStop && !isRemoved && raft.membership.contains(raft.id)
     }
 
     /// Whether a member has not announced its end, as far as this node knows.

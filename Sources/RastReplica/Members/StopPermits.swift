@@ -30,8 +30,10 @@ extension Replica {
         guard let round = raft.leadership?.lastRound, runningIncarnation(of: id) == incarnation else {
             return nil
         }
-        // A leader without disk space changes no members.
-        let (members, leaves) = (raft.membership, leaves && raft.diskSpace == .plenty)
+        // A leader without disk space changes no members. Without the option, it would not readmit the node.
+        let (members, leaves) = (
+            raft.membership, leaves && raft.diskSpace == .plenty && settings.joinsByItself
+        )
         guard hasStayingVoter(besides: id) else { return [] }
         guard members.contains(id), members.outgoing.isEmpty else { return nil }
         // Two voters tolerate no failure, however long they wait.

@@ -107,7 +107,11 @@ final class Machine {
         contactsVersion = 0
         nextTick = .max
         (generation, changedAt) = (generation + 1, site.now)
-        for connection in exchange(&connections, with: []) { site.transmit(connection) }
+        for connection in exchange(&connections, with: []) {
+            // The kernel also ends the connections that a frozen process has not accepted.
+            if connection.acceptor === self { connection.ends[1].hasNodeEnded = true }
+            site.transmit(connection)
+        }
     }
 
     private func exit(_ reason: String) {

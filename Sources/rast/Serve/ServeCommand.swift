@@ -280,7 +280,7 @@ struct ServeCommand: ParsableCommand {
         guard let time = interval(text), time.nanoseconds >= nanosecondsMin,
             time.nanoseconds <= 3_600_000_000_000
         else {
-            throw UsageError("\(option) expects a time such as 500ms or 2s, not \"\(text)\".")
+            throw UsageError("\(option) expects a time of at most 1h, such as 500ms or 2s, not \"\(text)\".")
         }
         return time
     }

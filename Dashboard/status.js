@@ -98,8 +98,9 @@ function health() {
   const cause = troubles.find(isBlocking);
   if (cause) return { kind: 'bad', head: blockingHeads[cause.code], text: cause.message };
   if (!cluster.leader) {
-    const isShort = !absence || ['election', 'starting'].includes(absence.reason);
-    const text = absence ? absenceText(absence) : 'A leader is being elected.';
+    const lasting = troubles.find(({ code }) => code === 'no_leader');
+    const isShort = !lasting && (!absence || ['election', 'starting'].includes(absence.reason));
+    const text = lasting?.message ?? (absence ? absenceText(absence) : 'A leader is being elected.');
     const kind = isShort ? 'warn' : 'bad';
     const effect = 'Writes and linearizable reads are refused. Keys on this page may be stale.';
     return { kind, head: 'No leader', text: `${effect} ${text}` };

@@ -2,7 +2,7 @@
 
 /// A risk for the cluster.
 public struct ClusterWarning: Sendable, Equatable {
-    public let code: String
+    public fileprivate(set) var code: String
     fileprivate let member: UInt64?
     public fileprivate(set) var message: String
     /// The command that helps.
@@ -62,7 +62,7 @@ extension ClusterView {
             let reporter = mostInformed?.id, reporter != id
         else { return warning }
         var warning = warning
-        warning.command = nil
+        (warning.code, warning.command) = ("link_down", nil)
         warning.message = """
             Member \(id) runs, but node \(reporter) gets no answer at \(row.member?.peerURL ?? row.url). \
             Check that address, the network between them, and their peer certificates or secret. \

@@ -60,16 +60,28 @@ extension Service {
             guard isUrgent && !trouble.mustLast || now - since >= ReplicaTimes.lastingTrouble,
                 !exchange(&troubleRecord.entries[at].isLogged, with: true)
             else { continue }
-            log(trouble.severity == .notice ? .notice : .warning, trouble.text)
+            let level: LogMessage.Severity =
+                switch trouble.severity {
+                case .critical: .error
+                case .warning: .warning
+                case .notice: .notice
+                }
+            log(level, "[\(trouble.code.rawValue)] \(trouble.text)")
         }
+        var ended: [Trouble] = []
         for var entry in exchange(&troubleRecord.entries, with: []) {
             if entry.lastSeen < now { entry.since = nil }
             if now - entry.lastSeen < ReplicaTimes.lastingTrouble {
                 troubleRecord.entries.append(entry)
-            } else if entry.isLogged, !found.contains(where: entry.trouble.isSame) {
-                let member = entry.trouble.member.map { " of node \($0)" } ?? ""
-                log(.notice, "the trouble \(entry.trouble.code.rawValue)\(member) is over")
+            } else if entry.isLogged, !(found + ended).contains(where: entry.trouble.isSame) {
+                ended.append(entry.trouble)
             }
+        }
+        // A trouble has an entry for each of its steps.
+        for trouble in ended
+        where !troubleRecord.entries.contains(where: { $0.isLogged && $0.trouble.isSame(as: trouble) }) {
+            let member = trouble.member.map { " of node \($0)" } ?? ""
+            log(.notice, "the trouble \(trouble.code.rawValue)\(member) is over")
         }
     }
 }

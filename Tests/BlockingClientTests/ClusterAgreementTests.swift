@@ -89,6 +89,7 @@ struct ClusterAgreementTests {
         try withClient([status(1, "leader")], [status(2, "follower")]) { client, _, _ in
             let found = ClusterView(of: client.endpoints, timeoutNanoseconds: 60_000_000_000).warnings
             try #require(found.map(\.command) == [nil, "c"] && found[1].message == "Start it.")
+            #expect(found.map(\.code) == ["link_down", "member_down"])
             #expect(found[0].message.hasPrefix("Member 2 runs, but node 1 gets no answer at http://peer:2."))
         }
     }

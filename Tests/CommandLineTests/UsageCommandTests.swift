@@ -9,6 +9,7 @@ extension CLI {
             let shell = try ShellSession()
             let node = try ImportNode(in: shell, "--io-threads 2")
             shell.profile = "set -eo pipefail; export RAST_ENDPOINTS=\(node.url)"
+            try shell.run("curl -sf -d '{\"ttl\":600}' \(node.url)/leases")
             try shell.run("rast token create root --admin --to root.token")
             shell.profile += " RAST_TOKEN_FILE=root.token"
             try shell.run(
@@ -19,6 +20,7 @@ extension CLI {
                 grant root '{"ttl":600,"id":"1"}'
                 grant ci '{"ttl":600}' '#[1-70]'
                 """)
+            try shell.run("rast lease revoke --by -", 0, "revoked 1 lease,")
             let table = try shell.run("rast usage --limit 1 | tr -s ' ' | cut -d' ' -f1,2,5-")
             #expect(table.contains("16 B 1 logs/\n3 B 1 top\n5 B 1 (1 more folder)\n24 B 3 (all keys)"))
             #expect(try !shell.run("rast usage --token-file ci.token").contains("logs/"))

@@ -33,12 +33,13 @@ import Testing
         let leader = cluster.nodes[place]
         let others = (0..<3).filter { $0 != place }
         for other in others { kill(cluster.nodes[other].process, SIGSTOP) }
-        try until { count("the quorum is lost: of the voters 1, 2, 3, ", in: leader) == 1 }
-        let line = try #require(leader.log.split(separator: "\n").first { $0.contains("the quorum is lost") })
-        for other in others { #expect(line.contains("\(other + 1) ("), "\(line)") }
-        #expect(!line.contains("\(place + 1) ("))
+        let voters = others.map { "node \($0 + 1)" }.joined(separator: ", ")
+        let words = "quorum is lost. These voters do not answer it, or cannot vote: \(voters). "
+        try until { count(words, in: leader) == 1 }
+        #expect(count(" error [no_leader] Node \(place + 1) has no leader", in: leader) == 1)
+        #expect(try TestClient(leader.port).ask("GET", "/status").text.contains(words))
         for other in others { kill(cluster.nodes[other].process, SIGCONT) }
-        try until { count("the quorum is back: node ", in: leader) == 1 }
+        try until { count("the trouble no_leader is over", in: leader) == 1 }
     }
 
     /// The values of a metric by its only label.

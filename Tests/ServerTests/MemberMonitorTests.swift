@@ -1,4 +1,4 @@
-// When the log has that a member or the quorum is missing, and that it is back: once each.
+// When the log has that a member is silent, and that it is back: once each.
 import RaftCore
 import RastServer
 import Testing
@@ -7,15 +7,12 @@ private let second: UInt64 = 1_000_000_000
 private let start: UInt64 = 100 * second
 private let node = NodeID(2)
 
-/// A node that observes one member and the quorum. `#expect` cannot call mutating functions, so it is a
-/// class.
+/// A node that observes one member. `#expect` cannot call mutating functions, so it is a class.
 private final class Observer {
     var members: MemberMonitor
-    var quorum: QuorumMonitor
 
     init(electionTimeout milliseconds: UInt64) {
         members = MemberMonitor(electionTimeout: .milliseconds(milliseconds))
-        quorum = QuorumMonitor(electionTimeout: .milliseconds(milliseconds))
     }
 
     /// The news while a member answers in these seconds after the start, a tenth of a second apart.
@@ -28,10 +25,6 @@ private final class Observer {
             if answering(tenth / 10) { answeredAt = now }
             return members.observe(node, answeredAt: answeredAt, at: now)
         }
-    }
-
-    func observe(_ seconds: UInt64, leader: NodeID?, hasQuorum: Bool) -> QuorumMonitor.QuorumNews? {
-        quorum.observe(leader: leader, hasQuorum: hasQuorum, at: start + seconds * second)
     }
 }
 
@@ -66,22 +59,5 @@ private final class Observer {
         #expect(Observer(electionTimeout: 500).reports(0..<60) { $0 % 2 == 0 || $0 < 9 }.count > 10)
         #expect(Observer(electionTimeout: 2_000).reports(0..<60) { $0 % 2 == 0 } == [])
         #expect(Observer(electionTimeout: 4_000).reports(0..<60) { !(10..<17).contains($0) } == [])
-    }
-
-    @Test("a lost quorum is reported once, and once more when a node leads again")
-    func quorum() {
-        let observer = Observer(electionTimeout: 500)
-        #expect(observer.observe(0, leader: nil, hasQuorum: false) == nil, "the others may still be starting")
-        #expect(observer.observe(4, leader: nil, hasQuorum: false) == nil)
-        #expect(observer.observe(5, leader: node, hasQuorum: true) == nil)
-        #expect(observer.observe(10, leader: nil, hasQuorum: false) == nil)
-        #expect(observer.observe(11, leader: nil, hasQuorum: false) == .lost)
-        #expect(observer.observe(12, leader: nil, hasQuorum: false) == nil)
-        #expect(observer.observe(20, leader: nil, hasQuorum: true) == nil, "an election takes a moment")
-        #expect(observer.observe(21, leader: node, hasQuorum: true) == .back(leader: node))
-        #expect(observer.observe(22, leader: node, hasQuorum: true) == nil)
-        #expect(observer.observe(30, leader: nil, hasQuorum: true) == nil)
-        #expect(observer.observe(39, leader: nil, hasQuorum: true) == nil)
-        #expect(observer.observe(40, leader: nil, hasQuorum: true) == .leaderless)
     }
 }

@@ -151,12 +151,14 @@ tests:
       - {series: 'rast_cluster_info{job="rast", instance="a", id="1f"}', values: "1x20"}
       - {series: 'rast_cluster_info{job="rast", instance="b", id="2e"}', values: "1x20"}
       - {series: 'rast_condition{job="rast-test", instance="c", condition="other_cluster"}', values: "1x20"}
+      - {series: 'rast_warning{job="rast-old", instance="d", code="other_cluster", severity="critical"}', values: "1x20"}
     promql_expr_test:
       - expr: count by (alertname, job, severity) (ALERTS{alertstate="firing"})
         eval_time: 2m
         exp_samples:
           - {labels: '{alertname="RastTwoClusters", job="rast", severity="critical"}', value: 1}
           - {labels: '{alertname="RastTwoClusters", job="rast-test", severity="critical"}', value: 1}
+          - {labels: '{alertname="RastTwoClusters", job="rast-old", severity="critical"}', value: 1}
 
   - name: learners do not count for the quorum, and four voters can lose only one
     interval: 15s

@@ -13,9 +13,9 @@ groups:
           summary: 'No node of {{ or $labels.job "rast" }} answers Prometheus'
           action: "Start the nodes. If they run, read the error on Prometheus' page of targets."
 
-      # The nodes' own list of troubles, with their severities. Two codes have alerts below of their own.
+      # The nodes' own list of troubles, with their severities. Three codes have alerts below of their own.
       - alert: RastTrouble
-        expr: max by (job, code, member, severity) (rast_warning{severity!="notice", code!~"member_down|other_cluster"})
+        expr: max by (job, code, member, severity) (rast_warning{severity!="notice", code!~"member_down|no_leader|other_cluster"})
         for: 1m
         annotations:
           summary: "{{ $labels.job }} reports {{ $labels.code }}{{ with $labels.member }} for node {{ . }}{{ end }}"
@@ -26,6 +26,7 @@ groups:
         expr: >
           count by (job) (count by (job, id) (rast_cluster_info)) > 1
           or max by (job) (rast_condition{condition="other_cluster"}) > 0
+          or max by (job) (rast_warning{code="other_cluster"})
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -38,7 +39,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.job }} has no leader, so it accepts no writes"
-          action: "Run `rast status`. Start the missing nodes with their data."
+          action: "Run `rast status` with all endpoints. It names the cause and the next step."
 
       - alert: RastNodeDown
         expr: up{job=~"rast.*"} == 0
@@ -46,7 +47,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} does not answer Prometheus"
-          action: "Restart the node."
+          action: "Run `rast status`. If the node is healthy there, read the error on Prometheus' page of targets."
 
       - alert: RastMemberUnhealthy
         expr: min by (job, peer) (rast_member_healthy) == 0
@@ -54,7 +55,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.peer }} of {{ $labels.job }} does not answer the leader"
-          action: "Restart the node, or repair the network between the nodes."
+          action: "Run `rast status` with all endpoints. It names the cause and the next step."
 
       # The leader does not list itself. So half of the other voters, rounded down, is all that may be missing.
       - alert: RastQuorumAtRisk
@@ -65,7 +66,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "If one more node of {{ $labels.job }} fails, it accepts no writes"
-          action: "Restart the nodes that do not answer."
+          action: "Run `rast status` with all endpoints. Restart no healthy node meanwhile."
 
       - alert: RastMemberLags
         expr: max by (job, peer) (rast_member_lag) > 10000

@@ -161,8 +161,8 @@ extension ResponseWriter {
     public func appendStoreFull(bytes: UInt64, bytesMax: UInt64, to out: inout [UInt8]) -> Int {
         let detail = """
             This write does not fit into the store, which takes \(bytes) bytes of memory and has a limit of \
-            \(bytesMax); nothing was applied. `rast usage` shows the largest folders. Delete keys, or raise \
-            --max-store-bytes on nodes that have more memory.
+            \(bytesMax); nothing was applied. `rast usage` shows the largest folders. Delete keys, revoke \
+            leases, or raise --max-store-bytes on nodes that have more memory.
             """
         return appendProblem(Refusal(507, .storeFull, detail), to: &out) {
             $0.field("memoryBytes", bytes)

@@ -29,7 +29,8 @@ struct LeaseCommand: ParsableCommand {
 func leaseCount(_ count: some BinaryInteger) -> String { count == 1 ? "1 lease" : "\(count) leases" }
 
 private struct LeaseOptions: ParsableArguments {
-    @Option(help: .value("token", "Only the leases that the token with this name has granted."))
+    @Option(
+        help: .value("token", "Only the leases that this token has granted; `-` for those without a token."))
     var by: String?
     @OptionGroup(title: "Cluster") var cluster: ClientOptions
 
@@ -42,7 +43,7 @@ private struct LeaseOptions: ParsableArguments {
         if by == "" { throw UsageError("--by expects the name of a token.") }
         var first = ClientRequest.read("/leases".utf8)
         first.add("limit", "\(Self.pageMax)")
-        if let by { first.add("by", try argumentBytes(by, "--by")) }
+        if let by, by != "-" { first.add("by", try argumentBytes(by, "--by")) }
         var cursor: [UInt8]?
         repeat {
             var request = first
@@ -51,7 +52,7 @@ private struct LeaseOptions: ParsableArguments {
             guard let page = JSONValue(response.body), let leases = page["leases"]?.elements else {
                 throw failed("\(response.endpoint): its response is not a list of leases.")
             }
-            try body(leases, response.body)
+            try body(by == "-" ? leases.filter { $0["by"] == nil } : leases, response.body)
             cursor = page["next"]?.bytes
         } while cursor != nil
     }

@@ -27,7 +27,8 @@ extension Replica {
             guard trouble?.code == .memberDown, gauges.refusedPeers.contains(id) else { return trouble }
             return .linkDown(from: settings.node, to: id, at: contacts[id]?.peerURL)
         }
-        return absent + survey.troubles(of: members) + survey.protectionWarnings(about: members) + stuck
+        let missing = [leaderlessTrouble].compactMap { $0 } + absent
+        return missing + survey.troubles(of: members) + survey.protectionWarnings(about: members) + stuck
             + vitalSurvey.troubles + past.warnings
     }
 }

@@ -114,17 +114,46 @@ extension Replica {
             return contacts[id]?.report.map { $0.cluster == nil } ?? false
         }
         guard !members.isQuorum(where: { !empty.contains($0) }) else { return nil }
-        func names(_ ids: [NodeID]) -> String { ids.map { "node \($0)" }.joined(separator: ", ") }
-        let rest = members.all.filter { members.isVoter($0) && !empty.contains($0) }
-        let survivor =
+        // A learner may have newer entries than any remaining voter.
+        let rest = members.all.filter { !empty.contains($0) }
+        let recovery =
             rest.count == 1
-            ? "\(names(rest))," : "the node with the newest entry, empty the other directories,"
+            ? "run `rast recover --data DIR --yes` on \(rest.names),"
+            : "run `rast recover --data DIR` on each, repeat it with --yes on the one with the newest entry, "
+                + "empty the other directories,"
         return Trouble(
             .majorityLost, nil,
-            "No leader can be elected: these members run without their data: \(names(empty)).",
+            "No leader can be elected: these members run without their data: \(empty.names).",
             "If their volumes still exist, mount them, and restart these nodes. Otherwise stop all nodes, "
-                + "run `rast recover --data DIR --yes` on \(survivor) and start all nodes again.",
+                + "\(recovery) and start all nodes again. Writes that the recovered node lacks are lost.",
             command: "rast recover --data DIR")
+    }
+
+    /// This node has no leader, and no lost data explain that.
+    var leaderlessTrouble: Trouble? {
+        guard knownLeader == nil, !isClosing, lostMajorityProblem == nil else { return nil }
+        let (node, members, survey) = (settings.node, latestMembership, survey)
+        let missing = members.all.filter { id in
+            guard members.isVoter(id) else { return false }
+            guard id != node else { return raft.votingStatus != .healthy }
+            return !survey.isAnswering(id) || contacts[id]?.report.map { $0.cluster == nil } == true
+                || !alarms(of: id).isDisjoint(with: [.noVote, .corrupted])
+        }
+        guard members.isQuorum(where: { !missing.contains($0) }) else {
+            return Trouble(
+                .noLeader, nil,
+                "Node \(node) has no leader, because the quorum is lost. These voters do not answer it, or "
+                    + "cannot vote: \(missing.names).",
+                "Start them with their data, or repair the network. Only if they are lost for good, see "
+                    + "`rast recover`."
+            ).onceLasting
+        }
+        // An election can take several rounds.
+        guard now - (leaderlessSince ?? now) >= ReplicaTimes.lastingTrouble else { return nil }
+        return Trouble(
+            .noLeader, nil, "Node \(node) has no leader, though a majority of the voters answers it.",
+            "Look for slow disks, and for links that work in one direction only."
+        ).onceLasting
     }
 
     private var progressProblem: Trouble? {
@@ -180,6 +209,10 @@ extension Trouble {
                 + "and --peers.",
             command: "rast members replace \(node) --url \(url)")
     }
+}
+
+extension [NodeID] {
+    var names: String { map { "node \($0)" }.joined(separator: ", ") }
 }
 
 extension MemberURLs {

@@ -6,6 +6,7 @@ public struct Trouble: Hashable, Sendable {
     /// The names for programs. troubleshooting.md has a row for each.
     public enum Code: String, CaseIterable, Sendable {
         case writesStalled = "writes_stalled"
+        case noLeader = "no_leader"
         case majorityLost = "majority_lost"
         case statesDiffer = "states_differ"
         case otherCluster = "other_cluster"
@@ -74,7 +75,8 @@ public struct Trouble: Hashable, Sendable {
 
     public var severity: Severity {
         switch code {
-        case .writesStalled, .majorityLost, .statesDiffer, .otherCluster, .storeFull, .diskFull, .diskFailed:
+        case .writesStalled, .noLeader, .majorityLost, .statesDiffer, .otherCluster, .storeFull, .diskFull,
+            .diskFailed:
             .critical
         case .memberDown, .memberStuck, .memberOutdated, .learnerBehind, .behind, .removed, .notAdmitted,
             .duplicateNode, .outdatedDisk, .lostData, .corrupted, .divergedState, .leaderUnreachable,

@@ -85,17 +85,26 @@ struct VitalSurvey {
 
     // Limits ------------------------------------------------------------------------------------------------
 
-    private func percent(ofStoreAt member: MemberVitals) -> UInt64 {
-        member.leadership.map { member.vitals.storeBytes * 100 / UInt64(max(1, $0.storeBytesMax)) } ?? 0
+    /// The part of a member's limit that its store takes, or a store of this size.
+    private func percent(ofStoreAt member: MemberVitals, bytes: UInt64? = nil) -> UInt64 {
+        let bytes = bytes ?? member.vitals.storeBytes
+        return member.leadership.map { bytes * 100 / UInt64(max(1, $0.storeBytesMax)) } ?? 0
     }
 
     /// Does not advise deleting keys if the other members have enough memory for them.
     private func storeStep(for member: MemberVitals) -> String {
-        guard members.contains(where: { $0.isVoter && percent(ofStoreAt: $0) < Self.nearPercent - 5 }),
+        // The sizes in the others' reports may be older.
+        let bytes = member.vitals.storeBytes
+        guard
+            members.contains(where: {
+                $0.isVoter && percent(ofStoreAt: $0, bytes: bytes) < Self.nearPercent - 5
+            }),
             !members.allSatisfy({ $0.alarms.contains(.storeFull) }),
             percent(ofStoreAt: member) >= Self.nearPercent
         else {
-            return "Find the largest folders, and delete keys. Or raise --max-store-bytes and the memory."
+            return
+                "Find the largest folders, and delete keys, or revoke leases with `rast lease`. Or raise "
+                + "--max-store-bytes and the memory."
         }
         return "Other members have room: raise --max-store-bytes and the memory of node \(member.id)."
     }
@@ -103,8 +112,9 @@ struct VitalSurvey {
     private func fullStore(_ member: MemberVitals) -> Trouble? {
         guard member.alarms.contains(.storeFull) else { return nil }
         return Trouble(
-            .storeFull, member.id, "The store is full on node \(member.id).", storeStep(for: member),
-            command: "rast usage")
+            .storeFull, member.id,
+            "The store is full on node \(member.id): it takes \(member.vitals.storeBytes) bytes.",
+            storeStep(for: member), command: "rast usage")
     }
 
     /// All members have the same store, so only the first with the smallest limit is named.
@@ -173,11 +183,10 @@ struct VitalSurvey {
         // A peer without open connections is a link that is down.
         let refused = member.vitals.refused.filter { !member.vitals.silent.contains($0) }
         guard !refused.isEmpty else { return nil }
-        let others = refused.map { "node \($0)" }.joined(separator: ", ")
         return Trouble(
             .handshakeRefused, member.id,
-            "New connections from node \(member.id) to \(others) are refused, because their certificates or "
-                + "secrets do not match. Open connections still work, until a node restarts.",
+            "New connections from node \(member.id) to \(refused.names) are refused, because their "
+                + "certificates or secrets do not match. Open connections still work, until a node restarts.",
             "Restart no node. Put the old and the new CA into --peer-tls-ca of all members, or both secrets "
                 + "into --peer-secret-file. The log of node \(member.id) has the reason.")
     }

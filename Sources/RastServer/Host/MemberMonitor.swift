@@ -1,4 +1,4 @@
-// Decides when the log says that a member or the quorum is missing, and when it is back.
+// Decides when the log says that a member is silent, and when it is back.
 package import RaftCore
 
 /// The other members as this node sees them, and what the log has about them.
@@ -71,48 +71,5 @@ package struct MemberMonitor: Sendable {
     /// Forgets nodes that are no members any more.
     package mutating func keepOnly(_ members: [NodeID]) {
         watched.removeAll { !members.contains($0.id) }
-    }
-}
-
-/// Whether there is a leader, and what the log has about it.
-package struct QuorumMonitor: Sendable {
-    /// News for the log.
-    package enum QuorumNews: Hashable, Sendable {
-        /// No leader can be elected, because too few voters answer.
-        case lost
-        /// A majority answers, but no leader is elected, or none contacts this node.
-        case leaderless
-        case back(leader: NodeID)
-    }
-
-    private var leaderlessSince: UInt64?
-    /// Since when a majority can be reached though there is no leader.
-    private var quorumSince: UInt64?
-    private var hadLeader = false
-    private var reported: QuorumNews?
-    private let patience: UInt64
-    /// An election can take several rounds.
-    package static let electionTime: UInt64 = 10_000_000_000
-
-    package init(electionTimeout: Interval) {
-        patience = max(1_000_000_000, 2 * electionTimeout.nanoseconds)
-    }
-
-    /// Takes over whether there is a leader, and whether a majority of the members can be reached.
-    package mutating func observe(leader: NodeID?, hasQuorum: Bool, at now: UInt64) -> QuorumNews? {
-        if let leader {
-            (leaderlessSince, quorumSince, hadLeader) = (nil, nil, true)
-            defer { reported = nil }
-            return reported == nil ? nil : .back(leader: leader)
-        }
-        leaderlessSince = leaderlessSince ?? now
-        quorumSince = hasQuorum ? quorumSince ?? now : nil
-        // When a whole cluster starts, the others may take a little longer.
-        let limit = hasQuorum ? Self.electionTime : hadLeader ? patience : MemberMonitor.startTime
-        let report = hasQuorum ? QuorumNews.leaderless : .lost
-        let since = quorumSince ?? leaderlessSince ?? now
-        if now < since + max(limit, patience) || reported == report { return nil }
-        reported = report
-        return report
     }
 }

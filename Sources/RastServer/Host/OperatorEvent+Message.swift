@@ -16,14 +16,13 @@ extension OperatorEvent {
             .storeBelowLimit,
             .lostData:
             .notice
+        // The list of troubles has the warning and the advice.
+        case .storeFull, .noStateMajority, .members(.removed): .notice
         case .handsOver(let handover): handover.reason == .priority ? .notice : .warning
-        case .refusedPeer, .members(.removed), .divergedPeer,
-            .readmitsRolledBack:
+        case .refusedPeer, .divergedPeer, .readmitsRolledBack:
             .warning
         case .majorityDiskFull(true), .otherCluster, .conflictingClusters, .setsDataAside,
-            .corruptedEntry,
-            .invalidSnapshot, .storeFull, .divergedState,
-            .noStateMajority:
+            .corruptedEntry, .invalidSnapshot, .divergedState:
             .error
         }
     }
@@ -101,8 +100,7 @@ extension OperatorEvent {
         case .storeFull(let bytes, let bytesMax):
             """
             the store is full: it takes \(bytes) bytes of memory, and has a limit of \(bytesMax). Writes \
-            that add to it are refused with 507; reads and deletes go on. Delete keys, or raise \
-            --max-store-bytes on nodes that have more memory. `rast usage` shows the largest folders
+            that add to it are refused with 507; reads and deletes go on
             """
         default: "the store has memory again: all writes are accepted"
         }
@@ -151,10 +149,7 @@ extension OperatorEvent {
         case .divergedPeer(let node):
             "node \(node) has found that its state is not the majority's: it gets this node's snapshot"
         case .noStateMajority(let index):
-            """
-            no majority of the members has the same state after entry \(index): writes are refused, because \
-            no node knows which state is right. Take a backup of each node, compare them, and restore one
-            """
+            "no majority of the members has the same state after entry \(index)"
         default: "this node's state is the majority's again"
         }
     }
@@ -165,7 +160,7 @@ extension MemberEvent {
         switch self {
         case .formatActive(let format):
             "format \(format) is active: versions of rast that do not read it refuse this data directory"
-        case .removed: "this node was removed from the cluster: stop it, or undo that with `rast members add`"
+        case .removed: "this node was removed from the cluster"
         }
     }
 }

@@ -1,4 +1,4 @@
-// Logs which members answer, and whether there is a quorum, as far as this node can know it.
+// Logs which members answer, as far as this node can know it.
 internal import Logging
 internal import RaftCore
 internal import RastFrontend
@@ -10,7 +10,6 @@ internal import RastSystem
 /// The reports about the other members, as far as the log has them.
 struct MemberHealth {
     var members: MemberMonitor
-    var quorum: QuorumMonitor
     /// Members that `--peers` does not name.
     var unnamed: [NodeID] = []
     /// The configuration that `--peers` was last compared with, and the differences from it.
@@ -26,12 +25,12 @@ struct MemberHealth {
 
     init(_ configuration: NodeConfiguration) {
         members = MemberMonitor(electionTimeout: configuration.electionTimeout)
-        quorum = QuorumMonitor(electionTimeout: configuration.electionTimeout)
     }
 }
 
 extension ServiceHost {
-    /// Logs when a member stops answering or returns, and when the quorum is lost or back.
+    /// Logs when a member stops answering, with the socket's error, and when it returns. The list of
+    /// troubles decides whether that is a warning.
     ///
     /// The leader knows this from the responses to its heartbeats. A follower exchanges no messages with
     /// other followers, and only knows whether they accept connections.
@@ -60,7 +59,6 @@ extension ServiceHost {
                 service.replica.raft.leadership.map { answer(of: id, to: $0) } ?? exchanges.lastSeen(id)
             if let report = health.members.observe(id, answeredAt: answeredAt, at: now) { log(report, place) }
         }
-        if membership.all.count > 1 { monitorQuorum(membership) }
     }
 
     /// When a member last answered this leader; nil: not in this term.
@@ -75,7 +73,7 @@ extension ServiceHost {
             let since = time.map { "for \(Self.seconds($0))" } ?? "since this node started"
             let reason = peers.locations[place].failure.map { ": \($0)" } ?? ""
             log.log(
-                .warning,
+                .notice,
                 "node \(id) at \(peers.members[place].peerURL) has not answered \(since)\(reason)",
                 limitedAs: kind)
         case .back(let id, let time):
@@ -127,42 +125,5 @@ extension ServiceHost {
             node \(id) is a member of the cluster, but --peers does not name it. This node cannot reach it, \
             and it still counts toward the majority: name it in --peers again, and keep it running
             """)
-    }
-
-    // Quorum ----------------------------------------------------------------------------------------------
-
-    private mutating func monitorQuorum(_ membership: Membership) {
-        let leader = service.replica.raft.role == .leader ? configuration.node : service.recentLeader
-        let missing =
-            leader == nil
-            ? membership.all.filter { $0 != configuration.node && !exchanges.isPresent($0) } : []
-        let hasQuorum = membership.isQuorum { !missing.contains($0) }
-        let kind = LimitedMessages("quorum", countMax: 6)
-        switch health.quorum.observe(leader: leader, hasQuorum: hasQuorum, at: now) {
-        case .lost:
-            let voters = membership.all.filter(membership.isVoter)
-            let names = missing.filter(membership.isVoter).map { "\($0) (\(absence(of: $0)))" }
-            log.log(
-                .error,
-                """
-                the quorum is lost: of the voters \(voters.map(\.description).joined(separator: ", ")), \
-                these do not answer: \(names.joined(separator: ", ")). Writes are refused until a majority \
-                is back
-                """, limitedAs: kind)
-        case .leaderless:
-            log.log(
-                .warning,
-                """
-                no leader contacts this node, though a majority of the members can be reached: \
-                `rast status` names the cause
-                """, limitedAs: kind)
-        case .back(let leader): log.log(.notice, "the quorum is back: node \(leader) leads", limitedAs: kind)
-        case nil: return
-        }
-    }
-
-    private func absence(of id: NodeID) -> String {
-        guard let place = peers.place(of: id) else { return "not in --peers" }
-        return peers.locations[place].failure ?? "no response"
     }
 }

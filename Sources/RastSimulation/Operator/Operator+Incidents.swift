@@ -94,6 +94,9 @@ extension Operator {
         for machine in lost { machine.stop() }
         // The leader must not take an empty node for a replaced disk while it still has a majority.
         expect("the leader steps down") { _ in leader.process?.leads != true }
+        expect("the survivor reports the lost quorum") { [self] _ in
+            troubles(at: leader).contains { $0.code == .noLeader && $0.fact.contains("quorum is lost") }
+        }
         then {
             for machine in lost {
                 machine.disk.eraseData()

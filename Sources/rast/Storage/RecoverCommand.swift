@@ -87,7 +87,8 @@ struct RecoverCommand: ParsableCommand {
 
             Node \(survivor.node) is the only member of the new cluster \(cluster), at revision \(revision).
             A copy of the old data is in \(survivor.copyPath).
-            Start it without --peers, and then new members with empty directories:
+            Empty the directories of the other nodes, and start all with the same --peers as before.
+            Or start this node without --peers, and then new members with empty directories:
               rast serve --id \(survivor.node) --data \(shellWord(data)) --listen HOST:PORT\(options)
               rast serve --join URL --role voter --data DIR --listen HOST:PORT\(options)
             \(protection.advice(hasTokens: kept.store.tokens != nil))

@@ -153,7 +153,7 @@ def unreachable(visitor, page, phone, leader, follower):
     expect(page.locator("#age")).to_contain_text("ago", timeout=10000)
     visitor.take_picture(page, "unreachable")
     expect(phone.locator("#health")).to_have_text("No leader", timeout=30000)
-    expect(phone.locator("#health-text")).to_contain_text("No majority", timeout=10000)
+    expect(phone.locator("#health-text")).to_contain_text("the quorum is lost", timeout=15000)
     open_key(phone, "page/two")
     phone.click("#save")
     expect(phone.locator("#outcome")).to_contain_text("Nothing was changed", timeout=20000)

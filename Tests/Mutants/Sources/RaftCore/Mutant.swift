@@ -476,6 +476,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case runningMemberReplaced
     /// Voters without data count toward the majority in the diagnosis (rule 46).
     case emptyVotersCount
+    /// A node without a quorum reports only that members are down (rule 46).
+    case lostQuorumUnreported
     /// A node with a wrong clock blames the clocks of the others (rule 46).
     case ownClockTrusted
     /// No node reports a leader that is far from the others (rule 46).

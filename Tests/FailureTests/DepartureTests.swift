@@ -55,12 +55,13 @@ extension Failures {
             }
         }
 
-        @Test("a node waits for a member whose disk is full, and that member may stop")
+        @Test("a node waits for a member whose disk is full, and that member may stop", .needsSmallDisk)
         func fullDisk() throws {
             try withCluster(isStarted: false) { cluster in
                 try startThree(in: cluster)
                 cluster.kill(3)
-                try start(3, in: cluster, with: ["--disk-reserve", "\(1 << 50)"])
+                try start(3, in: cluster, with: ["--disk-reserve", "\(1 << 40)"])
+                try #require(cluster.logs(3, LogMessage.diskFull, seconds: 20))
                 try cluster.store(1, "b")
                 cluster.signal(2, SIGTERM)
                 try #require(cluster.logs(2, "while node 3 is down, behind, full or stopping", seconds: 20))

@@ -182,6 +182,8 @@ final class GoClient {
     // Keepalives --------------------------------------------------------------------------------------------
 
     private func keepAlive(on channel: GoChannel) {
+        // A node reads 1 KiB of frames at a time. Behind other calls, these would not arrive together.
+        flush(channel)
         let stream = channel.http.call("Lease/LeaseKeepAlive")
         let messages = (1...Self.keepAliveCount).flatMap {
             ([1: .number(UInt64($0))] as ProtobufMessage).framed

@@ -146,5 +146,5 @@ start_kubernetes() {
     isolate
     start_control_plane
     start_node "$1"
-    add_volumes 32
+    add_volumes 48
 }

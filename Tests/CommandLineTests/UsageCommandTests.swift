@@ -20,7 +20,11 @@ extension CLI {
                 grant root '{"ttl":600,"id":"1"}'
                 grant ci '{"ttl":600}' '#[1-70]'
                 """)
-            try shell.run("rast lease revoke --by -", 0, "revoked 1 lease,")
+            // A token may have this name.
+            try shell.run("rast lease revoke --by -", 0, "revoked 0 leases")
+            try shell.run("rast lease revoke --by ci --unowned", 2, "either --by or --unowned")
+            try shell.run("rast lease revoke 1 --unowned", 1, "no such lease without a token: 1.")
+            try shell.run("rast lease revoke --unowned", 0, "revoked 1 lease,")
             let table = try shell.run("rast usage --limit 1 | tr -s ' ' | cut -d' ' -f1,2,5-")
             #expect(table.contains("16 B 1 logs/\n3 B 1 top\n5 B 1 (1 more folder)\n24 B 3 (all keys)"))
             #expect(try !shell.run("rast usage --token-file ci.token").contains("logs/"))

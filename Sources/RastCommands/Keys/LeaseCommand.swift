@@ -11,7 +11,7 @@ struct LeaseCommand: ParsableCommand {
         abstract: "List and revoke leases.",
         discussion: """
             A lease names the token that has granted it, and outlives that token. Listing leases needs an \
-            admin token, and so does --by.
+            admin token, and so do --by and --unowned.
 
             EXAMPLES:
               rast lease list
@@ -29,9 +29,10 @@ struct LeaseCommand: ParsableCommand {
 func leaseCount(_ count: some BinaryInteger) -> String { count == 1 ? "1 lease" : "\(count) leases" }
 
 private struct LeaseOptions: ParsableArguments {
-    @Option(
-        help: .value("token", "Only the leases that this token has granted; `-` for those without a token."))
+    @Option(help: .value("token", "Only the leases that this token has granted."))
     var by: String?
+    @Flag(help: "Only the leases that name no token.")
+    var unowned = false
     @OptionGroup(title: "Cluster") var cluster: ClientOptions
 
     private static let pageMax = 10_000
@@ -41,9 +42,10 @@ private struct LeaseOptions: ParsableArguments {
         with client: inout ClusterClient, _ body: ([JSONValue], [UInt8]) throws -> Void
     ) throws {
         if by == "" { throw UsageError("--by expects the name of a token.") }
+        if by != nil, unowned { throw UsageError("Give either --by or --unowned.") }
         var first = ClientRequest.read("/leases".utf8)
         first.add("limit", "\(Self.pageMax)")
-        if let by, by != "-" { first.add("by", try argumentBytes(by, "--by")) }
+        if let by { first.add("by", try argumentBytes(by, "--by")) }
         var cursor: [UInt8]?
         repeat {
             var request = first
@@ -52,7 +54,7 @@ private struct LeaseOptions: ParsableArguments {
             guard let page = JSONValue(response.body), let leases = page["leases"]?.elements else {
                 throw failed("\(response.endpoint): its response is not a list of leases.")
             }
-            try body(by == "-" ? leases.filter { $0["by"] == nil } : leases, response.body)
+            try body(unowned ? leases.filter { $0["by"] == nil } : leases, response.body)
             cursor = page["next"]?.bytes
         } while cursor != nil
     }
@@ -84,21 +86,22 @@ private struct RevokeLeases: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "revoke", abstract: "End leases, and delete their keys. This cannot be undone.")
 
-    @Argument(help: .value("id", "The leases. With --by, those of other tokens are left alone."))
+    @Argument(help: .value("id", "The leases. With --by or --unowned, others among them are left alone."))
     var ids: [String] = []
     @Option(help: "text: a sentence; json: one object.")
     var output = OutputFormat.text
     @OptionGroup var options: LeaseOptions
 
     func run() throws {
-        if ids.isEmpty, options.by == nil { throw UsageError("Give the ids of leases, or --by TOKEN.") }
+        let selects = options.by != nil || options.unowned
+        if ids.isEmpty, !selects { throw UsageError("Give the ids of leases, --by TOKEN, or --unowned.") }
         for id in ids where Lease.storedID(decimal: Array(id.utf8).span) == nil {
             throw UsageError("ID expects the id of a lease, not \(quoted(Array(id.utf8))).")
         }
         var revocation = LeaseRevocation(client: try options.cluster.client())
         var named = Set<String>()
         var chosen = ids.filter { named.insert($0).inserted }
-        if options.by != nil {
+        if selects {
             if ids.isEmpty { options.cluster.nameCluster(before: "revoking") }
             chosen = []
             try options.forEachPage(with: &revocation.client) { leases, _ in
@@ -119,7 +122,8 @@ private struct RevokeLeases: ParsableCommand {
         // Without ids, a listed lease may have expired since.
         let absent = named.subtracting(chosen).union(named.intersection(revocation.absent))
         guard absent.isEmpty else {
-            let owner = options.by.map { " of the token \(quoted(Array($0.utf8)))" } ?? ""
+            let token = options.by.map { " of the token \(quoted(Array($0.utf8)))" }
+            let owner = token ?? (options.unowned ? " without a token" : "")
             throw failed("there is no such lease\(owner): \(absent.sorted().joined(separator: ", ")).")
         }
     }

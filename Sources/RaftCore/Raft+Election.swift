@@ -93,8 +93,13 @@ extension Raft {
         enter(term.next, voteFor: id, into: &out)
         election = Election(isPreVote: false, isTransfer: isTransfer, granted: [id])
         announce(into: &out)
-        for peer in voters where peer != id {
-            send(.vote(last: log.last, isTransfer: isTransfer), to: peer, into: &out)
+        requestMissingVotes(into: &out)
+    }
+
+    private mutating func requestMissingVotes(into out: inout [RaftOutput]) {
+        guard let election, !election.isPreVote else { return }
+        for peer in voters where !election.granted.contains(peer) {
+            send(.vote(last: log.last, isTransfer: election.isTransfer), to: peer, into: &out)
         }
     }
 
@@ -116,7 +121,13 @@ extension Raft {
                 body: .preVoted(granted: false))
             return out.append(.answer(exchange, refusal))
         }
-        if message.term > term { compete(with: message.from, last, into: &out) }
+        if message.term > term {
+            compete(with: message.from, last, into: &out)
+        } else {
+            // The sender has not joined this term: it has missed the request for its vote, or refused it for
+            // a leader that it has lost since (rule 17).
+            requestMissingVotes(into: &out)
+        }
         let grants =
             votingStatus == .healthy && !isSticky && message.term > term && last >= log.last
             && election?.succession == nil

@@ -65,6 +65,8 @@ final class Site {
     var crowded: Machine?
     /// Appends to this machine arrive no earlier than this.
     var lateAppends: (machine: Machine, until: UInt64)?
+    /// A request for a vote breaks its connection, and does not arrive.
+    var losesVoteRequests = false
     /// Decides whether a connection from one running machine to another fails.
     var dialFailure: (_ from: Machine, _ to: Machine) -> DialFailure? = { _, _ in nil }
 
@@ -242,6 +244,9 @@ final class Site {
             return after(until - now) { [self] in deliver(count, from: end, connection) }
         }
         let source = connection.ends[end]
+        if losesVoteRequests, source.written.starts(with: "POST /raft/vote ".utf8) {
+            return reset(connection)
+        }
         var bytes = Array(source.written.prefix(count))
         let wasFull = source.written.count >= source.capacity
         let isForwarding = connection.link.map(PeerExchanges.isForwarding) == true

@@ -400,6 +400,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case followerReadWithoutQuorum
     /// A vote after the candidate's timeout does not count (rule 17).
     case lateVoteIgnored
+    /// A candidate never repeats its requests for votes (rule 17).
+    case votesRequestedOnce
     /// A node grants pre-votes while it syncs a vote (rule 17).
     case preVoteWhileSyncing
     /// The election timeout runs on while a node syncs its vote (rule 17).

@@ -76,13 +76,9 @@ extension Operator {
             return
         }
         let extra = spare
+        guard happens(750_000) else { return stopWithoutLeaving(extra) }
         restartAll { $0.autoJoin = true }
-        then { [self] in
-            extra.stop()
-            extra.disk.eraseData()
-            extra.flags = NodeFlags(
-                id: checker.leader?.process?.replica.nextMemberID, join: members.map(\.url), autoJoin: true)
-        }
+        then { [self] in prepareToJoin(extra) }
         for _ in 0..<2 {
             then { [self] in
                 if happens(300_000) { extra.disk.eraseData() }
@@ -102,6 +98,33 @@ extension Operator {
         }
         then { [self] in removeAndRestart(anyMember()) }
         restartAll { $0.autoJoin = false }
+    }
+
+    private func prepareToJoin(_ machine: Machine) {
+        machine.stop()
+        machine.disk.eraseData()
+        machine.flags = NodeFlags(
+            id: checker.leader?.process?.replica.nextMemberID, join: members.map(\.url), autoJoin: true)
+    }
+
+    /// A leader without `--auto-join` would not readmit the node, so it must not remove it.
+    private func stopWithoutLeaving(_ extra: Machine) {
+        prepareToJoin(extra)
+        members.append(extra)
+        extra.start()
+        heal()
+        then { [self] in
+            members.removeLast()
+            terminate(extra)
+        }
+        expect("the further node has ended", within: 6) { _ in extra.process == nil }
+        then { [self] in
+            if checker.leader?.process?.replica.raft.membership.contains(extra.id) == false {
+                site.fail("members: a leader without --auto-join removes n\(extra.number)")
+            }
+            administer("DELETE /cluster/members/\(extra.id)", until: [200, 404])
+        }
+        heal()
     }
 
     private func removeAndRestart(_ machine: Machine) {

@@ -496,6 +496,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case removedNodeStaysOut
     /// A running node with `--auto-join` undoes its removal by an operator (rule 47).
     case removalUndoneAtOnce
+    /// A leader without `--auto-join` removes a node that stops (rule 47).
+    case removesWithoutAutoJoin
     /// The time that a node takes for a long entry counts toward its timeouts (rule 48).
     case ownLongEntryCountsAsSilence
     /// A follower campaigns while its leader applies a long entry (rule 48).

@@ -130,7 +130,7 @@ extension Raft {
         }
         let grants =
             votingStatus == .healthy && !isSticky && message.term > term && last >= log.last
-            && election?.succession == nil
+            && election?.succession == nil && now >= awaitsVotesUntil
         // A granted pre-vote repeats the requested term. A refusal carries this node's term, so that the
         // candidate can join it.
         let answer = Message(

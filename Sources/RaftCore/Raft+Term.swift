@@ -17,7 +17,10 @@ extension Raft {
         }
         election = nil
         self.leader = leader
-        if let leader { handovers.noteLeader(leader, at: now) }
+        if let leader {
+            handovers.noteLeader(leader, at: now)
+            awaitsVotesUntil = now
+        }
         announce(into: &out)
     }
 
@@ -60,6 +63,10 @@ extension Raft {
         let diskTime = min(now - hardStateChangedAt, Interval(nanoseconds: Self.voteTimeoutsMax * timeout))
         if role == .candidate { drawElectionDeadline() }
         electionDeadline = electionDeadline + Interval(nanoseconds: diskTime.nanoseconds / 2 * 3)
+        if leader == nil, hardState.vote != nil {
+            awaitsVotesUntil = now + Interval(nanoseconds: diskTime.nanoseconds / 2)
+            electionDeadline = max(electionDeadline, awaitsVotesUntil)
+        }
         maybeWin(into: &out)
     }
 

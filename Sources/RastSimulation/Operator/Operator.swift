@@ -54,7 +54,7 @@ final class Operator {
             checkLongIterations()
             checkOutages()
             then { [self] in checkConditions() }
-            then { [self] in checkLostVoteRequests() }
+            then { [self] in checkElection() }
             then { [self] in checkIncident() }
             then { [self] in
                 reactionTime = site.now - began

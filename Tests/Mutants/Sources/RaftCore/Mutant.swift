@@ -404,6 +404,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case votesRequestedOnce
     /// A node grants pre-votes while it syncs a vote (rule 17).
     case preVoteWhileSyncing
+    /// A node grants pre-votes as soon as its own vote is durable (rule 17).
+    case slowerVotesNotAwaited
     /// The election timeout runs on while a node syncs its vote (rule 17).
     case timeoutIncludesDisk
     /// The connection for votes ends while the voter syncs (rule 16).

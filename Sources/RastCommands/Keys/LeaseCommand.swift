@@ -31,7 +31,7 @@ func leaseCount(_ count: some BinaryInteger) -> String { count == 1 ? "1 lease" 
 private struct LeaseOptions: ParsableArguments {
     @Option(help: .value("token", "Only the leases that this token has granted."))
     var by: String?
-    @Flag(help: "Only the leases that name no token.")
+    @Flag(help: "Only the leases that name no token, such as those from a backup. They may be in use.")
     var unowned = false
     @OptionGroup(title: "Cluster") var cluster: ClientOptions
 

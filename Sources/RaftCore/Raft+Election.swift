@@ -130,7 +130,7 @@ extension Raft {
         }
         let grants =
             votingStatus == .healthy && !isSticky && message.term > term && last >= log.last
-            && election?.succession == nil && now >= awaitsVotesUntil
+            && election?.succession == nil && now >= awaitsVotesUntil ?? now
         // A granted pre-vote repeats the requested term. A refusal carries this node's term, so that the
         // candidate can join it.
         let answer = Message(
@@ -165,6 +165,7 @@ extension Raft {
         let isNewer = message.term > term
         let mayVote = isNewer || leader == nil && (hardState.vote == nil || hardState.vote == message.from)
         let grants = mayVote && last >= log.last
+        let isRepeated = !isNewer && hardState.vote == message.from
         if isNewer {
             // The term and the vote in it are written together.
             becomeFollower(of: nil, in: message.term, voteFor: grants ? message.from : nil, into: &out)
@@ -172,7 +173,7 @@ extension Raft {
             changeHardState(term: term, vote: message.from, into: &out)
         }
         if grants {
-            drawElectionDeadline()
+            if !isRepeated { drawElectionDeadline() }
             // A candidate that votes for another one ends its own campaign.
             if election != nil { becomeFollower(of: nil, in: term, into: &out) }
         }

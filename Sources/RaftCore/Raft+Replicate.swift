@@ -39,7 +39,7 @@ extension Raft {
     /// (§8).
     mutating func becomeLeader(into out: inout [RaftOutput]) {
         let next = log.lastIndex.next
-        election = nil
+        (election, awaitsVotesUntil) = (nil, nil)
         leader = id
         leadership = LeaderState(
             firstIndex: next,

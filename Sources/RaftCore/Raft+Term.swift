@@ -19,7 +19,7 @@ extension Raft {
         self.leader = leader
         if let leader {
             handovers.noteLeader(leader, at: now)
-            awaitsVotesUntil = now
+            awaitsVotesUntil = nil
         }
         announce(into: &out)
     }
@@ -45,6 +45,7 @@ extension Raft {
 
     mutating func changeHardState(term: Term, vote: NodeID?, into out: inout [RaftOutput]) {
         if isHardStateDurable { hardStateChangedAt = now }
+        if term != self.term || vote != hardState.vote { awaitsVotesUntil = vote == nil ? nil : now }
         hardState = HardState(term: term, vote: vote, count: hardState.count + 1)
         out.append(.persistVote(hardState))
     }
@@ -63,9 +64,9 @@ extension Raft {
         let diskTime = min(now - hardStateChangedAt, Interval(nanoseconds: Self.voteTimeoutsMax * timeout))
         if role == .candidate { drawElectionDeadline() }
         electionDeadline = electionDeadline + Interval(nanoseconds: diskTime.nanoseconds / 2 * 3)
-        if leader == nil, hardState.vote != nil {
-            awaitsVotesUntil = now + Interval(nanoseconds: diskTime.nanoseconds / 2)
-            electionDeadline = max(electionDeadline, awaitsVotesUntil)
+        if awaitsVotesUntil != nil {
+            let end = now + Interval(nanoseconds: diskTime.nanoseconds / 2)
+            (awaitsVotesUntil, electionDeadline) = (end, max(electionDeadline, end))
         }
         maybeWin(into: &out)
     }

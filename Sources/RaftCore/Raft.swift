@@ -133,8 +133,9 @@ public struct Raft: Sendable {
     var isStoringRejoin = false
     /// When the oldest change was made that is not durable yet.
     var hardStateChangedAt = Instant(nanoseconds: 0)
-    /// Until this time, slower disks may still complete the election in which this member has voted.
-    var awaitsVotesUntil = Instant(nanoseconds: 0)
+    /// Set from this member's vote until it knows the winner. Until this time, the votes of slower disks may
+    /// still arrive.
+    var awaitsVotesUntil: Instant?
     /// The terms of all entries, durable or not.
     public internal(set) var log: LogShape
     /// Every entry that is now in the log up to here is durable. Invariant: durable ≤ submitted ≤ last.

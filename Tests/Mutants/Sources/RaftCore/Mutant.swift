@@ -406,7 +406,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     case preVoteWhileSyncing
     /// A node grants pre-votes as soon as its own vote is durable (rule 17).
     case slowerVotesNotAwaited
-    /// The election timeout runs on while a node syncs its vote (rule 17).
+    /// No timeout of an election adapts to the time that a node's vote has taken to sync (rule 17).
     case timeoutIncludesDisk
     /// The connection for votes ends while the voter syncs (rule 16).
     case voteLinkImpatient

@@ -27,7 +27,14 @@ extension PeerExchanges {
             let isOvertaken =
                 links[other].purpose == .forwarding && links[other].isConnecting
                 && links[other].dialedAt < links[link].dialedAt
-            if links[other].isStale || isOvertaken { discard(other) } else { links[other].endBackOff() }
+            // While this link had no connection, it could notice no failure. A response gets time to arrive.
+            let isDue = links[other].isIdle || now >= links[link].dialedAt + electionTimeout
+            let isUntested = isDue && links[other].isQuiet(since: links[link].dialedAt)
+            if links[other].isStale || isOvertaken || isUntested {
+                discard(other)
+            } else {
+                links[other].endBackOff()
+            }
         }
     }
 

@@ -260,6 +260,11 @@ struct PeerLink: ~Copyable {
     /// Whether the peer's machine has neither sent nor acknowledged a byte since ``suspect()``.
     var isStale: Bool { acknowledgedAtFailure.map { acknowledgedBytes <= $0 } ?? false }
 
+    /// Whether the connection is older than `time`, has received nothing since, and has no bytes in transit.
+    func isQuiet(since time: UInt64) -> Bool {
+        isOpen && max(openedAt, timing.lastBytesAt) < time && acknowledgedBytes == queued
+    }
+
     private var acknowledgedBytes: Int { queued - outbound.count - (transport?.unacknowledgedBytes ?? 0) }
 
     /// The connection is lost, or could not be made. Returns whether requests were in flight or waiting.

@@ -1,6 +1,7 @@
 // Connections die without being closed, and must not fail requests after the repair (rule 16).
 internal import RaftCore
 internal import RastFrontend
+internal import RastReplica
 
 extension Operator {
     /// The leader vanishes and returns, or a firewall forgets its connections. Later it leads again.
@@ -10,7 +11,9 @@ extension Operator {
         // Each follower gets a connection for forwarding, and some have a request on it when it dies.
         for member in members { checker.increment(at: member) { _, _ in } }
         wait(100...1_000)
+        if happens(300_000) { interruptAnnouncements(to: machine) }
         then { [self] in
+            site.unannounced = nil
             dead = machine.connections.filter { $0.dialer != nil }
             machine.vanish()
             checker.increment(at: anyMember()) { _, _ in }
@@ -41,5 +44,19 @@ extension Operator {
         }
         expect("each member has answered a write") { [self] _ in answered == members.count }
         then { [site] in site.proxyErrors = proxyErrors }
+    }
+
+    /// The other links connect again meanwhile, and then nothing tests their path.
+    private func interruptAnnouncements(to machine: Machine) {
+        then { [site] in
+            site.unannounced = machine
+            for connection in machine.connections where connection.acceptor === machine {
+                guard let link = connection.link, PeerExchanges.carries(.announcements, on: link) else {
+                    continue
+                }
+                site.reset(connection)
+            }
+        }
+        wait(300...300)
     }
 }

@@ -67,6 +67,8 @@ final class Site {
     var lateAppends: (machine: Machine, until: UInt64)?
     /// A request for a vote breaks its connection, and does not arrive.
     var losesVoteRequests = false
+    /// No new connection for announcements reaches this machine.
+    var unannounced: Machine?
     /// Decides whether a connection from one running machine to another fails.
     var dialFailure: (_ from: Machine, _ to: Machine) -> DialFailure? = { _, _ in nil }
 
@@ -138,7 +140,9 @@ final class Site {
                 guard !isSilent, let target, target.isListening else {
                     return process.exchanges.failed(attempt, isRefused: !isSilent && target != nil)
                 }
-                if let failure = dialFailure(machine, target) {
+                let isHindered =
+                    target === unannounced && PeerExchanges.carries(.announcements, on: attempt.link)
+                if let failure = isHindered ? .reset : dialFailure(machine, target) {
                     return process.exchanges.failed(attempt, isRefused: failure == .refused)
                 }
                 let connection = TCPConnection(from: machine, to: target)

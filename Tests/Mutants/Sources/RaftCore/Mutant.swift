@@ -434,6 +434,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case deadIdleLinkKept
     /// A connection with an unanswered request stays when its vanished peer is back (rule 16).
     case deadBusyLinkKept
+    /// A connection stays although nothing has tested its path for a while (rule 16).
+    case untestedLinkKept
     /// A node at a new address goes on, although its identity answers at the former one (rule 35).
     case copyTakenForMove
     /// A member follows a leader whose id still answers from another process (rule 35).

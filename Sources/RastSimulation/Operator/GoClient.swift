@@ -57,7 +57,7 @@ final class GoClient {
         site.after(Self.stepTime) { [self] in step() }
         if exchange(&cluster, with: checker.cluster) != cluster {
             for channel in channels { close(channel) }
-            (puts, keepAlives, watches) = ([], nil, GoWatches(at: site))
+            (puts, keepAlives, watches) = ([], nil, GoWatches(replacing: watches))
         }
         watches.observe()
         channels.removeAll { $0.isClosed }

@@ -32,6 +32,9 @@ final class GoWatches {
         observations = site.machines.map { _ in nil }
     }
 
+    /// Begins anew for another cluster. A node may have been without a leader since before.
+    init(replacing earlier: GoWatches) { (site, observations) = (earlier.site, earlier.observations) }
+
     /// Whether the node has had time to cancel the watches that could not resume.
     var isSettled: Bool { createdAt.map { site.now > $0 + 50 * millisecond } ?? false }
 

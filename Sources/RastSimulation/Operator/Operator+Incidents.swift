@@ -17,6 +17,8 @@ extension Operator {
             return
         }
         let proxyErrors = exchange(&site.proxyErrors, with: 0)
+        // After a partition, a link needs a lost attempt and a back-off. That could become a trouble too.
+        expect("the links have recovered") { [site] _ in site.now > site.changedAt + 3_000 * millisecond }
         expectNoTrouble()
         then { [self] in
             site.counts.count(fault)

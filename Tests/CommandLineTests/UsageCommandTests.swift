@@ -24,6 +24,8 @@ extension CLI {
             try shell.run("rast lease revoke --by -", 0, "revoked 0 leases")
             try shell.run("rast lease revoke --by ci --unowned", 2, "either --by or --unowned")
             try shell.run("rast lease revoke 1 --unowned", 1, "no such lease without a token: 1.")
+            let unowned = try shell.run("rast lease list --unowned").split(separator: "\n").dropFirst()
+            #expect(unowned.map { $0.split(separator: " ").count } == [3], "one lease, with an empty BY")
             try shell.run("rast lease revoke --unowned", 0, "revoked 1 lease,")
             let table = try shell.run("rast usage --limit 1 | tr -s ' ' | cut -d' ' -f1,2,5-")
             #expect(table.contains("16 B 1 logs/\n3 B 1 top\n5 B 1 (1 more folder)\n24 B 3 (all keys)"))

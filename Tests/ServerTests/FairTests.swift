@@ -23,7 +23,7 @@ import Testing
     func pages(consistency: String) throws {
         let node = try TestNode()
         try fill(node, 5_000)
-        let pages = 300
+        let pages = 300 / slowness
         let target = "/kv?limit=10000&timeout=60s\(consistency)"
         let request = "HEAD \(target) HTTP/1.1\r\nHost: a\r\n\r\n"
         // All on one connection, and each on its own.

@@ -39,7 +39,7 @@ def facts(binary):
 def line(facts):
     """The facts in one line, without the command."""
     day = datetime.datetime.fromisoformat(facts["date"])
-    commit = f"commit {facts['commit'][:7]}" if facts["commit"] else "of no commit"
+    commit = f"commit {facts['commit'][:7]}" if facts["commit"] else "an unknown commit"
     changed = " with changes" if facts["dirty"] else ""
     cores = f"{facts['cores']} cores of {facts['cpu']}"
     return f"{day.day} {day:%B %Y}, {cores}, Linux {facts['kernel']}, rast at {commit}{changed}"

@@ -534,7 +534,7 @@ paths:
         locks, and keys that have a TTL or lease or had one then, are left alone.
         Nothing changes after an error: `410` `compacted` if the past
         state is not known exactly, `400` `future_revision` for a future revision or time, `409` `format_not_active`
-        before format 4, `422` `too_many_keys` above 100,000 changes, and `507` if the store is full.
+        during an upgrade, `422` `too_many_keys` above 100,000 changes, and `507` if the store is full.
       parameters:
         - $ref: '#/components/parameters/IdempotencyKey'
         - $ref: '#/components/parameters/Timeout'
@@ -577,7 +577,7 @@ paths:
         key changes. Locks, and keys with a TTL or lease, are left alone as by a revert. The token needs `write` for
         the keys of these revisions, and for a dry run also `read`.
         Nothing changes after an error: `409` `changed_since` if another revision has written one of the keys since,
-        `409` `wrong_cluster`, `409` `format_not_active` before format 6, `410` `compacted` if the change is not known
+        `409` `wrong_cluster`, `409` `format_not_active` during an upgrade, `410` `compacted` if the change is not known
         exactly, `400` `future_revision`, `422` `too_many_keys` above 100,000 changes, and `507` if the store is full.
       parameters:
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -617,7 +617,7 @@ paths:
       description: |
         `rast import --from-etcd` sends this, and needs an admin. All keys change or none, deletes first. The store's new
         revision is above `after` and above its own. The changes have no events: all watches end, and so do the kept
-        versions of these keys. Errors are `409` `format_not_active` before format 4, `412` if the store is not at
+        versions of these keys. Errors are `409` `format_not_active` during an upgrade, `412` if the store is not at
         `ifRevision`, and `409` `lease_not_found`.
       parameters:
         - $ref: '#/components/parameters/Timeout'
@@ -1291,7 +1291,7 @@ paths:
       summary: Add a member
       description: |
         Adds a learner. With the role `voter`, it is promoted when it has caught up. Like all changes of the members, it
-        needs format 2, is answered when it is committed, and is harmless to repeat.
+        is answered when it is committed, and is harmless to repeat.
       parameters: &changeParameters
         - { name: force, in: query, description: Proposes the change even if too few voters are healthy to commit it., schema: { type: boolean, default: false } }
         - $ref: '#/components/parameters/Timeout'
@@ -1612,7 +1612,7 @@ paths:
       summary: Read a state of Terraform's http backend
       description: |
         The path is `address`, `lock_address` and `unlock_address` of Terraform and OpenTofu. The state is the key, and
-        its lock is the key with `.lock` appended. No node redirects. Writes need format 4.
+        its lock is the key with `.lock` appended. No node redirects.
 
         The path also takes two methods that OpenAPI cannot describe. Their body describes a lock: a JSON object with a
         string `ID`. `LOCK` takes the lock, and `UNLOCK` releases it. Both return `200`, or `423` with the body of the
@@ -2145,7 +2145,7 @@ components:
         remaining: { type: integer, format: int64, minimum: 0, description: 'The remaining seconds, rounded up.' }
         keys: { type: array, maxItems: 10000, items: { type: string } }
         hiddenKeys: { type: integer, format: int64, minimum: 1, description: The number of further keys outside the grants of the token. }
-        by: { type: string, description: 'The name of the token that has granted the lease, from format 6 on. Only admins and that token see it, and not in the response to the grant.' }
+        by: { type: string, description: 'The name of the token that has granted the lease, if it is known. Only admins and that token see it, and not in the response to the grant.' }
     Usage:
       type: object
       description: '`bytes` is the length of keys and values. `memoryBytes` is their memory, which counts toward `--max-store-bytes`.'
@@ -2280,7 +2280,7 @@ components:
           maxItems: 10
           items:
             type: object
-            description: A `put` also has the members of an `Entry`. Writes from before format 4 or a restore have no time.
+            description: A `put` also has the members of an `Entry`. Its time may be unknown, such as after a restore.
             required: [event, revision]
             properties:
               event: { type: string, enum: [put, delete, expire] }
@@ -2289,7 +2289,7 @@ components:
               by: { $ref: '#/components/schemas/Writer' }
         earliest: { $ref: '#/components/schemas/Earliest' }
         repeatedTimes: { $ref: '#/components/schemas/RepeatedTimes' }
-    Writer: { type: string, description: 'The name of the token that made the change. Absent without a token, and before format 5.' }
+    Writer: { type: string, description: 'The name of the token that made the change. Absent without a token, or if it is not known.' }
     Earliest:
       type: object
       description: From these states on, every revert and every read of the keys works. Single earlier states may work too.
@@ -2307,7 +2307,7 @@ components:
         detail: { type: string, description: The same for people. }
     RepeatedTimes:
       type: array
-      description: The periods whose times name no state, because a leader's clock went back or 0.3.0 was ahead.
+      description: The periods whose times name no state, because a leader's clock went back or was ahead.
       items:
         type: object
         required: [from, to, detail]

@@ -13,6 +13,20 @@ struct SeedTests {
         }
     }
 
+    @Test("a run ends although none of its operator's mistakes fits the cluster")
+    func misfits() {
+        // A cluster that has grown by `--join` is not scaled.
+        let hasMisfits = (1...20 as ClosedRange<UInt64>).contains { seed in
+            var plan = SimulationPlan(seed: seed, nodes: 3)
+            (plan.hasOperator, plan.milliseconds, plan.faults) = (true, 20_000, .none)
+            plan.faults.insert(.clusterScaled)
+            let report = plan.run(isTraced: false)
+            #expect(report.violation == nil, "\(report.plan.command)")
+            return report.faults[Fault.clusterScaled.rawValue] == 100
+        }
+        #expect(hasMisfits)
+    }
+
     @Test("runs of one minute pass all checks, and contain every kind of fault")
     func seeds() async {
         // The further ones have the rarest faults. `rast simulate --seed N` counts those of a seed.

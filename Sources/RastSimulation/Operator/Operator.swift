@@ -77,15 +77,17 @@ final class Operator {
             calls: checker.callCount, answered: checker.answeredCount)
     }
 
-    private func makeMistakes() {
+    /// A mistake that does not fit the cluster takes no time. 100 such `misfits` in a row end the run.
+    private func makeMistakes(misfits: Int = 0) {
         let mistakes = Fault.mistakes.filter { plan.faults.contains($0) && $0 != .valueLimitRaised }
-        guard site.now - reactionTime < plan.milliseconds * millisecond, !mistakes.isEmpty else {
+        let began = site.now
+        guard began - reactionTime < plan.milliseconds * millisecond, !mistakes.isEmpty, misfits < 100 else {
             // Its large value would slow down everything after it.
             if plan.faults.contains(.valueLimitRaised), happens(40_000) { make(.valueLimitRaised) }
             return
         }
         make(mistakes[site.random.index(mistakes.count)])
-        then { [self] in makeMistakes() }
+        then { [self] in makeMistakes(misfits: site.now == began ? misfits + 1 : 0) }
     }
 
     // Scripts -----------------------------------------------------------------------------------------------

@@ -98,7 +98,7 @@ extension Operator {
         then { [self] in
             (oldTerm, lostAt) = (term, site.now)
             // Without a sign of its end, the followers campaign at their timeouts.
-            if happens(500_000) { site.isolated = leader } else { leader.kill() }
+            if happens(500_000) { site.isolated = leader } else { killNoticeably(leader) }
             for _ in 0..<6 {
                 site.after(site.random.draw(0...2 * time * millisecond)) { [self] in
                     writePatiently(at: anyMember(besides: leader))

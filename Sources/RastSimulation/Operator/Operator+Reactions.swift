@@ -49,15 +49,17 @@ extension Operator {
     }
 
     /// Writes through changing nodes, with a pause after each response. No write may wait for a timer.
-    private func write(_ count: UInt64, pausing pause: UInt64, _ onEnd: @escaping (Int) -> Void) {
-        let (machine, began) = (anyMember(), site.now)
+    private func write(
+        _ count: UInt64, besides spared: Machine, pausing pause: UInt64, _ onEnd: @escaping (Int) -> Void
+    ) {
+        let (machine, began) = (anyMember(besides: spared), site.now)
         write(1, at: machine) { [self] number in
             let time = site.now - began
             if time > 4 * site.latency + eventTimeMax {
                 site.fail("promptness: w\(number) takes \(time / 1_000) µs at n\(machine.number)")
             }
             guard count > 1 else { return onEnd(number) }
-            site.after(pause) { [self] in write(count - 1, pausing: pause, onEnd) }
+            site.after(pause) { [self] in write(count - 1, besides: spared, pausing: pause, onEnd) }
         }
     }
 
@@ -101,7 +103,8 @@ extension Operator {
             let polled = anyMember(besides: watched)
             _ = checker.open("/kv/idle?consistency=local", at: polled)
             let pause = site.random.draw(millisecond...5 * millisecond)
-            write(site.random.draw(17...28), pausing: pause) { [self] number in
+            // A node that forwards a write would get the others at once for that reason alone.
+            write(site.random.draw(17...28), besides: polled, pausing: pause) { [self] number in
                 site.after(eventTimeMax) { [site] in
                     if !watch.written.contains(text: "\"w\(number)\"") {
                         site.fail("promptness: a watch on n\(watched.number) still lacks w\(number)")
@@ -186,6 +189,17 @@ extension Operator {
         }
     }
 
+    /// Each follower needs only the end of its connections, and one refusal. It need not wait for its disk.
+    func killNoticeably(_ leader: Machine) {
+        let id = leader.process?.replica.raft.id
+        leader.kill()
+        site.after(6 * site.latency + 3 * millisecond) { [self] in
+            for member in members where member !== leader && member.process?.replica.raft.leader == id {
+                site.fail("failover: n\(member.number) still follows the killed leader")
+            }
+        }
+    }
+
     private func killLeader() {
         guard let leader = checker.leader, let term = leader.process?.service.state.term else { return }
         let follower = anyMember(besides: leader)
@@ -196,14 +210,7 @@ extension Operator {
             let killedAt = site.now
             site.counts.count(.processKilled)
             site.note(leader, "is killed")
-            let id = leader.process?.replica.raft.id
-            leader.kill()
-            // Each follower needs the end of its connections, and one refusal.
-            site.after(6 * site.latency + 3 * millisecond) { [self] in
-                for member in members where member !== leader && member.process?.replica.raft.leader == id {
-                    site.fail("failover: n\(member.number) still follows the killed leader")
-                }
-            }
+            killNoticeably(leader)
             // An earlier write could be lost with the connection to the leader.
             site.after(2 * site.latency) { [self] in
                 write(1, at: follower) { [self] _ in

@@ -134,8 +134,10 @@ final class Site {
     func dial(_ url: String, for attempt: LinkAttempt, from machine: Machine) {
         let (target, generation) = (resolve(url), machine.generation)
         let isSilent = isCut(machine, target)
-        after(isSilent ? machine.process?.exchanges.dialTime ?? 0 : 2 * latency) { [self] in
+        func report() {
             guard generation == machine.generation else { return }
+            // The kernel keeps the result for a process that is busy.
+            guard !machine.isFrozen else { return after(millisecond, report) }
             machine.iterate { process in
                 guard !isSilent, let target, target.isListening else {
                     return process.exchanges.failed(attempt, isRefused: !isSilent && target != nil)
@@ -153,6 +155,7 @@ final class Site {
                 accept(connection)
             }
         }
+        after(isSilent ? machine.process?.exchanges.dialTime ?? 0 : 2 * latency, report)
     }
 
     /// Ends connections between machines at both ends, as a proxy or a firewall does.

@@ -11,6 +11,7 @@ import signal
 import socket
 import ssl
 import subprocess
+import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, TypeVar
@@ -32,6 +33,7 @@ _LIBC = ctypes.CDLL(None)
 _PR_SET_PDEATHSIG = 1
 _started: list["Process"] = []
 _given_ports: set[int] = set()
+_ports_lock = threading.Lock()
 
 
 def die_with_parent() -> None:
@@ -45,13 +47,30 @@ def end_all() -> None:
         _started.pop().kill()
 
 
+def is_free(port: int) -> bool:
+    """If another thread forks meanwhile, its child holds the probe until its exec. A server can bind anyway:
+
+    >>> from unittest import mock
+    >>> held = []
+    >>> with mock.patch("socket.socket.__exit__", lambda probe, *_: held.append(probe)):
+    ...     port = free_port()
+    >>> with held[-1], socket.create_server(("127.0.0.1", port)):
+    ...     is_free(port)
+    False
+    """
+    with contextlib.suppress(OSError), socket.socket() as probe:
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        probe.bind(("127.0.0.1", port))
+        return True
+    return False
+
+
 def free_port() -> int:
     """A port below the kernel's range for outgoing connections, so that no client takes it. None is given twice."""
     first, last = map(int, os.environ.get("TEST_PORTS", "10000-31999").split("-"))
-    for port in random.sample(range(first, last + 1), last + 1 - first):
-        if port not in _given_ports:
-            with contextlib.suppress(OSError), socket.socket() as probe:
-                probe.bind(("127.0.0.1", port))
+    with _ports_lock:
+        for port in random.sample(range(first, last + 1), last + 1 - first):
+            if port not in _given_ports and is_free(port):
                 _given_ports.add(port)
                 return port
     raise SystemExit(f"no free port from {first} to {last}")
@@ -173,7 +192,8 @@ class Cluster:
     ) -> None:
         self.name, self.folder, self.secrets = name, folder, secrets
         # A node keeps its program until its next start, so a change of this starts an upgrade.
-        self.rast = os.path.abspath(rast)
+        # Each build removes and recreates the link `.build/release`.
+        self.rast = os.path.realpath(rast)
         self.flags = [*flags, *(secrets.flags if secrets else [])]
         self.ports = dict(zip(NODES, free_ports(len(NODES))))
         self.running: dict[int, Process] = {}

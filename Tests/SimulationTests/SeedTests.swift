@@ -13,6 +13,21 @@ struct SeedTests {
         }
     }
 
+    @Test("runs may end before an election, a snapshot or a comparison of states", arguments: [600, 3_000])
+    func shortRuns(milliseconds: UInt64) {
+        for seed in 1...250 as ClosedRange<UInt64> {
+            var plan = SimulationPlan.mixed(seed: seed)
+            plan.milliseconds = milliseconds
+            if plan.isOperated { continue }
+            #expect(plan.run(isTraced: false).violation == nil, "\(plan.command)")
+        }
+    }
+
+    @Test("a node gets the result of a dial that ends while it applies a long entry")
+    func dialDuringLongEntry() {
+        #expect(SimulationPlan.mixed(seed: 134).run(isTraced: false).violation == nil)
+    }
+
     @Test("a run ends although none of its operator's mistakes fits the cluster")
     func misfits() {
         // A cluster that has grown by `--join` is not scaled.

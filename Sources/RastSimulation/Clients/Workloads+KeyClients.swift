@@ -70,13 +70,12 @@ extension Workloads {
     /// Starts one or several calls at once, by idle clients, and schedules the next ones.
     func beginCalls() {
         let count = 1 + world.random.index(Int(world.profile.burstMax))
+        let goesOn = world.now < world.runEnd || hasChangedState
         for _ in 0..<count {
             let start = world.random.index(clients.count)
             for index in clients.indices {
                 let client = clients[(start + index) % clients.count]
-                guard client.call == nil, world.now < world.runEnd || client.callsSinceFaults < 2 else {
-                    continue
-                }
+                guard client.call == nil, goesOn || client.callsSinceFaults < 2 else { continue }
                 begin(client)
                 break
             }
@@ -84,6 +83,15 @@ extension Workloads {
         if plan.hasTokensFile, world.random.happens(100_000) { network.intrude() }
         world.queue.add(
             .startCalls, at: world.after(world.random.draw(1...2 * Self.callPause * UInt64(count))))
+    }
+
+    /// Whether a state that a fault has changed still differs. Only further entries reveal it (rule 25).
+    private var hasChangedState: Bool {
+        guard oracle.stateWasChanged else { return false }
+        let processes = nodes.compactMap(\.process)
+        return zip(processes, processes.dropFirst()).contains {
+            $0.replica.applied == $1.replica.applied && $0.replica.store.hash != $1.replica.store.hash
+        }
     }
 
     private func begin(_ client: KeyClient) {

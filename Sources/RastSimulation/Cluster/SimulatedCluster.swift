@@ -184,7 +184,9 @@ final class SimulatedCluster: NodeProcesses {
     ///
     /// In half of the runs, they first receive a snapshot whose configuration has only the first node.
     func grow() {
-        let isReady = plan.seed % 16 == 2 ? nodes[0].durable.log.count > 1 : nodes[0].durable.snapshot != nil
+        // The writes of a short run may not suffice for a snapshot.
+        let awaitsSnapshot = plan.seed % 16 != 2 && world.now < world.runEnd
+        let isReady = awaitsSnapshot ? nodes[0].durable.snapshot != nil : nodes[0].durable.log.count > 1
         guard nodes[0].isUp, isReady else {
             return world.queue.add(.grow, at: world.after(100 * millisecond))
         }

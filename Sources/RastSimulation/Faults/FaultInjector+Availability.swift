@@ -31,7 +31,9 @@ extension FaultInjector {
         guard let lastingFault = availability.lastingFault else { return }
         guard world.now < lastingFaultEnd else { return try endLastingFault() }
         guard let leader = workingLeader else {
-            guard step > 0 || world.now < availability.refusedStartAt + 2 * lastingFaultStart else {
+            // The first election takes its time in a short run too.
+            let startMax = max(2 * lastingFaultStart, Availability.failoverMax)
+            guard step > 0 || world.now < availability.refusedStartAt + startMax else {
                 throw Violation("availability: no leader \(world.now / 1_000_000_000) s after the start")
             }
             return world.queue.add(.stepLastingFault(step), at: world.after(50 * millisecond))

@@ -18,6 +18,7 @@ struct SeedTests {
         for seed in 1...250 as ClosedRange<UInt64> {
             var plan = SimulationPlan.mixed(seed: seed)
             plan.milliseconds = milliseconds
+            // An operator completes each mistake, so such a run is never short.
             if plan.isOperated { continue }
             #expect(plan.run(isTraced: false).violation == nil, "\(plan.command)")
         }

@@ -70,7 +70,7 @@ extension Workloads {
     /// Starts one or several calls at once, by idle clients, and schedules the next ones.
     func beginCalls() {
         let count = 1 + world.random.index(Int(world.profile.burstMax))
-        let goesOn = world.now < world.runEnd || hasChangedState
+        let goesOn = world.now < world.runEnd || statesStillDiffer
         for _ in 0..<count {
             let start = world.random.index(clients.count)
             for index in clients.indices {
@@ -86,7 +86,7 @@ extension Workloads {
     }
 
     /// Whether a state that a fault has changed still differs. Only further entries reveal it (rule 25).
-    private var hasChangedState: Bool {
+    private var statesStillDiffer: Bool {
         guard oracle.stateWasChanged else { return false }
         let processes = nodes.compactMap(\.process)
         return zip(processes, processes.dropFirst()).contains {

@@ -32,6 +32,8 @@ import Testing
         let place = try cluster.leader()
         let leader = cluster.nodes[place]
         let others = (0..<3).filter { $0 != place }
+        // A node reports on the members once it knows a committed configuration.
+        try #require(TestClient(leader.port).ask("PUT", "/kv/a", [1]).status == 201)
         for other in others { kill(cluster.nodes[other].process, SIGSTOP) }
         let voters = others.map { "node \($0 + 1)" }.joined(separator: ", ")
         let words = "quorum is lost. These voters do not answer it, or cannot vote: \(voters). "

@@ -30,7 +30,7 @@ package enum Ports {
     }
 
     private static func isFree(_ port: UInt16) -> Bool {
-        let socket = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
+        let socket = Sockets.make()
         defer { close(socket) }
         // A process that is just being started has a copy of this socket, which must not block the node.
         var isOn: Int32 = 1
@@ -41,6 +41,11 @@ package enum Ports {
 
 /// Socket functions of the tests.
 package enum Sockets {
+    /// A TCP socket that no node inherits.
+    static func make() -> Int32 {
+        socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
+    }
+
     package static func address(_ host: String, _ port: UInt16) -> sockaddr_in {
         var address = sockaddr_in()
         address.sin_family = sa_family_t(AF_INET)
@@ -68,7 +73,7 @@ package enum Sockets {
     }
 
     package static func listen(_ port: UInt16) throws -> Int32 {
-        let socket = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+        let socket = make()
         var isOn: Int32 = 1
         setsockopt(socket, SOL_SOCKET, SO_REUSEADDR, &isOn, socklen_t(MemoryLayout<Int32>.size))
         guard bind(socket, "127.0.0.1", port), Glibc.listen(socket, 256) == 0 else {
@@ -80,7 +85,7 @@ package enum Sockets {
     }
 
     package static func connect(_ host: String, _ port: UInt16) -> Int32? {
-        let socket = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+        let socket = make()
         var isOn: Int32 = 1
         setsockopt(socket, Int32(IPPROTO_TCP), TCP_NODELAY, &isOn, socklen_t(MemoryLayout<Int32>.size))
         guard connect(socket, host, port) else {
@@ -105,7 +110,7 @@ package enum Sockets {
 /// Raw TCP connections.
 package enum RawConnection {
     private static func connect(_ port: UInt16) throws -> Int32 {
-        let socket = Glibc.socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
+        let socket = Sockets.make()
         var time = timeval(tv_sec: 5, tv_usec: 0)
         setsockopt(socket, SOL_SOCKET, SO_RCVTIMEO, &time, socklen_t(MemoryLayout<timeval>.size))
         setsockopt(socket, SOL_SOCKET, SO_SNDTIMEO, &time, socklen_t(MemoryLayout<timeval>.size))

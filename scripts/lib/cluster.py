@@ -20,6 +20,8 @@ Value = TypeVar("Value")
 Word = str | pathlib.Path
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
+# Resolved, because a build that runs meanwhile removes and recreates the link `.build/release`.
+RAST = (ROOT / ".build/release/rast").resolve()
 NODES = (1, 2, 3)
 # Flags for nodes that store little, and must start on a nearly full disk.
 SMALL_FILES = ("--segment-size", "1048576", "--disk-reserve", "0")
@@ -48,7 +50,9 @@ def end_all() -> None:
 
 
 def is_free(port: int) -> bool:
-    """If another thread forks meanwhile, its child holds the probe until its exec. A server can bind anyway:
+    """Whether a server can listen at the port.
+
+    If another thread forks meanwhile, its child holds the probe until its exec. That must not block the server:
 
     >>> from unittest import mock
     >>> held = []
@@ -192,8 +196,7 @@ class Cluster:
     ) -> None:
         self.name, self.folder, self.secrets = name, folder, secrets
         # A node keeps its program until its next start, so a change of this starts an upgrade.
-        # Each build removes and recreates the link `.build/release`.
-        self.rast = os.path.realpath(rast)
+        self.rast = os.path.abspath(rast)
         self.flags = [*flags, *(secrets.flags if secrets else [])]
         self.ports = dict(zip(NODES, free_ports(len(NODES))))
         self.running: dict[int, Process] = {}

@@ -16,7 +16,7 @@ import sys
 import tempfile
 from typing import Any
 
-from lib.cluster import NODES, ROOT, SMALL_FILES, Cluster, Secrets, end_all
+from lib.cluster import NODES, RAST, ROOT, SMALL_FILES, Cluster, Secrets, end_all
 
 VALUES = {"app/json": b'{"a": 1}', "app/text": b"hello", "app/é ?#%": b"\xff\x00\xff"}
 TRANSACTION = {
@@ -108,7 +108,7 @@ def check(client: PythonClient | JavaGeneratorClient, cluster: Cluster) -> None:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--rast", default=ROOT / ".build/release/rast")
+    parser.add_argument("--rast", default=RAST)
     parser.add_argument("--java", action="store_true")
     options = parser.parse_args()
     aliases = re.findall(r"[:-] \*[a-z]\w+", (ROOT / "openapi.yaml").read_text())

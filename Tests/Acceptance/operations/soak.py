@@ -18,7 +18,7 @@ import threading
 import time
 from collections.abc import Callable, Sequence
 
-from lib.cluster import NODES, ROOT, Cluster, Word, can_run, missing
+from lib.cluster import NODES, RAST, Cluster, Word, can_run, missing
 from soak_clients import Clients
 
 MIB = 1 << 20
@@ -196,7 +196,7 @@ def soak(cluster: LimitedCluster, seconds: float) -> list[str]:
 
 def main() -> None:
     parser = argparse.ArgumentParser("scripts/soak", description=__doc__.split("\n")[0])
-    parser.add_argument("--rast", default=os.path.join(ROOT, ".build/release/rast"), help="the release binary")
+    parser.add_argument("--rast", default=str(RAST), help="the release binary")
     parser.add_argument("--seconds", type=float, default=600)
     parser.add_argument("--memory", type=int, default=512, help="the limit of each node in MiB")
     parser.add_argument("--inside", action="store_true", help=argparse.SUPPRESS)

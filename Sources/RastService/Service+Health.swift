@@ -12,6 +12,8 @@ struct HealthRecord {
     /// Since when it has had an obstacle, until it has applied an entry of its leader's term.
     fileprivate var obstructedSince: Instant?
     fileprivate var wasLagging = false
+    /// Whether it has applied such an entry since its start. It does not know how long it was down.
+    fileprivate var hasCaughtUp = false
 
     /// Shorter trouble is a part of each start and election.
     fileprivate static let graceTime = Interval.milliseconds(2_000)
@@ -24,7 +26,7 @@ extension Service {
         if obstacle != nil {
             health.obstructedSince = health.obstructedSince ?? now
         } else if replica.appliedTerm == replica.raft.term {
-            health.obstructedSince = nil
+            (health.obstructedSince, health.hasCaughtUp) = (nil, true)
         }
         if now >= health.nextReview {
             health.nextReview = now + .milliseconds(250)
@@ -69,7 +71,7 @@ extension Service {
         var behind = lag > 1_000 ? "\(lag) committed entries are not applied yet" : problem(.behind)
         // Until then, this node may lack writes that the former leader has acknowledged long ago.
         if obstacle == nil, replica.appliedTerm < view.term,
-            now - (health.obstructedSince ?? now) > HealthRecord.graceTime
+            !health.hasCaughtUp || now - (health.obstructedSince ?? now) > HealthRecord.graceTime
         {
             behind = behind ?? "no entry of the new leader is applied yet"
         }

@@ -34,6 +34,32 @@ struct ProbeTests {
         #expect(try client.ask("GET /readyz/data_corruption?verbose").text == "[+]data_corruption ok\nok\n")
     }
 
+    @Test("a node that has just started is ready only once it has applied an entry of its leader's term")
+    func firstLeader() throws {
+        let cluster = try ThreeNodes(waits: false)
+        cluster.isCut = { [unowned cluster] in cluster.leader != nil }
+        // Sooner than the 2 s after which any node needs such an entry.
+        for _ in 0..<190 where cluster.leader == nil { cluster.run(milliseconds: 10) }
+        let client = LocalClient(try #require(cluster.leader))
+        #expect(try client.ask("GET /readyz").text.contains("no entry of the new leader is applied yet"))
+        cluster.isCut = { false }
+        cluster.run(milliseconds: 20)
+        #expect(try client.ask("GET /readyz").status == 200)
+    }
+
+    @Test("a node that has been ready is so again as soon as a quick election has ended")
+    func quickElection() throws {
+        let cluster = try ThreeNodes()
+        cluster.run(milliseconds: 500)
+        let (old, new) = (try #require(cluster.leader), try #require(cluster.follower))
+        cluster.isCut = { [unowned new] in new.service.state.isLeader }
+        LocalClient(old).send("POST /cluster/leader", #"{"id":\#(new.service.replica.raft.id)}"#)
+        cluster.run(milliseconds: 50)
+        try #require(
+            new.service.state.isLeader && new.service.replica.appliedTerm < new.service.replica.raft.term)
+        #expect(try LocalClient(new).ask("GET /readyz").status == 200)
+    }
+
     @Test("without a leader, a node answers serializable transactions, alarms, hashes and snapshots")
     func localCalls() throws {
         let http = LocalHTTP2(try lastNode())

@@ -21,14 +21,14 @@ final class ThreeNodes {
     var leader: LocalNode? { nodes.first { $0.service.state.isLeader } }
     var follower: LocalNode? { nodes.first { !$0.service.state.isLeader } }
 
-    /// Waits until the newest format is active.
-    init(storeBytesMax: Int = .max) throws {
+    /// `waits`: until the newest format is active.
+    init(storeBytesMax: Int = .max, waits: Bool = true) throws {
         nodes = try (1...3).map {
             var settings = FrontendSettings(node: NodeID(UInt64($0)))
             settings.storeBytesMax = storeBytesMax
             return try LocalNode(settings, of: 3)
         }
-        for _ in 0..<200 where nodes.contains(where: { $0.service.state.format != .newest }) {
+        for _ in 0..<200 where waits && nodes.contains(where: { $0.service.state.format != .newest }) {
             run(milliseconds: 100)
         }
     }

@@ -269,7 +269,9 @@ final class Checkers {
             throw Violation("readmission: node \(node.id) must be silent, and sends \(message.body)")
         }
         if node.health == .lostData {
-            guard !node.isRegainingVote else {
+            // A node that syncs its vote refuses pre-votes at once, as it did without a vote.
+            let isRefusal = if case .preVoted(granted: false) = message.body { true } else { false }
+            guard !node.isRegainingVote || isRefusal else {
                 throw Violation(
                     "readmission: node \(node.id) has its vote back before its disk records it, and sends "
                         + "\(message.body)")

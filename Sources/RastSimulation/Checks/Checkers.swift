@@ -151,7 +151,7 @@ final class Checkers {
                 node.committedAtLoss = oracle.table.committed.count
             } else if recovered.corruption == nil {
                 guard isExact || isWithoutSnapshot(read, node) else {
-                    throw Violation(" recovery: corruption is not detected: \(difference(node, read))")
+                    throw Violation("recovery: corruption is not detected: \(difference(node, read))")
                 }
                 if !isExact {
                     node.durable.fallBack(to: read.snapshot?.id)
@@ -174,7 +174,7 @@ final class Checkers {
                 guard
                     isVoteKept(read, node.durable) || node.unconfirmed.map({ isVoteKept(read, $0) }) ?? false
                 else {
-                    throw Violation(" recovery: corruption changed the vote: \(difference(node, read))")
+                    throw Violation("recovery: corruption changed the vote: \(difference(node, read))")
                 }
             }
         case .lostData:

@@ -1,46 +1,55 @@
-// Recognises names and values that look like secrets, as the dashboard's secrets.js does.
+// Recognises names and values that may be secrets, as the dashboard's secrets.js does.
 
+/// One rule for names and values. It parses no format, because a label can stand anywhere: Kubernetes writes
+/// `name: DB_PASSWORD` and the value on different lines.
 enum SecretText {
-    private static let parts = ["password", "passwd", "passphrase", "secret", "token", "credential"]
-    private static let words: Set<Substring> = ["pass", "pw", "pwd", "dsn", "salt"]
-    private static let keyKinds = [
-        "api", "app", "access", "auth", "private", "signing", "encryption", "master", "license", "ssh",
+    private static let parts = [
+        "password", "passwd", "passphrase", "secret", "token", "credential", "authorization", "bearer",
+        "webhook",
     ]
+    /// As in `db_pass`, `requirepass` and `bindpw`.
+    private static let wordEnds = ["pass", "pw", "pwd", "auth", "dsn", "salt", "psk", "jwt"]
+    private static let keyKinds = [
+        "api", "app", "access", "account", "auth", "client", "private", "shared", "signing", "encryption",
+        "master", "license", "ssh", "tls",
+    ]
+    /// Matched against the result of ``words(of:)``.
+    private static let labels = byFirstByte(
+        parts + wordEnds.map { "\($0) " } + keyKinds.flatMap { ["\($0)key", "\($0) key"] })
+    /// Matched exactly. A mere `key` is a secret only in a variable, such as `STRIPE_KEY`, or in a file name.
+    private static let exactLabels = byFirstByte(["_KEY", ".key", "key.pem"])
 
-    /// `dbPass` counts like `db_pass`. A mere `key` is a secret only in a variable, such as `STRIPE_KEY`.
-    static func isName(_ name: ArraySlice<UInt8>) -> Bool {
-        var spaced: [UInt8] = []
-        for (before, byte) in zip([0] + name, name) {
-            if before &- 0x61 < 26, byte &- 0x41 < 26 { spaced.append(0x20) }
-            spaced.append((byte | 0x20) &- 0x61 < 26 ? byte | 0x20 : 0x20)
-        }
-        let (text, original) = (
-            String(decoding: spaced, as: UTF8.self), String(decoding: name, as: UTF8.self)
-        )
-        return parts.contains { text.contains($0) }
-            || text.split(separator: " ").contains(where: words.contains)
-            || keyKinds.contains { text.contains("\($0)key") || text.contains("\($0) key") }
-            || ["_KEY", ".key", "key.pem"].contains(where: original.hasSuffix)
+    static func isIn(_ text: [UInt8]) -> Bool {
+        contains(labels, in: words(of: text)) || contains(exactLabels, in: text) || hasUserInfo(text)
     }
 
-    static func isIn(_ value: [UInt8]) -> Bool {
-        var nameStart = 0
-        for (index, byte) in value.enumerated() {
-            if byte == UInt8(ascii: ":") || byte == UInt8(ascii: "=") {
-                if isName(value[nameStart..<index].suffix(80).split { " \"'".utf8.contains($0) }.last ?? []) {
-                    return true
-                }
-                if value[index...].starts(with: "://".utf8) {
-                    let authority = value[(index + 3)...].prefix(700).prefix { $0 > 0x20 && $0 != 0x2F }
-                    if authority.drop(while: { $0 != 0x3A }).contains(0x40) { return true }
-                }
-                nameStart = index + 1
-            }
-            if byte == 0x0A { nameStart = index + 1 }
-            if byte == UInt8(ascii: "P"), value[index...].starts(with: "PRIVATE KEY-----".utf8) {
-                return true
-            }
+    /// Lower-case letters, with a space for each other byte and at the end. `dbPass` becomes `db pass `.
+    private static func words(of text: [UInt8]) -> [UInt8] {
+        var words: [UInt8] = []
+        for (before, byte) in zip([0] + text, text) {
+            if before &- 0x61 < 26, byte &- 0x41 < 26 { words.append(0x20) }
+            words.append((byte | 0x20) &- 0x61 < 26 ? byte | 0x20 : 0x20)
+        }
+        return words + [0x20]
+    }
+
+    /// Whether an `@` follows a colon with no space or double quote between them, as in `user:word@host`.
+    private static func hasUserInfo(_ text: [UInt8]) -> Bool {
+        var isAfterColon = false
+        for byte in text {
+            if byte == UInt8(ascii: "@"), isAfterColon { return true }
+            if byte == UInt8(ascii: ":") { isAfterColon = true }
+            if byte <= 0x20 || byte == UInt8(ascii: "\"") { isAfterColon = false }
         }
         return false
+    }
+
+    private static func byFirstByte(_ labels: [String]) -> [[[UInt8]]] {
+        (UInt8.min...UInt8.max).map { byte in labels.filter { $0.utf8.first == byte }.map { Array($0.utf8) } }
+    }
+
+    private static func contains(_ labels: [[[UInt8]]], in text: [UInt8]) -> Bool {
+        text.indices.contains { index in labels[Int(text[index])].contains { text[index...].starts(with: $0) }
+        }
     }
 }

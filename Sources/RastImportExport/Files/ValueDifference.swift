@@ -13,10 +13,9 @@ package struct ValueDifference {
         (self.key, self.old, self.new) = (key, old, new)
     }
 
-    /// By the rules of the dashboard's masks: the key or a line has the name of a secret, or the value has a
-    /// private key or a URL with a password.
+    /// By the rule of the dashboard's masks.
     package var looksSecret: Bool {
-        SecretText.isName(key[...]) || [old, new].contains { $0.map(SecretText.isIn) == true }
+        [key, old, new].contains { $0.map(SecretText.isIn) == true }
     }
 
     /// The same change, with texts that reveal no value.

@@ -13,6 +13,8 @@ info:
       revision of its last change, so `If-Match` and `If-None-Match` make any write conditional. The store evaluates
       these conditions when it applies the write.
     - **Errors** are problem objects (RFC 9457). Programs should use `code`.
+    - **Compatibility**: a later release may add fields to any response, and values to any `x-extensible-enum`. Clients
+      must accept both. Unknown fields of a request are errors.
     - **Query parameters**: unknown and repeated ones get `400` `unknown_parameter`. Flags are `true`, `yes`, `on`, `1`
       or empty, or else `false`, `no`, `off` or `0`, in any case. Durations have the form `30s`, `500ms` or `2m`, or are
       a number of seconds.
@@ -1097,7 +1099,7 @@ paths:
               schema:
                 type: object
                 required: [revision, count, leases]
-                additionalProperties: false
+                additionalProperties: true
                 properties:
                   revision: { $ref: '#/components/schemas/Revision' }
                   count: { $ref: '#/components/schemas/Count' }
@@ -1238,7 +1240,7 @@ paths:
               schema:
                 type: object
                 required: [id, deleted, revision]
-                additionalProperties: false
+                additionalProperties: true
                 properties:
                   id: { type: string }
                   deleted: { type: integer, minimum: 0, maximum: 10000 }
@@ -1483,6 +1485,7 @@ paths:
               schema:
                 type: object
                 required: [tokens]
+                additionalProperties: true
                 properties: { tokens: { type: array, items: { $ref: '#/components/schemas/Token' } } }
               example: { tokens: [] }
         default: { $ref: '#/components/responses/Problem' }
@@ -1523,7 +1526,7 @@ paths:
           description: No later write with this token is applied.
           content:
             application/json:
-              schema: { type: object, required: [name], properties: { name: { type: string } } }
+              schema: { type: object, required: [name], additionalProperties: true, properties: { name: { type: string } } }
               example: { name: root }
         default: { $ref: '#/components/responses/Problem' }
   /cluster/snapshot:
@@ -1544,6 +1547,7 @@ paths:
               schema:
                 type: object
                 required: [index, bytes]
+                additionalProperties: true
                 properties:
                   index: { $ref: '#/components/schemas/Count' }
                   bytes: { $ref: '#/components/schemas/Count' }
@@ -1653,7 +1657,7 @@ paths:
           description: The state is stored.
           content:
             application/json:
-              schema: { type: object, required: [revision], properties: { revision: { type: integer, format: int64 } } }
+              schema: { type: object, required: [revision], additionalProperties: true, properties: { revision: { type: integer, format: int64 } } }
               example: { revision: 2 }
         '423':
           description: Another run holds the lock. The body is that of its `LOCK`.
@@ -1677,7 +1681,7 @@ paths:
           description: The state is stored.
           content:
             application/json:
-              schema: { type: object, required: [revision], properties: { revision: { type: integer, format: int64 } } }
+              schema: { type: object, required: [revision], additionalProperties: true, properties: { revision: { type: integer, format: int64 } } }
               example: { revision: 3 }
         '423':
           description: Another run holds the lock. The body is that of its `LOCK`.
@@ -1699,7 +1703,7 @@ paths:
           description: The state is absent.
           content:
             application/json:
-              schema: { type: object, required: [revision], properties: { revision: { type: integer, format: int64 } } }
+              schema: { type: object, required: [revision], additionalProperties: true, properties: { revision: { type: integer, format: int64 } } }
               example: { revision: 5 }
         '423':
           description: Another run holds the lock. The body is that of its `LOCK`.
@@ -2100,6 +2104,8 @@ components:
           schema: { $ref: '#/components/schemas/Problem' }
           example: { type: 'about:blank', title: Insufficient Storage, status: 507, detail: The disk is full; nothing was applied., code: disk_full }
 
+  # Objects in responses say `additionalProperties: true`, because some generators write a strict decoder without it.
+  # Their codes are strings with `x-extensible-enum`, because generated clients refuse unknown values of an `enum`.
   schemas:
     Tags:
       description: An asterisk, or a list of entity tags (RFC 9110 §13.1.1).
@@ -2122,7 +2128,7 @@ components:
       description: A key as JSON. Lists with `keys` omit `value` and `encoding`.
       required: [key, contentType, revision, createdRevision, version]
       dependentRequired: { value: [encoding], encoding: [value] }
-      additionalProperties: false
+      additionalProperties: true
       properties:
         key: { type: string, minLength: 1, maxLength: 4096 }
         keyBase64: { type: string, description: 'The exact key, if a client of etcd has written one that is not UTF-8.' }
@@ -2138,7 +2144,7 @@ components:
       type: object
       description: A lease. Lists omit `keys`.
       required: [id, ttl, remaining]
-      additionalProperties: false
+      additionalProperties: true
       properties:
         id: { type: string, pattern: '^[1-9][0-9]{0,18}$' }
         ttl: { type: number, minimum: 1, description: The time in seconds after which the lease expires without a keepalive. }
@@ -2150,7 +2156,7 @@ components:
       type: object
       description: '`bytes` is the length of keys and values. `memoryBytes` is their memory, which counts toward `--max-store-bytes`.'
       required: [revision, keys, bytes, memoryBytes, folderCount, folders, direct, largestKeys]
-      additionalProperties: false
+      additionalProperties: true
       properties:
         revision: { $ref: '#/components/schemas/Revision' }
         keys: { $ref: '#/components/schemas/Count' }
@@ -2165,7 +2171,7 @@ components:
           items:
             type: object
             required: [prefix, keys, bytes, memoryBytes]
-            additionalProperties: false
+            additionalProperties: true
             properties:
               prefix: { type: string }
               keys: { $ref: '#/components/schemas/Count' }
@@ -2175,7 +2181,7 @@ components:
           type: object
           description: The keys that are in no folder below the prefix.
           required: [keys, bytes, memoryBytes]
-          additionalProperties: false
+          additionalProperties: true
           properties:
             keys: { $ref: '#/components/schemas/Count' }
             bytes: { $ref: '#/components/schemas/Count' }
@@ -2187,7 +2193,7 @@ components:
           items:
             type: object
             required: [key, bytes, memoryBytes]
-            additionalProperties: false
+            additionalProperties: true
             properties:
               key: { type: string }
               bytes: { $ref: '#/components/schemas/Count' }
@@ -2196,7 +2202,7 @@ components:
           type: object
           description: All leases, which take memory too. Only for an admin, and without a prefix.
           required: [count, memoryBytes]
-          additionalProperties: false
+          additionalProperties: true
           properties:
             count: { $ref: '#/components/schemas/Count' }
             memoryBytes: { $ref: '#/components/schemas/Count' }
@@ -2204,7 +2210,7 @@ components:
       type: object
       description: '`watches` includes long polls and waiting locks. `requestsPerSecond` covers the last 5 to 10 s.'
       required: [node, revision, connections, watches, requestsPerSecond, maxConnections, clientCount, clients, leaseCount, leases]
-      additionalProperties: false
+      additionalProperties: true
       properties:
         node: { type: integer, format: int64, minimum: 1 }
         revision: { $ref: '#/components/schemas/Revision' }
@@ -2220,7 +2226,7 @@ components:
           items:
             type: object
             required: [connections, watches, requestsPerSecond]
-            additionalProperties: false
+            additionalProperties: true
             properties:
               token: { type: string, description: 'The token''s name. Absent for requests without one, and for connections without a request.' }
               address: { type: string, description: 'The host. Absent in the one row for all clients that did not fit into the node''s table.' }
@@ -2235,7 +2241,7 @@ components:
           items:
             type: object
             required: [count, keys]
-            additionalProperties: false
+            additionalProperties: true
             properties:
               by: { type: string, description: Absent for leases without a known creator. }
               count: { $ref: '#/components/schemas/Count' }
@@ -2250,8 +2256,9 @@ components:
       description: >-
         One line of a watch. Puts have the members of an entry. Other events have only the first four members.
       required: [event, id, revision]
+      additionalProperties: true
       properties:
-        event: { type: string, enum: [put, delete, expire, progress, lagging] }
+        event: { type: string, x-extensible-enum: [put, delete, expire, progress, lagging] }
         id: { $ref: '#/components/schemas/EventID' }
         revision: { $ref: '#/components/schemas/Count', description: 'The revision of the change, or the last complete one.' }
         key: { type: string, minLength: 1, maxLength: 4096 }
@@ -2272,6 +2279,7 @@ components:
     Versions:
       type: object
       required: [key, versions]
+      additionalProperties: true
       properties:
         key: { type: string }
         versions:
@@ -2280,13 +2288,23 @@ components:
           maxItems: 10
           items:
             type: object
-            description: A `put` also has the members of an `Entry`. Its time may be unknown, such as after a restore.
+            description: Only a `put` has the members of an `Entry`. Its time may be unknown, such as after a restore.
             required: [event, revision]
+            additionalProperties: true
             properties:
-              event: { type: string, enum: [put, delete, expire] }
+              event: { type: string, x-extensible-enum: [put, delete, expire] }
               revision: { $ref: '#/components/schemas/Revision' }
               time: { $ref: '#/components/schemas/Time' }
               by: { $ref: '#/components/schemas/Writer' }
+              key: { type: string }
+              keyBase64: { type: string }
+              value: { type: string }
+              encoding: { type: string, enum: [utf-8, base64] }
+              contentType: { type: string }
+              createdRevision: { $ref: '#/components/schemas/Revision' }
+              version: { type: integer, format: int64, minimum: 1 }
+              lease: { type: string }
+              ttl: { type: number, minimum: 0 }
         earliest: { $ref: '#/components/schemas/Earliest' }
         repeatedTimes: { $ref: '#/components/schemas/RepeatedTimes' }
     Writer: { type: string, description: 'The name of the token that made the change. Absent without a token, or if it is not known.' }
@@ -2294,16 +2312,18 @@ components:
       type: object
       description: From these states on, every revert and every read of the keys works. Single earlier states may work too.
       required: [revert, read]
+      additionalProperties: true
       properties:
         revert: { $ref: '#/components/schemas/EarliestState' }
         read: { $ref: '#/components/schemas/EarliestState' }
     EarliestState:
       type: object
       required: [revision, cause, detail]
+      additionalProperties: true
       properties:
         revision: { $ref: '#/components/schemas/Revision' }
         time: { $ref: '#/components/schemas/Time' }
-        cause: { type: string, enum: [start, changes, dropped, import, expiring], description: Why the state before it is not known. }
+        cause: { type: string, x-extensible-enum: [start, changes, dropped, import, expiring], description: Why the state before it is not known. }
         detail: { type: string, description: The same for people. }
     RepeatedTimes:
       type: array
@@ -2311,6 +2331,7 @@ components:
       items:
         type: object
         required: [from, to, detail]
+        additionalProperties: true
         properties:
           from: { $ref: '#/components/schemas/Time' }
           to: { $ref: '#/components/schemas/Time' }
@@ -2318,7 +2339,7 @@ components:
     Changes:
       type: object
       required: [changes]
-      additionalProperties: false
+      additionalProperties: true
       properties:
         changes:
           type: array
@@ -2326,7 +2347,7 @@ components:
           items:
             type: object
             required: [revision, put, deleted, keys]
-            additionalProperties: false
+            additionalProperties: true
             properties:
               revision: { $ref: '#/components/schemas/Revision' }
               time: { $ref: '#/components/schemas/Time' }
@@ -2384,7 +2405,7 @@ components:
     Imported:
       type: object
       required: [deleted, revision]
-      additionalProperties: false
+      additionalProperties: true
       properties:
         deleted: { $ref: '#/components/schemas/Count' }
         revision: { $ref: '#/components/schemas/Revision' }
@@ -2406,7 +2427,7 @@ components:
     WriteOrigin:
       type: object
       required: [revision]
-      additionalProperties: false
+      additionalProperties: true
       properties:
         key: { type: string, description: Only in a conflict. }
         revision: { type: integer, format: int64, minimum: 1 }
@@ -2415,7 +2436,7 @@ components:
     Reverted:
       type: object
       required: [revision, restored, deleted, skipped]
-      additionalProperties: false
+      additionalProperties: true
       properties:
         revision: { $ref: '#/components/schemas/Revision', description: 'The new revision, or the store''s if nothing has changed.' }
         restored: { $ref: '#/components/schemas/Count' }
@@ -2428,7 +2449,7 @@ components:
     Written:
       type: object
       required: [key, revision, createdRevision, version]
-      additionalProperties: false
+      additionalProperties: true
       properties:
         key: { type: string }
         revision: { $ref: '#/components/schemas/Revision' }
@@ -2439,7 +2460,7 @@ components:
     DeletedKeys:
       type: object
       required: [deleted, revision]
-      additionalProperties: false
+      additionalProperties: true
       properties:
         deleted: { type: integer, format: int64, minimum: 0, description: 'The number of keys, at most 10,000, or of purged values.' }
         revision: { $ref: '#/components/schemas/Revision' }
@@ -2576,7 +2597,7 @@ components:
     Transacted:
       type: object
       required: [succeeded, revision, results]
-      additionalProperties: false
+      additionalProperties: true
       properties:
         succeeded: { type: boolean }
         revision: { $ref: '#/components/schemas/Revision' }
@@ -2586,25 +2607,25 @@ components:
             type: object
             minProperties: 1
             maxProperties: 1
-            additionalProperties: false
+            additionalProperties: true
             properties:
               put: { $ref: '#/components/schemas/Written' }
               add: { $ref: '#/components/schemas/Written' }
-              count: { type: object, required: [count], properties: { count: { $ref: '#/components/schemas/Count' } } }
+              count: { type: object, required: [count], additionalProperties: true, properties: { count: { $ref: '#/components/schemas/Count' } } }
               get: { oneOf: [{ $ref: '#/components/schemas/Entry' }, { type: 'null' }] }
               list:
                 type: object
                 required: [count, entries, more]
-                additionalProperties: false
+                additionalProperties: true
                 properties:
                   count: { type: integer, format: int64, minimum: 0 }
                   entries: { type: array, items: { $ref: '#/components/schemas/Entry' } }
                   more: { type: boolean }
-              delete: { type: object, required: [deleted], additionalProperties: false, properties: { deleted: { type: integer, format: int64, minimum: 0 }, previous: { type: array, items: { $ref: '#/components/schemas/Entry' } } } }
+              delete: { type: object, required: [deleted], additionalProperties: true, properties: { deleted: { type: integer, format: int64, minimum: 0 }, previous: { type: array, items: { $ref: '#/components/schemas/Entry' } } } }
     Deleted:
       type: object
       required: [key, deleted, revision]
-      additionalProperties: false
+      additionalProperties: true
       properties:
         key: { type: string }
         deleted: { type: integer, format: int64, minimum: 0, description: '0 or 1, or the number of purged values.' }
@@ -2616,12 +2637,12 @@ components:
         Only the leader reports `healthy`, `matchIndex`, `lag` and `rttMs`. After an election, it does not know the last
         two indexes of a member that has not answered yet.
       required: [id, url, peerUrl, role, self]
-      additionalProperties: false
+      additionalProperties: true
       properties:
         id: { type: integer, format: int64, minimum: 1 }
         url: { type: string }
         peerUrl: { type: string }
-        role: { type: string, enum: [voter, learner] }
+        role: { type: string, x-extensible-enum: [voter, learner] }
         self: { type: boolean }
         healthy: { type: boolean }
         full: { type: boolean, description: 'Whether the member''s disk is full. The leader reports it for all members, and other nodes only for themselves.' }
@@ -2637,13 +2658,13 @@ components:
     Members:
       type: object
       required: [members]
-      additionalProperties: false
+      additionalProperties: true
       properties: { members: { type: array, items: { $ref: '#/components/schemas/Member' } } }
     Page:
       type: object
       description: With the parameter `count`, it has neither entries nor prefixes.
       required: [revision, count]
-      additionalProperties: false
+      additionalProperties: true
       properties:
         revision: { $ref: '#/components/schemas/Revision' }
         count: { $ref: '#/components/schemas/Count', description: The number of entries and prefixes on this page. }
@@ -2654,12 +2675,14 @@ components:
     Place:
       type: object
       required: [id, url]
+      additionalProperties: true
       properties:
         id: { type: integer, format: int64, minimum: 1 }
         url: { type: string, description: The address for clients. }
     Grant:
       type: object
       required: [prefix]
+      additionalProperties: true
       properties:
         prefix: { type: string, description: Empty for all keys. }
         exact: { type: boolean, description: Only the key that equals `prefix`. }
@@ -2680,6 +2703,7 @@ components:
     Token:
       type: object
       required: [grants, admin]
+      additionalProperties: true
       properties:
         name: { type: string }
         grants: { type: array, items: { $ref: '#/components/schemas/Grant' } }
@@ -2691,29 +2715,29 @@ components:
     Status:
       type: object
       required: [node, cluster, raft, store, disk, members]
-      additionalProperties: false
+      additionalProperties: true
       properties:
         node:
           type: object
           required: [id, url, version, uptimeSeconds, role, condition]
-          additionalProperties: false
+          additionalProperties: true
           properties:
             id: { type: integer, format: int64, minimum: 1 }
             url: { type: string }
             version: { type: string }
             uptimeSeconds: { $ref: '#/components/schemas/Count' }
             time: { type: string, format: date-time, description: This node's clock. The leader's gives writes their times. }
-            role: { type: string, enum: [leader, follower, candidate, learner, removed] }
+            role: { type: string, x-extensible-enum: [leader, follower, candidate, learner, removed] }
             condition:
               type: string
-              enum: [whole, damaged, wiped, wrong_state, other_cluster, outdated_disk, disk_full, disk_failed]
+              x-extensible-enum: [whole, damaged, wiped, wrong_state, other_cluster, outdated_disk, disk_full, disk_failed]
               description: >-
                 The condition of this node's disk and state. In all conditions except `whole`, its functions are
                 limited.
         cluster:
           type: object
           required: [term]
-          additionalProperties: false
+          additionalProperties: true
           properties:
             id: { type: string, description: 'The cluster''s id, if it has one already.' }
             name: { type: string, description: 'The value of this node''s `--cluster-name`, if it is given.' }
@@ -2722,6 +2746,7 @@ components:
             format:
               type: object
               required: [active, supported, heldBackBy]
+              additionalProperties: true
               properties:
                 active: { type: integer, format: int64, description: The format that the cluster uses. }
                 supported: { type: integer, format: int64, description: The newest format that this node reads. }
@@ -2730,14 +2755,15 @@ components:
                   items:
                     type: object
                     required: [id, reason]
+                    additionalProperties: true
                     properties:
                       id: { type: integer, format: int64 }
-                      reason: { type: string, enum: [old_version, hold_format, unreachable] }
+                      reason: { type: string, x-extensible-enum: [old_version, hold_format, unreachable] }
             term: { $ref: '#/components/schemas/Count' }
         raft:
           type: object
           required: [commitIndex, appliedIndex, firstIndex, lastIndex, snapshotIndex]
-          additionalProperties: false
+          additionalProperties: true
           properties:
             commitIndex: { $ref: '#/components/schemas/Count' }
             appliedIndex: { $ref: '#/components/schemas/Count' }
@@ -2748,7 +2774,7 @@ components:
         store:
           type: object
           required: [revision, keys, bytes, leases, watchers]
-          additionalProperties: false
+          additionalProperties: true
           properties:
             revision: { $ref: '#/components/schemas/Count' }
             keys: { $ref: '#/components/schemas/Count' }
@@ -2763,7 +2789,7 @@ components:
         disk:
           type: object
           required: [logBytes, snapshotBytes, freeBytes, reserveBytes]
-          additionalProperties: false
+          additionalProperties: true
           properties:
             logBytes: { $ref: '#/components/schemas/Count' }
             snapshotBytes: { $ref: '#/components/schemas/Count' }
@@ -2772,6 +2798,7 @@ components:
         access:
           type: object
           required: [requiresTokens, tokens, serveOptions]
+          additionalProperties: true
           properties:
             requiresTokens: { type: boolean }
             tokens: { $ref: '#/components/schemas/Count', description: The number of the cluster's tokens. }
@@ -2779,6 +2806,7 @@ components:
             tokensFile:
               type: object
               required: [sha256, reloadFailed]
+              additionalProperties: true
               properties:
                 sha256: { type: string, description: The hash of the file that is in use. }
                 reloadFailed: { type: boolean }
@@ -2790,9 +2818,10 @@ components:
           items:
             type: object
             required: [code, message]
+            additionalProperties: true
             properties:
-              code: { type: string, enum: [even_voters, member_down, member_not_started, learner_behind, member_outdated, format_held_back, removed, member_stuck, leader_unreachable, writes_stalled, behind, not_admitted, duplicate_node, other_cluster, outdated_disk, damaged, wiped, wrong_state, disk_full, disk_failed, store_full, less_protected, tokens_differ, tokens_reload_failed, past_limits_differ, past_exceeds_disk, past_shortened, versions_dropped, no_leader, majority_lost, states_differ, link_down, handshake_refused, slow_disk, far_leader, clock_skew, store_near_limit, connections_near_limit, idempotency_near_limit, certificate_expires] }
-              severity: { type: string, enum: [critical, warning, notice] }
+              code: { type: string, x-extensible-enum: [even_voters, member_down, member_not_started, learner_behind, member_outdated, format_held_back, removed, member_stuck, leader_unreachable, writes_stalled, behind, not_admitted, duplicate_node, other_cluster, outdated_disk, damaged, wiped, wrong_state, disk_full, disk_failed, store_full, less_protected, tokens_differ, tokens_reload_failed, past_limits_differ, past_exceeds_disk, past_shortened, versions_dropped, no_leader, majority_lost, states_differ, link_down, handshake_refused, slow_disk, far_leader, clock_skew, store_near_limit, connections_near_limit, idempotency_near_limit, certificate_expires] }
+              severity: { type: string, x-extensible-enum: [critical, warning, notice] }
               member: { type: integer, format: int64 }
               message: { type: string }
               command: { type: string, description: The command that helps. }
@@ -2800,6 +2829,7 @@ components:
       type: object
       description: An error (RFC 9457). Programs should use `code`.
       required: [type, title, status, detail, code]
+      additionalProperties: true
       properties:
         type: { type: string, const: 'about:blank' }
         title: { type: string }
@@ -2807,7 +2837,7 @@ components:
         detail: { type: string, description: 'The reason and the position of the error, for people.' }
         code:
           type: string
-          enum:
+          x-extensible-enum:
             # 307, 400, 401, 403
             - not_leader
             - bad_request
@@ -2872,7 +2902,7 @@ components:
         reason:
           type: string
           description: '`no_leader`: the reason why no leader is known. `token_exists`: `revoked`, if the token was revoked.'
-          enum: [no_quorum, election, starting, disk_failed, wiped, damaged, wrong_state, states_differ, other_cluster, not_leading, leader_unreachable, removed, outdated_disk, behind, stalled, revoked]
+          x-extensible-enum: [no_quorum, election, starting, disk_failed, wiped, damaged, wrong_state, states_differ, other_cluster, not_leading, leader_unreachable, removed, outdated_disk, behind, stalled, revoked]
         reachable: { type: array, items: { type: integer, format: int64 }, description: '`no_leader`: the members that this node can reach.' }
         missing: { type: array, items: { type: integer, format: int64 }, description: '`no_leader`: the members that this node cannot reach.' }
         blockers: { type: array, items: { type: integer, format: int64 }, description: The members that prevent a change of the members. }
@@ -2890,11 +2920,12 @@ components:
             it is a lower bound.
         memoryBytes: { type: integer, format: int64, description: '`store_full`: the memory of the store that counts toward its limit.' }
         maxBytes: { type: integer, format: int64, description: '`store_full`: the memory limit of the store.' }
-        outcome: { type: string, enum: [unknown, not_applied], description: '`timeout` of a write: whether it may still take effect.' }
+        outcome: { type: string, x-extensible-enum: [unknown, not_applied], description: '`timeout` of a write: whether it may still take effect.' }
         checks:
           type: array
           description: '`not_ready`: all checks.'
           items:
             type: object
             required: [name, ok]
+            additionalProperties: true
             properties: { name: { type: string }, ok: { type: boolean }, detail: { type: string } }

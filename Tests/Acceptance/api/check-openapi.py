@@ -1,4 +1,6 @@
 # Validates openapi.yaml and its examples, and compares it with the router. Run by Tests/Acceptance/api/check-openapi.
+# It writes the copy for tests, which allows only the listed fields and codes, to its second argument.
+import json
 import pathlib
 import re
 import sys
@@ -6,6 +8,8 @@ import sys
 import yaml
 from jsonschema import Draft202012Validator
 from openapi_spec_validator import validate
+
+import contract
 
 root = pathlib.Path(sys.argv[1])
 errors = []
@@ -23,7 +27,8 @@ class StrictLoader(yaml.SafeLoader):
 
 StrictLoader.add_constructor(yaml.resolver.BaseResolver.DEFAULT_MAPPING_TAG, StrictLoader.mapping)
 text = (root / "openapi.yaml").read_text()
-document = yaml.load(text, StrictLoader)
+published = yaml.load(text, StrictLoader)
+document = contract.tightened(published)
 components = document["components"]
 
 
@@ -111,7 +116,9 @@ def check_references():
         errors.extend(f"unused: {kind}/{name}" for name in parts if reference.format(name) not in text)
 
 
-validate(document)
+validate(published)
+errors.extend(contract.closed_parts(published))
+pathlib.Path(sys.argv[2]).write_text(json.dumps(document))
 examples = check_examples()
 operations = check_routes()
 codes = check_codes()

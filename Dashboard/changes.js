@@ -138,7 +138,7 @@ function showConflict(entry) {
     if (open.key === null) { open = null; go(addressOf(entry.key)); } else { edit(entry); follow(); }
   };
   notify('bad', make('strong', null, head), text,
-    masked(entry.key, [shown], make('pre', { tabindex: '0', 'aria-label': 'The present value' }, value)),
+    masked(entry.key, [bytesOf(entry)], make('pre', { tabindex: '0', 'aria-label': 'The present value' }, value)),
     make('div', { class: 'row' }, button('Take the present value', '', take),
       button('Overwrite it with mine', 'danger', () => busy(() => save(entry.revision)))));
 }

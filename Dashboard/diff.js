@@ -50,5 +50,5 @@ function diffView(...entries) {
     if (old !== now) rows.push(`Content type: ${old} → ${now}`);
   }
   const view = make('pre', { class: 'diff', tabindex: '0', 'aria-label': 'Differences' }, ...rows);
-  return masked(entries.find(entry => entry?.key)?.key ?? open?.key ?? '', texts, view);
+  return masked(entries.find(entry => entry?.key)?.key ?? open?.key ?? '', bytes, view);
 }

@@ -46,7 +46,7 @@ async function previewOf({ key, isFolder }, past = {}) {
   if (/[\0-\x08\x0e-\x1f\uFFFD]/.test(text)) return `binary, ${size(length)}`;
   if (!text && past.at) return make('i', null, 'empty');
   const value = make('span', { class: 'is-value' }, text.replace(/\s+/g, ' ').slice(0, 300));
-  if (!text || (!isSecretName(key) && !hasSecret(text))) return value;
+  if (!text || !looksSecret(key, text)) return value;
   // A link cannot contain a button. With a keyboard, the editor shows the value.
   const mask = make('span', { class: 'is-mask', title: 'Click to show the value' }, maskText);
   mask.addEventListener('click', event => { event.preventDefault(); mask.replaceWith(value); });

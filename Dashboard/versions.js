@@ -42,7 +42,7 @@ async function keepVersions() {
 /** A short text itself; the size of any other value, and of a secret. */
 function shortValue(key, version) {
   const { value, encoding } = version, isShort = encoding !== 'base64' && /^[^\0-\x1f]{1,24}$/.test(value);
-  return isShort && !isSecretName(key) && !hasSecret(value) ? `“${value}”` : size(bytesOf(version).length);
+  return isShort && !looksSecret(key, value) ? `“${value}”` : size(bytesOf(version).length);
 }
 function versionRow(key, version, earlier) {
   const isPut = version.event === 'put', name = `revision ${version.revision}`;

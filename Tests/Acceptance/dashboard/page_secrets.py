@@ -9,8 +9,9 @@ from page_setup import check, go, open_key
 
 SECRETS = {
     "shop/DB_PASSWORD": "hunter2", "shop/STRIPE_KEY": "hunter2", "shop/apiKey": "hunter2",
-    "shop/db-url": "postgres://shop:hunter2@db/shop", "shop/mail.json": '{"host":"mail","password":"hunter2"}'}
-PLAIN = {"shop/compass": "north", "shop/motd": " ".join(["Welcome to the shop."] * 5), "shop/sort-key": "price"}
+    "shop/db-url": "postgres://shop:hunter2@db/shop", "shop/mail.json": '{"host":"mail","password":"hunter2"}',
+    "shop/env": "- name: DB_PASSWORD\n  value: hunter2", "shop/Authorization": "hunter2"}
+PLAIN = {"shop/direction": "north", "shop/motd": " ".join(["Welcome to the shop."] * 5), "shop/sort-key": "price"}
 
 
 def run(visitor: Any, rast: str, folder: pathlib.Path) -> None:

@@ -5,7 +5,7 @@
 #
 # For a secured cluster of three: docker/compose.yaml, docker/chart.
 
-FROM swift:6.3-bookworm AS build
+FROM swift:6.3.1-bookworm AS build
 
 # The packages of scripts/setup that the base image lacks.
 # hadolint ignore=DL3008

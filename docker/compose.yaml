@@ -13,9 +13,7 @@ name: rast
 
 x-container: &container
   image: rast:latest
-  build:
-    context: ..
-    dockerfile: docker/Dockerfile
+  pull_policy: never
   networks: [nodes]
   # Only volumes are written.
   read_only: true
@@ -53,6 +51,10 @@ services:
   # Makes the secrets at the first start, and runs client commands. Only its own volume has the CA's key and the token.
   admin:
     <<: *container
+    # Only one service builds the image: concurrent exports of one tag fail with containerd's image store.
+    build:
+      context: ..
+      dockerfile: docker/Dockerfile
     entrypoint: [env]
     command:
       - sh

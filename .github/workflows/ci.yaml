@@ -18,14 +18,15 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     container:
-      image: swift:6.3-bookworm
+      # A fixed patch version, because a new warning of the compiler fails the tests.
+      image: swift:6.3.1-bookworm
       # Tests mount small volumes, and trace nodes.
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$PWD" && scripts/test
 
-  # RaftCore is the only product that needs no Linux.
+  # RaftCore is the only product that needs no Linux. The release does not wait for this job, whose Xcode changes.
   macos:
     runs-on: macos-26
     timeout-minutes: 15
@@ -52,7 +53,7 @@ jobs:
       - uses: actions/checkout@v5
       - name: Build
         run: |
-          docker run --rm --volume "$PWD:/rast" --workdir /rast swift:6.3-bookworm sh -ec "
+          docker run --rm --volume "$PWD:/rast" --workdir /rast swift:6.3.1-bookworm sh -ec "
             apt-get update && apt-get install --yes python3
             git config --global --add safe.directory /rast
             scripts/package --image ghcr.io/${GITHUB_REPOSITORY,,}"
@@ -70,7 +71,7 @@ jobs:
 
   release:
     if: github.ref_type == 'tag'
-    needs: [test, macos, package]
+    needs: [test, package]
     runs-on: ubuntu-24.04
     timeout-minutes: 15
     permissions:

@@ -22,9 +22,9 @@ async function report(guard) {
   return result.succeeded ? 'written' : 'refused';
 }
 
-// An election is a lock whose value is the leader's address.
-const lost = await rast.lock('demo/leader', async lock => {
-  console.log('leader:', await rast.get('demo/leader'));
+// An election is a lock whose value is the leader's address. This key also excludes `rast lock demo`.
+const lost = await rast.lock('lock/demo', async lock => {
+  console.log('leader:', await rast.get('lock/demo'));
   console.log('with the lock:', await report(lock.guard));
   return lock.guard;
 }, { value: '10.0.0.1' });

@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 /** @typedef {{ body?: string, headers?: Record<string, string>, query?: Query, waitMs?: number }} Options */
 
 // These say "try again". After a 504 the write may have been applied, so only its idempotency key makes that safe.
-const RETRIED = [408, 429, 502, 503, 504];
+const RETRIED = [408, 429, 500, 502, 503, 504];
 
 /** A refusal, with the `code` of the HTTP API. With `unreachable`, a write may or may not have been applied. */
 export class RastError extends Error {
@@ -24,6 +24,9 @@ const ignoring = (...codes) => (/** @type {unknown} */ error) => {
   if (error instanceof RastError && codes.includes(error.code)) return null;
   throw error;
 };
+
+/** @param {unknown} error */
+const warn = error => console.warn(`rast: retrying after ${error}`);
 
 /** @param {string} key Its slashes are escaped too, because `fetch` would resolve `a/../b`. */
 const pathOf = key => `/kv/${encodeURIComponent(key)}`;
@@ -69,10 +72,12 @@ export class Rast {
   async request(method, path, { body, headers = {}, query = {}, waitMs = 0 } = {}) {
     headers = { ...headers, ...(this.token && { Authorization: `Bearer ${this.token}` }) };
     if (method !== 'GET' && !path.endsWith('/keepalive')) headers['Idempotency-Key'] = randomUUID();
-    const parameters = Object.entries({ ...query, redirect: 'no', ...(waitMs && { wait: `${waitMs}ms` }) });
-    const target = `${path}?${parameters.map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join('&')}`;
-    const deadline = performance.now() + waitMs + this.timeoutMs;
+    const waitUntil = performance.now() + waitMs;
     for (let node = this.#preferred, patienceMs = 1000; ; node = (node + 1) % this.endpoints.length) {
+      // A repeated long poll waits only for the rest of its time.
+      waitMs &&= Math.max(Math.round(waitUntil - performance.now()), 1);
+      const parameters = Object.entries({ ...query, redirect: 'no', ...(waitMs && { wait: `${waitMs}ms` }) });
+      const target = `${path}?${parameters.map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join('&')}`;
       const { response, text, isTimeout } =
         await attempt(this.endpoints[node] + target, { method, body, headers }, waitMs + patienceMs);
       if (response && !RETRIED.includes(response.status)) {
@@ -81,7 +86,7 @@ export class Rast {
         const problem = response.headers.get('Content-Type')?.includes('json') ? JSON.parse(text) : {};
         throw new RastError(problem.code ?? String(response.status), problem.detail ?? response.statusText);
       }
-      if (performance.now() > deadline) throw new RastError('unreachable', text);
+      if (performance.now() > waitUntil + this.timeoutMs) throw new RastError('unreachable', text);
       // The node may be frozen, or the cluster slow.
       if (isTimeout) patienceMs = Math.min(2 * patienceMs, 8000);
       await sleep(100);
@@ -113,25 +118,37 @@ export class Rast {
 
   /**
    * Yields all text values below a prefix, now and after changes. Each result is the state at one revision.
-   * A frozen node delays it by little more than `pollMs`. Without a quorum, it throws `unreachable`.
+   * It retries forever, and throws only if the first read is refused. After a call of `onError`, the values may be
+   * stale until the next result. A frozen node delays it by little more than `pollMs`.
    * @param {string} prefix @returns {AsyncGenerator<Map<string, string>, never>}
    */
-  async *follow(prefix, pollMs = 10_000) {
+  async *follow(prefix, pollMs = 10_000, onError = warn) {
     // JSON lines have no pages, which could have different revisions.
     const headers = { Accept: 'application/x-ndjson' };
-    let found = await this.request('GET', '/kv', { headers, query: { prefix } });
-    for (let known; ;) {
-      if (found.text !== known) {
-        const entries = found.text.split('\n').filter(Boolean).map(line => JSON.parse(line));
+    /** @type {{ text: string, revision: number } | undefined} */
+    let known;
+    for (let hasBegun = false; ;) {
+      try {
+        const last = known;
+        const query = { prefix, ...(last && { after: last.revision }) };
+        known = await this.request('GET', '/kv', { headers, query, waitMs: last && pollMs });
+        if (known.text === last?.text) continue;
+        const entries = known.text.split('\n').filter(Boolean).map(line => JSON.parse(line));
+        hasBegun = true;
         yield new Map(entries.filter(entry => entry.encoding === 'utf-8').map(entry => [entry.key, entry.value]));
+      } catch (error) {
+        if (!hasBegun) ignoring('unreachable')(error);
+        onError(error);
+        known = undefined;
+        this.#preferred = (this.#preferred + 1) % this.endpoints.length;
+        await sleep(1000);
       }
-      known = found.text;
-      found = await this.request('GET', '/kv', { headers, query: { prefix, after: found.revision }, waitMs: pollMs });
     }
   }
 
   /**
-   * Waits for a lock, runs `work`, and releases it. In an election, `value` is the leader's address.
+   * Waits for a lock, also during an outage, runs `work`, and releases it.
+   * The key `lock/NAME` is the lock of `rast lock NAME`. In an election, `value` is the leader's address.
    * @template Result
    * @param {string} key @param {(lock: Lock) => Promise<Result>} work @returns {Promise<Result>}
    */
@@ -139,12 +156,18 @@ export class Rast {
     const read = (/** @type {Options} */ options) =>
       this.request('GET', pathOf(key), options).catch(ignoring('key_not_found'));
     for (;;) {
-      for (let held = await read({}); held;) held = await read({ query: { after: held.revision }, waitMs: 2000 });
-      const lock = new Lock(this, key, (await this.call('POST', '/leases', { ttl: `${ttlMs}ms` })).id, ttlMs);
+      let lock, isAcquired;
       try {
-        if (await lock.acquire(value)) return await work(lock);
+        for (let held = await read({}); held;) held = await read({ query: { after: held.revision }, waitMs: 2000 });
+        lock = new Lock(this, key, (await this.call('POST', '/leases', { ttl: `${ttlMs}ms` })).id, ttlMs);
+        isAcquired = await lock.acquire(value);
+        if (isAcquired) return await work(lock);
+      } catch (error) {
+        if (isAcquired) throw error;
+        ignoring('unreachable')(error);
+        warn(error);
       } finally {
-        await lock.release();
+        await lock?.release();
       }
     }
   }

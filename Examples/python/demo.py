@@ -15,9 +15,9 @@ rast.call("POST", "/txn", {"then": [
     {"put": {"key": "demo/config/host", "value": "db2"}}, {"put": {"key": "demo/config/port", "value": "5433"}}]})
 print("config:", *next(changes).values())
 
-# An election is a lock whose value is the leader's address.
-with rast.lock("demo/leader", "10.0.0.1") as lock:
-    print("leader:", rast.get("demo/leader"))
+# An election is a lock whose value is the leader's address. This key also excludes `rast lock demo`.
+with rast.lock("lock/demo", "10.0.0.1") as lock:
+    print("leader:", rast.get("lock/demo"))
     report = {"if": [lock.guard], "then": [{"put": {"key": "demo/report", "value": "sent"}}]}
     print("with the lock:", "written" if rast.call("POST", "/txn", report)["succeeded"] else "refused")
 print("without it:", "written" if rast.call("POST", "/txn", report)["succeeded"] else "refused")

@@ -2,17 +2,18 @@
 import contextlib
 import http.client
 import json
+import logging
 import os
 import ssl
 import threading
 import time
 import uuid
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 from urllib.parse import quote, urlencode, urlsplit
 
 # These say "try again". After a 504 the write may have been applied, so only its idempotency key makes that safe.
-RETRIED = {408, 429, 502, 503, 504}
+RETRIED = {408, 429, 500, 502, 503, 504}
 
 
 class RastError(Exception):
@@ -26,6 +27,10 @@ class RastError(Exception):
 class Response(NamedTuple):
     body: bytes
     revision: int
+
+
+def warn(error: Exception) -> None:
+    logging.getLogger("rast").warning("rast: retrying after %s", error)
 
 
 class Rast:
@@ -49,10 +54,12 @@ class Rast:
         headers = dict(headers) | ({"Authorization": f"Bearer {self.token}"} if self.token else {})
         if method != "GET" and not path.endswith("/keepalive"):
             headers["Idempotency-Key"] = str(uuid.uuid4())
-        query |= {"redirect": "no"} | ({"wait": f"{round(wait * 1000)}ms"} if wait else {})
-        target = f"{quote(path)}?{urlencode(query, quote_via=quote)}"
-        deadline, patience, node = time.monotonic() + wait + self.timeout, 1.0, self.preferred
+        wait_until, patience, node = time.monotonic() + wait, 1.0, self.preferred
         while True:
+            # A repeated long poll waits only for the rest of its time.
+            wait = wait and max(wait_until - time.monotonic(), 0.001)
+            query |= {"redirect": "no"} | ({"wait": f"{round(wait * 1000)}ms"} if wait else {})
+            target = f"{quote(path)}?{urlencode(query, quote_via=quote)}"
             url = urlsplit(self.endpoints[node])
             link = (http.client.HTTPSConnection(url.netloc, timeout=wait + patience, context=self.tls)
                     if url.scheme == "https" else http.client.HTTPConnection(url.netloc, timeout=wait + patience))
@@ -63,15 +70,13 @@ class Rast:
                 if response.status not in RETRIED:
                     break
                 failure = content.decode(errors="replace")
-            except ssl.SSLCertVerificationError:
-                raise
             except (OSError, http.client.HTTPException) as error:
                 failure = repr(error)
                 # The node may be frozen, or the cluster slow.
                 patience = min(2 * patience, 8) if isinstance(error, TimeoutError) else patience
             finally:
                 link.close()
-            if time.monotonic() > deadline:
+            if time.monotonic() > wait_until + self.timeout:
                 raise RastError("unreachable", failure)
             node = (node + 1) % len(self.endpoints)
             time.sleep(0.1)
@@ -97,18 +102,31 @@ class Rast:
     def add(self, key: str, amount: int = 1) -> int:
         return int(self.call("POST", f"/kv/{key}", add=amount)["value"])
 
-    def follow(self, prefix: str, poll: float = 10) -> Iterator[dict[str, str]]:
+    def follow(
+        self, prefix: str, poll: float = 10, on_error: Callable[[Exception], None] = warn
+    ) -> Iterator[dict[str, str]]:
         """Yields all text values below a prefix, now and after changes. Each result is the state at one revision.
 
-        A frozen node delays it by little more than `poll` seconds. Without a quorum, it raises `unreachable`.
+        It retries forever, and raises only if the first read is refused. After a call of `on_error`, the values may be
+        stale until the next result. A frozen node delays it by little more than `poll` seconds.
         """
         known: dict[str, str] | None = None
         waiting: dict[str, Any] = {}
+        has_begun = False
         while True:
-            # JSON lines have no pages, which could have different revisions.
-            found = self.request("GET", "/kv", None, {"Accept": "application/x-ndjson"}, prefix=prefix, **waiting)
-            entries = map(json.loads, found.body.splitlines())
-            values = {entry["key"]: entry["value"] for entry in entries if entry["encoding"] == "utf-8"}
+            try:
+                # JSON lines have no pages, which could have different revisions.
+                found = self.request("GET", "/kv", None, {"Accept": "application/x-ndjson"}, prefix=prefix, **waiting)
+                entries = map(json.loads, found.body.splitlines())
+                values = {entry["key"]: entry["value"] for entry in entries if entry["encoding"] == "utf-8"}
+            except Exception as error:
+                if not has_begun and getattr(error, "code", None) != "unreachable":
+                    raise
+                on_error(error)
+                known, waiting, self.preferred = None, {}, (self.preferred + 1) % len(self.endpoints)
+                time.sleep(1)
+                continue
+            has_begun = True
             waiting = {"wait": poll, "after": found.revision}
             if values != known:
                 known = values
@@ -116,19 +134,28 @@ class Rast:
 
     @contextlib.contextmanager
     def lock(self, key: str, value: str = "", ttl: int = 10) -> Iterator["Lock"]:
-        """Waits for a lock, and releases it at the end. In an election, `value` is the leader's address."""
+        """Waits for a lock, also during an outage, and releases it at the end.
+
+        The key `lock/NAME` is the lock of `rast lock NAME`. In an election, `value` is the leader's address.
+        """
         while True:
-            with ignoring("key_not_found"):
-                held = self.request("GET", f"/kv/{key}")
-                while True:
-                    held = self.request("GET", f"/kv/{key}", wait=2, after=held.revision)
-            lock = Lock(self, key, ttl)
-            try:
-                if lock.acquire(value):
-                    yield lock
-                    return
-            finally:
-                lock.release()
+            with contextlib.ExitStack() as cleanup:
+                try:
+                    with ignoring("key_not_found"):
+                        held = self.request("GET", f"/kv/{key}")
+                        while True:
+                            held = self.request("GET", f"/kv/{key}", wait=2, after=held.revision)
+                    lock = Lock(self, key, ttl)
+                    cleanup.callback(lock.release)
+                    if not lock.acquire(value):
+                        continue
+                except RastError as error:
+                    if error.code != "unreachable":
+                        raise
+                    warn(error)
+                    continue
+                yield lock
+                return
 
 
 class Lock:

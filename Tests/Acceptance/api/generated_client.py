@@ -1,4 +1,6 @@
-"""Generates a client from openapi.yaml, and lets it put, get, list and run a transaction at a follower.
+"""Calls a cluster with clients that are generated from openapi.yaml, and from the previous release's file.
+
+Generators for other languages are stricter than this one. So each response must also match the file of its client.
 
     .build-tools/generator/bin/python Tests/Acceptance/api/generated_client.py [--rast FILE] [--java]
 
@@ -6,17 +8,25 @@ The generator is openapi-python-client, which scripts/setup installs. --java tak
 install openapi-generator-cli, urllib3 and python-dateutil with pip.
 """
 import argparse
+import concurrent.futures
+import gzip
 import importlib
 import io
+import json
 import os
 import pathlib
 import re
 import subprocess
 import sys
 import tempfile
-from typing import Any
+from collections.abc import Sequence
+from typing import Any, get_args
 
-from lib.cluster import NODES, RAST, ROOT, SMALL_FILES, Cluster, Secrets, end_all
+from jsonschema import Draft202012Validator
+from ruamel.yaml import YAML
+
+import contract
+from lib.cluster import NODES, RAST, ROOT, SMALL_FILES, Cluster, Secrets, end_all, wait_until
 
 VALUES = {"app/json": b'{"a": 1}', "app/text": b"hello", "app/é ?#%": b"\xff\x00\xff"}
 TRANSACTION = {
@@ -37,20 +47,37 @@ def generate(program: str, *arguments: Any) -> None:
 class PythonClient:
     """The client of openapi-python-client."""
 
-    def __init__(self, folder: pathlib.Path, url: str, secrets: Secrets) -> None:
-        settings = folder / "settings.yaml"
+    def __init__(self, file: pathlib.Path, document: Any, folder: pathlib.Path) -> None:
+        self.name, self.document = file.stem, document
+        settings = folder / f"{self.name}-settings.yaml"
         # As in the manual. Formatting the code would only take time.
         page = (ROOT / "docs/guide/http-api.md").read_text()
         settings.write_text(page[page.index("content_type_overrides"):].split("```")[0] + "post_hooks: []\n")
-        generate("openapi-python-client", "--path", ROOT / "openapi.yaml", "--config", settings, "--meta", "none",
-                 "--output-path", folder / "client", "--fail-on-warning")
+        generate("openapi-python-client", "--path", file, "--config", settings, "--meta", "none",
+                 "--output-path", folder / self.name, "--fail-on-warning")
+
+    def connect(self, url: str, secrets: Secrets) -> None:
         self.client = self.module("client").AuthenticatedClient(url, secrets.admin, verify_ssl=str(secrets.ca))
 
     def module(self, name: str) -> Any:
-        return importlib.import_module(f"client.{name}")
+        return importlib.import_module(f"{self.name}.{name}")
 
-    def call(self, operation: str, *arguments: str, **options: Any) -> Any:
-        return self.module(f"api.keys.{operation}").sync(*arguments, client=self.client, **options)
+    def call(self, name: str, *arguments: Any, expected: Sequence[int] = (200, 201), **options: Any) -> Any:
+        operation = contract.operations(self.document)[re.sub("_(.)", lambda letter: letter[1].upper(), name)]
+        send = self.module(f"api.{operation['tags'][0]}.{name}").sync_detailed
+        if isinstance(options.get("body"), dict):
+            kind = send.__annotations__["body"]
+            options["body"] = (get_args(kind) or [kind])[0].from_dict(options["body"])
+        response = send(*arguments, client=self.client, **options)
+        status, media = int(response.status_code), response.headers["Content-Type"]
+        assert status in expected, (self.name, name, response)
+        if media.endswith("json"):
+            described = operation["responses"].get(str(status)) or operation["responses"]["default"]
+            schema = contract.resolved(self.document, described)["content"][media]["schema"]
+            validator = Draft202012Validator({**schema, "components": self.document["components"]})
+            for error in validator.iter_errors(json.loads(response.content)):
+                sys.exit(f"{name} breaks the clients of {self.name}.yaml at {error.json_path}: {error.message}")
+        return response.parsed
 
     def put(self, key: str, value: bytes, **options: Any) -> Any:
         return self.call("put_key", key, body=self.module("types").File(io.BytesIO(value)), **options)
@@ -62,7 +89,7 @@ class PythonClient:
         return self.call("list_keys", **options)
 
     def transaction(self) -> Any:
-        return self.call("transaction", body=self.module("models").Transaction.from_dict(TRANSACTION))
+        return self.call("transaction", body=TRANSACTION)
 
 
 class JavaGeneratorClient:
@@ -106,6 +133,48 @@ def check(client: PythonClient | JavaGeneratorClient, cluster: Cluster) -> None:
     assert not repeated.succeeded and repeated.results[0].get is None, repeated
 
 
+def check_other_responses(client: PythonClient) -> None:
+    """Follows `check`, and leaves the store empty."""
+    call = client.call
+    lease = call("grant_lease", body={"ttl": "10m"}).id
+    client.put("leased", b"1", lease=lease)
+    assert call("keep_lease", lease).keys == call("get_lease", lease).keys == ["leased"]
+    call("create_token", body={"name": client.name, "admin": True})
+    for name in ("list_leases", "list_keys", "status", "get_token", "get_usage", "get_client_usage", "list_members",
+                 "list_tokens", "snapshot"):
+        call(name)
+    call("revoke_token", client.name)
+    call("revoke_lease", lease)
+    assert call("keep_lease", lease, expected=[404]).code == "lease_not_found"
+    assert client.put("new", b"2", if_none_match="*", expected=[412]).code == "condition_failed"
+    added = call("add_to_key", "new", add=1).revision
+    deleted = call("delete_key", "new", previous=True).revision
+    assert call("undo", body={"revisions": [added]}, expected=[409]).code == "changed_since"
+    call("undo", body={"revisions": [deleted]})
+    call("revert", body={"key": "new", "to": added - 1, "dryRun": True})
+    call("list_keys", history=True)
+    call("delete_keys", all_=True)
+
+
+def check_incident(client: PythonClient) -> None:
+    """A monitor must read the warnings and errors of a node without a quorum."""
+    wait_until("a warning says that there is no leader",
+               lambda: any(each.code == "no_leader" for each in client.call("status").warnings or []))
+    assert client.call("readyz", expected=[503]).code == "not_ready"
+    assert client.put("a", b"", expected=[503]).code == "no_leader"
+
+
+def generate_clients(folder: pathlib.Path) -> list[PythonClient]:
+    current, released = ROOT / "openapi.yaml", folder / "released.yaml"
+    released.write_bytes(gzip.decompress((ROOT / "Tests/Releases/openapi.yaml.gz").read_bytes()))
+    new, old = map(YAML(typ="safe").load, (current, released))
+    if closed := list(contract.closed_parts(new)):
+        sys.exit("\n".join(f"openapi.yaml: {each}" for each in closed))
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        return list(pool.map(
+            PythonClient, (current, released), (contract.tightened(new), contract.as_generated(old)), [folder] * 2))
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rast", default=RAST)
@@ -116,14 +185,24 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as scratch:
         folder = pathlib.Path(scratch)
         sys.path.insert(0, scratch)
+        clients = [] if options.java else generate_clients(folder)
         secrets = Secrets(options.rast, folder)
         cluster = Cluster("node", options.rast, folder, *SMALL_FILES, "--election-timeout", "2s", secrets=secrets)
         try:
             cluster.start(*NODES)
             cluster.wait_until_ready()
-            url = cluster.url(cluster.leader() % len(NODES) + 1)
-            place = (folder, url, secrets)
-            check(JavaGeneratorClient(*place) if options.java else PythonClient(*place), cluster)
+            follower = cluster.leader() % len(NODES) + 1
+            if options.java:
+                return check(JavaGeneratorClient(folder, cluster.url(follower), secrets), cluster)
+            for client in clients:
+                client.connect(cluster.url(follower), secrets)
+                check(client, cluster)
+                check_other_responses(client)
+            for node in set(NODES) - {follower}:
+                cluster.running.pop(node).kill()
+            for client in clients:
+                check_incident(client)
+                print(f"ok: the client of {client.name}.yaml reads all responses")
         finally:
             end_all()
 

@@ -2781,7 +2781,7 @@ components:
             bytes: { $ref: '#/components/schemas/Count' }
             leases: { $ref: '#/components/schemas/Count' }
             watchers: { $ref: '#/components/schemas/Count' }
-            memoryBytes: { $ref: '#/components/schemas/Count', description: 'The memory for keys, leases and stored responses.' }
+            memoryBytes: { $ref: '#/components/schemas/Count', description: 'The memory for keys and leases. `idempotencyBytes` has that of stored responses.' }
             maxBytes: { $ref: '#/components/schemas/Count', description: The limit of `memoryBytes` while this node leads. }
             idempotencyBytes: { $ref: '#/components/schemas/Count', description: The memory of the responses that are stored for idempotency keys. }
             idempotencyMaxBytes: { $ref: '#/components/schemas/Count', description: 'Their present limit. It falls as the store fills.' }

@@ -33,7 +33,7 @@ extension Service {
         status.leases = UInt64(replica.store.leaseCount)
         status.keys = UInt64(replica.store.count)
         status.bytes = UInt64(replica.store.bytes)
-        status.memoryBytes = UInt64(replica.store.memoryBytes)
+        status.memoryBytes = UInt64(replica.store.dataMemoryBytes)
         status.memoryBytesMax = UInt64(replica.settings.storeBytesMax)
         status.isStoreFull = replica.isStoreFull
         status.replyBytes = UInt64(replica.replyMemory.bytes)

@@ -4,6 +4,13 @@ import Testing
 extension CLI {
     @Suite("Commands for usage and leases")
     struct UsageCommands {
+        @Test("rast status does not count stored responses as the store's memory")
+        func storedResponses() throws {
+            let shell = try ShellSession()
+            shell.profile = "set -e; export RAST_ENDPOINTS=\(try ImportNode(in: shell).url)"
+            try shell.run("rast put a 1; rast delete a; rast status", 0, "Store 0 B of", "idempotency keys")
+        }
+
         @Test("rast usage names the largest folder and the token with leases, and rast lease revokes them")
         func leakedLeases() throws {
             let shell = try ShellSession()

@@ -225,6 +225,26 @@ extension CLI {
                 """)
         }
 
+        @Test("spaces in a JSON value change neither its exported type, nor the key at the next import")
+        func spacedJSON() throws {
+            try shell.run(
+                #"""
+                echo '{"hosts": [], "on": true, "none": {}}' | rast import - --prefix x/
+                rast put x/hosts ' ["a", "\u0062"]'; echo false | rast put x/on; rast put x/none '{ }'
+                rast export x/ --format json >out.json 2>&1
+                jq -e '. == {hosts: ["a", "b"], on: false, none: {}}' out.json
+                rast import out.json --prefix x/
+                """#, 0, "3 unchanged")
+        }
+
+        @Test("a diff names the key whose type a write over HTTP has dropped")
+        func droppedType() throws {
+            try shell.run(#"echo '{"on": false}' | rast import - --prefix x/; api /kv/x/on -X PUT -d false"#)
+            for keys in ["x/", "--key x/on"] {
+                try shell.run("rast diff \(keys) --from 2", 0, "content type has changed", "x/on")
+            }
+        }
+
         @Test("keys without a recorded type stay unchanged with a warning, until --retype")
         func firstTypes() throws {
             try shell.run(

@@ -52,12 +52,17 @@ struct DiffCommand: ParsableCommand {
         var client = try options.client(read)
         let old = try Self.values(of: keys, at: older, with: &client)
         let new = try Self.values(of: keys, at: newer, with: &client)
-        let differences = ValueDifference.all(from: old, to: new)
+        let differences = ValueDifference.all(from: old.mapValues(\.value), to: new.mapValues(\.value))
         let diff = UnifiedDiff(oldLabel: older.text, newLabel: newer?.text ?? "now")
         report.warn(of: differences)
         for difference in differences.map(report.shown) {
             try writeOutput(
                 output == .json ? JSONWriter.line(difference.write) : Array(diff.text(of: difference).utf8))
+        }
+        let retyped = old.keys.filter { new[$0] != nil && new[$0]?.type != old[$0]?.type }
+        if !retyped.isEmpty {
+            let names = keyNames(retyped.sorted { $0.lexicographicallyPrecedes($1) })
+            printError("warning: the content type has changed: \(names)")
         }
         if old.isEmpty, new.isEmpty { printError("neither state has \(keys.text).") }
         try report.exit(isDifferent: !differences.isEmpty)
@@ -66,7 +71,7 @@ struct DiffCommand: ParsableCommand {
     /// The values of one state; the present one without a moment.
     private static func values(
         of keys: KeySelection, at moment: PastMoment?, with client: inout ClusterClient
-    ) throws -> [[UInt8]: [UInt8]] {
+    ) throws -> [[UInt8]: (value: [UInt8], type: [UInt8]?)] {
         var first: ClientRequest
         switch keys {
         case .key(let key): first = .read(keyPath(key))
@@ -74,7 +79,7 @@ struct DiffCommand: ParsableCommand {
             first = .read(Array("/kv".utf8))
             first.add("prefix", prefix)
         }
-        var values: [[UInt8]: [UInt8]] = [:]
+        var values: [[UInt8]: (value: [UInt8], type: [UInt8]?)] = [:]
         var (cursor, revision): ([UInt8]?, UInt64?) = (nil, nil)
         repeat {
             var request = first
@@ -85,13 +90,14 @@ struct DiffCommand: ParsableCommand {
             guard response.isSuccess else {
                 throw state?.refusal(response, of: keys, with: &client) ?? refused(response)
             }
-            if case .key(let key) = keys { return [key: response.body] }
+            if case .key(let key) = keys { return [key: (response.body, response.field("Content-Type"))] }
             guard let page = JSONValue(response.body), let entries = page["entries"]?.elements else {
                 throw failed("\(response.endpoint): its response is not a list of keys.")
             }
             for entry in entries {
                 let isBinary = entry["encoding"]?.string == "base64"
-                values[entry["key"]?.bytes ?? []] = isBinary ? entry["value"]?.base64 : entry["value"]?.bytes
+                let value = isBinary ? entry["value"]?.base64 : entry["value"]?.bytes
+                values[entry["key"]?.bytes ?? []] = (value ?? [], entry["contentType"]?.bytes)
             }
             (cursor, revision) = (page["next"]?.bytes, revision ?? page["revision"]?.number)
         } while cursor != nil

@@ -53,7 +53,7 @@ public struct ImportPlan {
 
     /// The highest --max-value-size.
     package static let valueBytesMax = 64 << 20
-    private static let keyBytesMax = 1_024
+    static let keyBytesMax = 1_024
     /// An export can have such keys, which only etcd's clients can write.
     static let exportedKeyBytesMax = 4_096
 
@@ -131,6 +131,13 @@ public struct ImportPlan {
     {
         guard let old else { return changes.append(EntryChange(kind: .add, entry: entry)) }
         var new = entry
+        // An export drops the layout of a JSON value, so its import must not count that as a change.
+        if new.typeOrigin == .setting, new.value != old.value,
+            [new, old].allSatisfy({ SettingType($0.contentType).notation == .json }),
+            JSONValue(old.value).map({ SettingsNode($0).json() }) == new.value
+        {
+            new.value = old.value
+        }
         if new.typeOrigin == .setting { new.contentType = SettingType.contentType(for: new, replacing: old) }
         if new.typeOrigin == .fileName, let inferred = new.contentType, let present = old.contentType,
             new.value == old.value || MediaType(present).isForm(of: MediaType(inferred))

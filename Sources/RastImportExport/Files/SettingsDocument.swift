@@ -36,7 +36,7 @@ public struct SettingsDocument {
     /// Sentences that name the keys whose meaning the format does not keep.
     public func warnings(inJSON: Bool) -> [String] {
         let ofType = losses.ofType.map {
-            "\(quoted($0)) has a JSON type, but is no number, boolean, null or compact list: it becomes a "
+            "\(quoted($0)) has a JSON type, but is not a number, boolean, null or list: it becomes a "
                 + "string."
         }
         return ofType

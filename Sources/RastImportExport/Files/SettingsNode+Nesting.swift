@@ -64,23 +64,22 @@ extension SettingsNode {
             })
     }
 
-    /// A value is a string, unless it has the type and the form that an import gives other values.
+    /// A value is a string, unless it has the type and the content that an import gives other values.
     init(value: [UInt8], _ type: SettingType, depthMax: Int = Self.depthMax) {
         self = .text(value)
         if type.notation == .text { return }
-        guard value.first == UInt8(ascii: "[") || value.elementsEqual("{}".utf8) else {
-            if type.notation == .json, JSONValue(value)?.digits != nil {
-                self = .literal(value)
-            } else if type.notation == .yaml || !value.isEmpty {
-                self = SettingsNode(bare: value)
-            }
-            return
+        let node = JSONValue(value).map { SettingsNode($0) }
+        switch node {
+        case .literal(let bytes)? where type.notation == .json: self = .literal(bytes)
+        case .object(let settings)? where settings.isEmpty && (type.notation == .json || value.count == 2):
+            self = .object([])
+        case .array?:
+            guard let node, type.notation == .json || node.json() == value, node.isPortable(depth: depthMax)
+            else { return }
+            var count = 0
+            self = type.bareItems.isEmpty ? node : node.withBare(Set(type.bareItems), after: &count)
+        default: if type.notation == .yaml || !value.isEmpty { self = SettingsNode(bare: value) }
         }
-        guard let node = JSONValue(value).map({ SettingsNode($0) }), node.json() == value,
-            node.isPortable(depth: depthMax)
-        else { return }
-        var count = 0
-        self = type.bareItems.isEmpty ? node : node.withBare(Set(type.bareItems), after: &count)
     }
 
     /// Reverses ``bareItems``.

@@ -6,8 +6,8 @@ package enum ClientCommands {
 
     package static let keys: Group = [
         GetCommand.self, PutCommand.self, EditCommand.self, DeleteCommand.self, ListCommand.self,
-        WatchCommand.self, TxnCommand.self, HistoryCommand.self, DiffCommand.self, UndoCommand.self,
-        RevertCommand.self, LeaseCommand.self,
+        CopyCommand.self, MoveCommand.self, WatchCommand.self, TxnCommand.self, HistoryCommand.self,
+        DiffCommand.self, UndoCommand.self, RevertCommand.self, LeaseCommand.self,
     ]
     package static let programs: Group = [ExecCommand.self, RegisterCommand.self, LockCommand.self]
     package static let cluster: Group = [

@@ -159,7 +159,7 @@ package enum CommandLineWords {
         "follow": "watch", "dump": "backup", "save": "backup", "migrate": "import",
         "load": "bench", "benchmark": "bench", "leader": "transfer-leader", "simulator": "simulate",
         "version": "--version", "tls": "cert", "certificate": "cert", "config": "context", "login": "context",
-        "rollback": "revert", "versions": "history", "purge": "history", "du": "usage",
+        "rollback": "revert", "versions": "history", "purge": "history", "du": "usage", "rename": "move",
     ]
 
     /// The command that a wrong name probably means: a synonym, the only one that begins with it, or the

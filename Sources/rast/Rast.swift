@@ -59,8 +59,9 @@ struct Rast: ParsableCommand {
             var arguments = HelpText.replacingLongOption(in: words)
             try SimulatorLauncher.launchIfNamed(in: arguments)
             if arguments.first == "serve" { arguments = try ServeOptions.completed(arguments) }
+            let commands = configuration.subcommands.map { $0.configuration }
             arguments = try CommandLineWords.prepared(
-                arguments, commands: configuration.subcommands.compactMap { $0.configuration.commandName })
+                arguments, commands: commands.compactMap(\.commandName) + commands.flatMap(\.aliases))
             var command = try parseAsRoot(arguments)
             try command.run()
         } catch {

@@ -60,7 +60,7 @@ extension CLI {
             let list = help.components(separatedBy: "SUBCOMMANDS:\n").dropFirst()
                 .map { $0.components(separatedBy: "\n\n")[0] }.joined(separator: "\n")
             let commands = list.split(separator: "\n").filter { $0.hasPrefix("  ") && !$0.hasPrefix("   ") }
-                .map { String($0.dropFirst(2).prefix { $0 != " " }) }
+                .map { String($0.dropFirst(2).prefix { $0 != " " && $0 != "," }) }
             #expect(commands.count > 15, "\(help)")
             let documented = try rows(of: "docs/guide/cli.md").flatMap { names(in: $0[0]) }
                 .joined(separator: " ").split(separator: " ").map(String.init)

@@ -8,6 +8,8 @@ final class TamperingProxy: @unchecked Sendable {
         case revokesFirstLease
         /// Drops these of the responses that contain a text, counted from 1.
         case drops(ClosedRange<Int>, containing: String)
+        /// Runs an action before it returns the first response that contains a text.
+        case runs(after: String, () -> Void)
     }
 
     let port: UInt16
@@ -57,6 +59,10 @@ final class TamperingProxy: @unchecked Sendable {
             guard String(decoding: answer, as: UTF8.self).contains(text) else { break }
             matchCount += 1
             if numbers.contains(matchCount) { return [] }
+        case .runs(let text, let action):
+            guard matchCount == 0, String(decoding: answer, as: UTF8.self).contains(text) else { break }
+            matchCount += 1
+            action()
         }
         return answer
     }

@@ -32,18 +32,11 @@ struct TxnCommand: ParsableCommand {
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
     func run() throws {
-        var request = ClientRequest(.post, path: "/txn")
-        request.sendsTimeout = true
         var client = try options.client()
         let bytes = try fileContents(file, limit: (4, "a transaction"))
         let text = JSONFile(bytes, name: file == "-" ? "standard input" : file)
         if let error = text.syntaxError { throw failed(error) }
-        request.attach(json: text.text)
-        var keyed = request
-        keyed.addIdempotencyKey()
-        var response = try client.send(keyed)
-        // Nodes store responses by idempotency key, up to a size limit. Nothing was applied.
-        if response.problem?.code == "answer_too_large" { response = try client.send(request) }
+        let response = try client.transact(text.text)
         if response.status == 400 { throw failed(text.located(response.errorText)) }
         guard response.isSuccess else { throw refused(response) }
         let revision = try revision(of: response)
@@ -55,5 +48,19 @@ struct TxnCommand: ParsableCommand {
         }
         if changes.reduce(0, +) > 1 { UndoLine.print(for: [revision], options, with: &client) }
         if isElse { throw failed("a condition is false: the \"else\" operations were applied.") }
+    }
+}
+
+extension ClusterClient {
+    /// Sends a transaction so that it takes effect at most once.
+    mutating func transact(_ json: [UInt8]) throws -> ClientResponse {
+        var request = ClientRequest(.post, path: "/txn")
+        request.sendsTimeout = true
+        request.attach(json: json)
+        var keyed = request
+        keyed.addIdempotencyKey()
+        let response = try send(keyed)
+        // Nodes store responses by idempotency key, up to a size limit. Nothing was applied.
+        return response.problem?.code == "answer_too_large" ? try send(request) : response
     }
 }

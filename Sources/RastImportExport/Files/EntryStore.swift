@@ -121,7 +121,7 @@ public struct EntryStore {
         return response
     }
 
-    private static func requireSuccess(_ response: ClientResponse) throws(EntryError) {
+    static func requireSuccess(_ response: ClientResponse) throws(EntryError) {
         guard response.isSuccess else { throw refusal(response, of: []) }
         // Another server's empty response must not pass for an empty list.
         guard response.field("Rast-Node") != nil else { throw malformed(response) }
@@ -138,7 +138,7 @@ public struct EntryStore {
         return EntryError("\(response.endpoint) refuses \(quoted(batch[index].entry.key)): \(text)")
     }
 
-    private static func malformed(_ response: ClientResponse) -> EntryError {
+    static func malformed(_ response: ClientResponse) -> EntryError {
         EntryError("\(response.endpoint) does not respond like rast: check --endpoints.")
     }
 }

@@ -1,0 +1,167 @@
+// `rast copy` and `rast move`: copy or rename a key or a folder in one transaction.
+internal import ArgumentParser
+internal import RastBlockingClient
+internal import RastImportExport
+internal import RastStartup
+
+struct CopyCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "copy", abstract: "Copy a key or folder, and print the new revision.",
+        discussion: CopyArguments.discussion(of: .copy), aliases: ["cp"])
+
+    @OptionGroup var arguments: CopyArguments
+
+    func run() throws { try arguments.run(.copy) }
+}
+
+struct MoveCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "move", abstract: "Move or rename a key or folder, and print the new revision.",
+        discussion: CopyArguments.discussion(of: .move), aliases: ["mv"])
+
+    @OptionGroup var arguments: CopyArguments
+
+    func run() throws { try arguments.run(.move) }
+}
+
+struct CopyArguments: ParsableArguments {
+    enum Verb: String { case copy, move }
+
+    static func discussion(of verb: Verb) -> String {
+        """
+        The \(verb) is one transaction, and keeps values and content types. If another client writes one of \
+        the keys meanwhile, it fails and changes nothing. Standard error has the command that undoes it. \
+        Past versions stay under the old names.
+
+        It refuses overlapping folders, keys with a TTL or lease, and more than \(CopyPlan.keysMax) keys or \
+        4 MiB.
+
+        EXAMPLES:
+          rast \(verb) app/colour app/color
+          rast \(verb) app/color theme/                 to theme/color
+          rast \(verb) --prefix staging/ prod/          all keys in a folder
+
+        EXIT STATUS: 0 done, 1 refused, 2 usage, 3 no leader, unreachable or outcome unknown.
+        """
+    }
+
+    @Argument(help: "The key, or with --prefix the folder.")
+    var from: String
+    @Argument(help: "The new name.")
+    var to: String
+    @Flag(help: "Take all keys that begin with FROM, and replace that beginning by TO.")
+    var prefix = false
+    @Flag(help: "Overwrite existing keys. Other keys in the folder TO stay.")
+    var force = false
+    @Flag(help: "Print the old and new names, and change nothing.")
+    var dryRun = false
+    @Option(help: "text: the revision; json: also the number of keys.")
+    var output = OutputFormat.text
+    @OptionGroup(title: "Cluster") var options: ClientOptions
+
+    func run(_ verb: Verb) throws {
+        let (source, destination) = try names()
+        if prefix, !dryRun { options.nameCluster(before: verb == .move ? "moving" : "copying") }
+        var client = try options.client()
+        let plan: CopyPlan
+        do {
+            plan = try CopyPlan(
+                from: source, to: destination, isFolder: prefix, isMove: verb == .move, with: &client)
+        } catch is CopyPlan.TooLarge {
+            throw failed(tooLarge(verb, source, destination))
+        } catch let error as EntryError {
+            throw failed(error.description)
+        }
+        if plan.keys.isEmpty {
+            if prefix { throw failed("no key begins with \(quoted(source)). Nothing was changed.") }
+            let hint = FolderHint(at: source, client).map { " \($0.text): add --prefix to \(verb) a folder." }
+            throw failed("there is no key \(quoted(source)).\(hint ?? "")")
+        }
+        guard force || plan.overwritten.isEmpty else {
+            throw failed(
+                "the \(verb) would overwrite \(keyNames(plan.overwritten)). Nothing was changed: choose "
+                    + "another name, or add --force.")
+        }
+        let (count, overwritten) = (plan.keys.count, plan.overwritten.count)
+        let amount = keyCount(count) + (overwritten > 0 ? ", overwriting \(overwritten)" : "")
+        if dryRun {
+            try writeNames(of: plan)
+            return printError("would \(verb) \(amount). Nothing was changed.")
+        }
+        let revision = try apply(plan, with: &client)
+        let json = #"{"revision":\#(revision),"keys":\#(count),"overwritten":\#(overwritten)}"#
+        try writeLine(output == .json ? json : "\(revision)")
+        printError("\(verb == .move ? "moved" : "copied") \(amount).")
+        UndoLine.print(for: [revision], options, with: &client)
+    }
+
+    private func names() throws(UsageError) -> (source: [UInt8], destination: [UInt8]) {
+        if from.isEmpty || to.isEmpty { throw UsageError("FROM and TO must not be empty.") }
+        let (source, slash) = (try argumentBytes(from, "FROM"), UInt8(ascii: "/"))
+        var destination = try argumentBytes(to, "TO")
+        guard prefix else {
+            if destination.last == slash {
+                destination += source.dropFirst(source.lastIndex(of: slash).map { $0 + 1 } ?? 0)
+            }
+            if source == destination { throw UsageError("FROM and TO are the same key, \(quoted(source)).") }
+            return (source, destination)
+        }
+        // Otherwise `pay` would take `payroll/` along.
+        for (last, name) in [(from.last, source), (to.last, destination)] {
+            guard let last, last.isLetter || last.isNumber else { continue }
+            throw UsageError("--prefix expects folders: did you mean \(quoted(name + [slash]))?")
+        }
+        if source.starts(with: destination) || destination.starts(with: source) {
+            throw UsageError(
+                "The folders \(quoted(source)) and \(quoted(destination)) overlap. Use two steps, through a "
+                    + "folder outside both.")
+        }
+        return (source, destination)
+    }
+
+    private func writeNames(of plan: CopyPlan) throws {
+        func text(_ key: [UInt8]) -> [UInt8] { jsonString(String(decoding: key, as: UTF8.self)) }
+        let overwritten = Set(plan.overwritten)
+        for (old, new) in plan.keys {
+            let exists = overwritten.contains(new)
+            let json = jsonObject(["from": text(old), "to": text(new), "overwrites": Array("\(exists)".utf8)])
+            try output.write(
+                text: "\(printable(old))\t\(printable(new))\(exists ? "\toverwrites" : "")",
+                json: json + [0x0A])
+        }
+    }
+
+    /// Returns the new revision.
+    private func apply(_ plan: CopyPlan, with client: inout ClusterClient) throws -> UInt64 {
+        let response = try client.transact(plan.transaction)
+        guard response.isSuccess else { throw refused(response) }
+        guard let result = JSONValue(response.body), let revision = result["revision"]?.number else {
+            throw failed("\(response.endpoint): its response has no revision.")
+        }
+        guard result["succeeded"]?.boolean == true else {
+            throw failed("another client changed these keys meanwhile. Nothing was changed: try again.")
+        }
+        return revision
+    }
+
+    private func tooLarge(_ verb: Verb, _ source: [UInt8], _ destination: [UInt8]) -> String {
+        func command(_ name: String, _ argument: [UInt8], _ flags: [String] = []) -> String {
+            KeySelection.key(argument).command(name, flags + options.words)
+        }
+        let (old, new) = (CommandLineWords.unmarked(from), CommandLineWords.unmarked(to))
+        let file = prefix ? "rast-\(verb).jsonl" : "rast-\(verb).value"
+        let read = command(prefix ? "export" : "get", source) + " > \(file)"
+        let write =
+            prefix
+            ? command("import", Array(file.utf8), ["--select=\(old)", "--prefix=\(new)"])
+            : command("put", destination, ["--file", file])
+        let delete = verb == .move ? [command("delete", source, prefix ? ["--prefix"] : [])] : []
+        let steps = ([read, write] + delete).joined(separator: " &&\n  ")
+        return """
+            \(quoted(source)) is too large for one transaction (\(CopyPlan.keysMax) keys or 4 MiB). Nothing \
+            was changed. Stop its writers, and use these steps, which overwrite existing keys\
+            \(prefix ? "" : " and omit the content type"):
+              \(steps)
+            """
+    }
+}

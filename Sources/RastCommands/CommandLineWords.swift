@@ -8,6 +8,8 @@ package enum CommandLineWords {
     private static let textCommands: Set = [
         "get", "put", "edit", "delete", "list", "watch", "history", "revert",
     ]
+    /// Commands whose argument is always a prefix. They accept `--prefix` too, as the commands for keys do.
+    private static let prefixCommands: Set = ["list", "watch", "diff", "export", "usage", "exec", "quota"]
     /// The arguments before `--`, for commands that run another one.
     private static let argumentNames = ["lock": ["NAME"], "exec": ["PREFIX"], "register": ["KEY", "VALUE"]]
     /// Before a word that is an argument, though it begins with a dash. No argument of a process has a NUL.
@@ -61,12 +63,19 @@ package enum CommandLineWords {
             }
             throw UsageError("\(wrong): did you mean `rast \(likely)`? See `rast --help`.")
         }
-        let words = withCertificateKey(words)
+        let words = withoutNeedlessPrefixFlag(withCertificateKey(words))
         guard textCommands.contains(command) else { return words }
         let end = words.firstIndex(of: "--") ?? words.endIndex
         let marked = words[..<end].map { isNegativeNumber($0) ? "\(mark)\($0)" : $0 }
         let hasPrefixFlag = ["delete", "history", "revert"].contains(command)
         return marked.flatMap { hasPrefixFlag ? splitPrefix($0) : [$0] } + words[end...]
+    }
+
+    private static func withoutNeedlessPrefixFlag(_ words: [String]) -> [String] {
+        let own = words.prefix { $0 != "--" }
+        guard prefixCommands.contains(words[0]), !own.contains(where: { $0.prefix { $0 != "=" } == "--key" })
+        else { return words }
+        return own.flatMap(splitPrefix).filter { $0 != "--prefix" } + words[own.endIndex...]
     }
 
     /// Renames curl's `--key` to `--cert-key` if there is a certificate.
@@ -122,12 +131,10 @@ package enum CommandLineWords {
             let command = isPlain ? words[start...].map(shellWord).joined(separator: " ") : "COMMAND"
             let arguments = (isPlain ? words[1..<start].map(shellWord) : names).joined(separator: " ")
             return "Write -- before the command: rast \(name) \(arguments) -- \(command)"
-        case let command? where ["list", "watch"].contains(command) && isUnknown("--prefix"):
-            let option = "--prefix="
-            let rest = words.filter { $0 != "--prefix" }.map {
-                shellWord($0.hasPrefix(option) ? String($0.dropFirst(option.count)) : $0)
-            }
-            return "The prefix needs no option: rast \(rest.joined(separator: " "))"
+        case let command? where ["diff", "watch"].contains(command) && isUnknown("--prefix"):
+            return "Give either --prefix or --key."
+        case "get" where isUnknown("--prefix"):
+            return "`rast get` reads one key. For a folder: rast list PREFIX"
         case let command? where command != "serve" && isUnknown("--key"):
             return "--key is the private key of a client certificate, and needs --cert; "
                 + "see `rast \(command) --help`."

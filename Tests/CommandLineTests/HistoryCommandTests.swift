@@ -294,6 +294,25 @@ extension CLI {
             try shell.run("rast revert app/color --to 2 && rast get app/color", 0, "good")
         }
 
+        @Test("no command takes a folder for an absent key, and each accepts --prefix")
+        func folders() throws {
+            let shell = try session()
+            try shell.run("rast put pay/A 100; rast put pay/A 0; rast put old/A 1; rast delete old/A")
+            for name in ["pay/", "pay", "old"] {
+                for words in ["revert", "revert --to 2 -o json", "history --purge", "diff --from 2 --key"] {
+                    try shell.run("rast \(words) \(name)", 1, "is a folder", "--prefix \(name.prefix(3))/")
+                }
+            }
+            try shell.run("rast revert pa --to 2 && rast history pa --purge && rast revert pay/A --to 3")
+            try shell.run("rast delete pay -o json", 0, "--prefix pay/")
+            try shell.run("rast watch --key pay --count 1 -- true", 0, "--prefix")
+            for words in ["list", "export", "usage", "diff --from 2", "watch --initial --count 1"] {
+                #expect(try shell.run("rast \(words) --prefix pay/") == shell.run("rast \(words) pay/"))
+            }
+            try shell.run("rast revert pay/ --to 2 2>&1 | sed 's/.*Use: //' | sh")
+            try shell.run("rast exec --prefix=pay/ -- sh -c 'echo $A $0' --prefix", 0, "100 --prefix")
+        }
+
         @Test("wrong usage is refused before any request")
         func usage() throws {
             let shell = try ShellSession()

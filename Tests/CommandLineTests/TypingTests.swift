@@ -36,8 +36,8 @@ extension CLI {
                 ("lock nightly echo hi", "Write -- before the command: rast lock nightly -- echo hi"),
                 ("lock nightly ls -l", "Write -- before the command: rast lock nightly -- ls -l"),
                 ("register k v ls -l", "Write -- before the command: rast register k v -- ls -l"),
-                ("list --prefix a", "The prefix needs no option: rast list a"),
-                ("watch --prefix=a --initial", "The prefix needs no option: rast watch a --initial"),
+                ("get --prefix a", "`rast get` reads one key. For a folder: rast list PREFIX"),
+                ("watch --key a --prefix", "Give either --prefix or --key."),
                 ("put k --value y", "The value needs no option: rast put KEY VALUE"),
                 ("put k y --tll 5s", "Unknown option '--tll'. Did you mean '--ttl'? See `rast put --help`."),
             ])

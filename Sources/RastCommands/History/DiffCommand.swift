@@ -52,6 +52,11 @@ struct DiffCommand: ParsableCommand {
         var client = try options.client(read)
         let old = try Self.values(of: keys, at: older, with: &client)
         let new = try Self.values(of: keys, at: newer, with: &client)
+        if old.isEmpty, new.isEmpty {
+            let words = ["--from", from] + (to.map { ["--to", $0] } ?? [])
+            let mask = report.maskSecrets ? ["--mask-secrets"] : []
+            try keys.refuseFolder(for: "diff", words + mask + options.words, with: &client)
+        }
         let differences = ValueDifference.all(from: old.mapValues(\.value), to: new.mapValues(\.value))
         let diff = UnifiedDiff(oldLabel: older.text, newLabel: newer?.text ?? "now")
         report.warn(of: differences)

@@ -59,9 +59,13 @@ struct HistoryCommand: ParsableCommand {
             let hint = FolderHint(at: key, client).map {
                 ", but \($0.text): rast history --prefix \($0.prefix)"
             }
+            if hint == nil { try keys.refuseFolder(for: "history", options.words, with: &client) }
             throw failed("no version of \(keys.text) is known\(hint ?? ".")")
         }
         guard response.isSuccess else { throw refused(response) }
+        if purge, JSONValue(response.body)?["deleted"]?.number == 0 {
+            try keys.refuseFolder(for: "history", ["--purge"] + options.words, with: &client)
+        }
         if output == .json { return try writeOutput(response.body) }
         let document = JSONValue(response.body)
         if purge, let count = document?["deleted"]?.number {

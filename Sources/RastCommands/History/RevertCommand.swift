@@ -1,4 +1,4 @@
-// `rast revert`: gives a key or a folder its state of a past revision or time.
+// `rast revert`: rolls a key or a folder back to a past revision or time.
 internal import ArgumentParser
 internal import RastBlockingClient
 internal import RastStartup
@@ -6,7 +6,7 @@ internal import RastStartup
 struct RevertCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "revert",
-        abstract: "Give a key or a folder a past state, and print the new revision.",
+        abstract: "Roll back a key or folder, and print the new revision.",
         discussion: """
             Changed and deleted keys get their past values, and keys that were created since are deleted, \
             all at one new revision. Locks, and keys that have or had a TTL or lease, are left alone. \
@@ -50,13 +50,17 @@ struct RevertCommand: ParsableCommand {
             throw UsageError("--to is missing. See the changes: \(keys.command("history"))")
         }
         var client = try options.client()
-        let moment = try named ?? Self.beforeLastChange(of: keys, with: &client)
+        let moment = try named ?? beforeLastChange(of: keys, with: &client)
         let response = try client.send(keys.revertRequest(to: moment, isDryRun: dryRun))
         if response.status == 410 { printError("nothing was changed.") }
         guard response.isSuccess else {
             throw moment.refusal(response, of: keys, isRevert: true, with: &client)
         }
         let result = try RevertResult(response)
+        if !result.isChange, result.skipped == 0 {
+            let words = ["--to", to ?? moment.parameter] + (dryRun ? ["--dry-run"] : [])
+            try keys.refuseFolder(for: "revert", words + options.words, with: &client)
+        }
         if output == .json { try writeOutput(response.body) }
         if case .key = keys, result.skipped > 0 {
             throw failed("nothing was changed: \(keys.text) is or was a lock, or had a TTL or lease.")
@@ -71,11 +75,16 @@ struct RevertCommand: ParsableCommand {
     }
 
     /// Says whose change that is, because another user may just have reverted the key.
-    private static func beforeLastChange(
+    private func beforeLastChange(
         of key: KeySelection, with client: inout ClusterClient
     ) throws -> PastMoment {
         let response = try client.send(key.historyRequest())
-        if response.problem?.code == "key_not_found" { throw failed("no version of \(key.text) is known.") }
+        if response.problem?.code == "key_not_found" {
+            try key.refuseFolder(
+                for: "revert", ["--to", "REVISION"] + (dryRun ? ["--dry-run"] : []) + options.words,
+                with: &client)
+            throw failed("no version of \(key.text) is known.")
+        }
         guard response.isSuccess else { throw refused(response) }
         let versions = JSONValue(response.body)?.list("versions") ?? []
         guard let last = versions.first, let revision = last["revision"]?.number, revision > 1 else {

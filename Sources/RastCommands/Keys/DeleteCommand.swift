@@ -65,14 +65,14 @@ struct DeleteCommand: ParsableCommand {
         if response.status == 412 { throw failed("nothing was deleted: \(present(key, response)).") }
         guard response.isSuccess else { throw refused(response) }
         let revision = try revision(of: response)
-        if output == .json {
-            try writeOutput(response.body)
-        } else if JSONValue(response.body)?["deleted"]?.number == 0 {
+        if output == .json { try writeOutput(response.body) }
+        if JSONValue(response.body)?["deleted"]?.number == 0 {
             let hint = FolderHint(at: key, client).map {
                 " \($0.text): \($0.keys.command("delete", options.words))"
             }
+            if output == .json, hint == nil { return }
             printError("there is no key \(quoted(key)): nothing was deleted.\(hint ?? "")")
-        } else {
+        } else if output == .text {
             try writeLine("\(revision)")
         }
     }

@@ -24,7 +24,7 @@ extension CLI {
             }
         }
 
-        @Test("watch encodes any value, outlasts a failure that reads nothing, and passes SIGTERM on")
+        @Test("watch encodes any value, repeats a failed run that reads nothing, and passes SIGTERM on")
         func watchInput() throws {
             try withProgramShell { shell, _ in
                 let values = try shell.run(
@@ -45,9 +45,9 @@ extension CLI {
                     rast list a/ | cut -f3 | wc -c
                     rast watch a/ -- sh -c 'mkdir first 2>/dev/null && exit 9
                         trap "echo ended; exit" TERM; touch second; while :; do sleep 0.03; done' &
-                    await test -e first; put a/b 1; await test -e second
+                    await test -e second
                     kill $!; wait $!
-                    """, 143, "200001\n", "failed with status 9", "ended")
+                    """, 143, "200001\n", "status 9: it runs again in 1 s", "ended")
                 try shell.run("rast watch a/ -- /nowhere", 127, "/nowhere")
                 try shell.run("rast watch -- echo a", 2, "needs a PREFIX")
             }

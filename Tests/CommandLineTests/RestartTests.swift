@@ -301,6 +301,33 @@ extension CLI {
             }
         }
 
+        @Test("a fallback outlasts a cluster that comes back empty, or with older values")
+        func fallbackAfterLoss() throws {
+            try withProgramShell { shell, cluster in
+                let exec = "rast exec e/ --fallback kept --timeout 30s"
+                try shell.run("put e/A 2; \(exec) -- true; cp kept before; \(Self.server)")
+                cluster.kill(1)
+                try cluster.moveDataAway(1)
+                try cluster.start(1)
+                try shell.run(
+                    "\(exec) -- printenv A; cmp kept before", 0, "starts with the fallback", "\n2\n")
+                try shell.start("\(exec) --restart --settle 0s -- sh server", until: "ready")
+                #expect(
+                    try shell.run("cmp kept before; put e/A 1; await grep 1 starts; cat starts") == "2\n1\n")
+                try shell.run("cmp kept.revision-2 before")
+                try shell.run("rast delete e/A; \(exec) --allow-empty -- sh -c 'echo [$A]'", 0, "[]")
+            }
+        }
+
+        @Test("a job that is skipped for a lock older than --hold gets a warning")
+        func holdAfterDowntime() throws {
+            try withProgramShell { shell, _ in
+                // The longer hold stands for a downtime, so that the lock cannot expire on a slow machine.
+                try shell.run("rast lock j --hold 1h -- true")
+                try shell.run("await eval 'rast lock j --hold 1s --quiet-if-held -- false 2>&1 | grep older'")
+            }
+        }
+
         @Test("commands read from a node without a leader")
         func withoutQuorum() throws {
             try withProgramShell(nodes: 3) { shell, cluster in

@@ -22,7 +22,8 @@ struct WatchCommand: ParsableCommand {
 
             With a COMMAND, it runs that at the start and after changes, never twice at a time. Its standard \
             input has one JSON object with all the keys and values, at one revision. The watch outlasts \
-            outages and failures of the command. Signals are passed on to it.
+            outages. It repeats a failed run after 1 s, and doubles that delay up to 60 s. Signals are \
+            passed on to the command.
 
             EXAMPLES:
               rast watch config/
@@ -82,6 +83,7 @@ struct WatchCommand: ParsableCommand {
             throw UsageError(
                 "--settle, --allow-empty, --stop-signal and --stop-timeout need a COMMAND after --.")
         }
+        warnIfFolder(selector)
         appendParameter(key == nil ? "prefix" : "key", selector, to: &query)
         var (start, left) = (since, count ?? .max)
         // A stream's current keys are linearizable, so a list stands in for them.
@@ -112,6 +114,17 @@ struct WatchCommand: ParsableCommand {
         }
         if let errorText { throw errorText }
         if let refusal { throw refused(refusal) }
+    }
+
+    /// It is no error, because the key may be created later.
+    func warnIfFolder(_ name: [UInt8]) {
+        guard key != nil else { return }
+        let slash = UInt8(ascii: "/")
+        guard
+            name.last == slash
+                || (try? options.client(read)).flatMap({ FolderHint(at: name + [slash], $0) }) != nil
+        else { return }
+        printError("warning: --key ignores the keys in the folder \(quoted(name)). --prefix watches them.")
     }
 
     private static func explanation(of restart: WatchRestart, initial: Bool) -> String {

@@ -27,8 +27,8 @@ struct LockCommand: ParsableCommand {
 
             With --hold, the lock stays for at least that time after it was taken, even if the command or \
             the machine has ended. So a cron job runs on only one of several machines. A command that \
-            cannot run (status 126 or 127) gives the lock up at once. --quiet-if-held still warns of a job \
-            that has outlasted --hold.
+            cannot run (status 126 or 127) gives the lock up at once. --quiet-if-held still warns of a lock \
+            that is older than --hold. Choose a short time: it does not pass while the cluster is down.
 
             EXAMPLES:
               rast lock nightly -- ./report.sh --all

@@ -134,17 +134,24 @@ struct LockHolder {
         return LockKey.holder(of: obstacle, by: &client)
     }
 
-    /// A sentence if the holder's command has run for longer than this client's --hold.
+    /// A sentence if the lock has existed for longer than this client's --hold.
     mutating func describeOverrun() -> String? {
         var request = ClientRequest.read(keyPath(key))
         request.add("history")
-        // The key gets its lease once that outlasts the time of --hold.
         guard hold > 0, let response = try? client.send(request),
-            let current = JSONValue(response.body)?.list("versions").first, current["lease"] != nil,
-            let written = current["time"]?.string.flatMap({ Timestamp($0) }),
-            let now = try? client.leaderMilliseconds(),
-            Int(now) > (written.seconds + 1) * 1_000 + Int(min(hold, term.ttl) / 1_000_000)
+            let current = JSONValue(response.body)?.list("versions").first,
+            let time = current["time"]?.string, let written = Timestamp(time),
+            let now = try? client.leaderMilliseconds()
         else { return nil }
+        // The key gets its lease once that outlasts the time of --hold.
+        let hasLease = current["lease"] != nil
+        let expected = hasLease ? min(hold, term.ttl) : hold
+        guard Int(now) > (written.seconds + 1) * 1_000 + Int(expected / 1_000_000) else { return nil }
+        guard hasLease else {
+            return
+                "the command is skipped, although the lock \(quoted(key)) of \(time) is older than --hold. "
+                + "Its time does not pass while the cluster is down. Deleting that key frees it."
+        }
         return "the command is skipped, because \(describeHolder() ?? "another client") has held the lock "
             + "\(quoted(key)) for longer than --hold. Its job may hang."
     }

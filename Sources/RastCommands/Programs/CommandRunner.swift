@@ -32,13 +32,15 @@ final class CommandRunner: Sendable {
         _ body: @escaping (CommandRunner) throws -> CommandEnd
     ) throws {
         let inherited = InheritedSignals()
-        let manager = try ServiceManager(isRepeated: options.isRepeated)
+        let manager = ServiceManager(isRepeated: options.isRepeated)
         let signals = try Supervisor.startRunner(
             named: name, grace: min(grace, options.stopTimeout), manager: manager)
         try Thread.replaceForked(named: String(name.prefix { $0 != " " })) {
             do {
                 let job = Job(options, inherited: inherited, manager: manager, signals: signals)
-                exit(try CommandRunner(job, options.name).run(body).exitStatus)
+                let end = Result { try CommandRunner(job, options.name).run(body) }
+                manager.removeSocket()
+                exit(try end.get().exitStatus)
             } catch {
                 exitIfFailure(error)
                 printError("\(error)")

@@ -8,6 +8,16 @@ struct CommandVariables {
     let environment: [[UInt8]]
     /// The names that the keys of each prefix set.
     let names: [Set<[UInt8]>]
+
+    /// The index of a prefix that has lost all its variables since `earlier`, which looks like an accident.
+    func emptiedPrefix(since earlier: CommandVariables) -> Int? {
+        let all = Set(names.joined())
+        return names.indices.first { index in
+            let lost = earlier.names[index]
+            // The last override of another prefix's variable may go.
+            return names[index].isEmpty && !lost.isEmpty && !(lost.count == 1 && lost.isSubset(of: all))
+        }
+    }
 }
 
 /// Builds a command's environment from the inherited one and from keys.

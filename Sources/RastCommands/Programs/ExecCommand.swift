@@ -8,7 +8,7 @@ internal import RastStartup
 struct ExecCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "exec",
-        abstract: "Run a command with keys as its variables.",
+        abstract: "Run a command with keys as environment variables.",
         usage: "rast exec [<options>] <prefix> ... -- <command> ...",
         discussion: """
             Each key with a prefix becomes an environment variable, named without the prefix. It replaces \
@@ -20,8 +20,9 @@ struct ExecCommand: ParsableCommand {
             its processes have ended. It keeps running while no node answers, if all keys of a prefix \
             vanish, and if another cluster answers.
 
-            With --fallback, the command starts with its last values if no node or no leader answers. A \
-            refused token is no outage. With --restart, it then follows the cluster once that is back.
+            With --fallback, the command starts with its last values if no node or no leader answers, or if \
+            a prefix has lost all its keys. Authentication errors never use the fallback. With --restart, \
+            the command follows the cluster once that is back.
 
             With --one-at-a-time, the instances restart in turn. If one fails with new values, however late, \
             it waits for other ones, and no further instance gets a turn. For the prefix app/, a token \
@@ -56,7 +57,7 @@ struct ExecCommand: ParsableCommand {
     var restart = false
     @Option(help: .time("Restart once no change has come for this long. (default: 1s)"))
     var settle: String?
-    @Flag(help: "Restart even if all keys of a prefix are gone.")
+    @Flag(help: "With --restart or --fallback: accept a prefix that has lost all its keys.")
     var allowEmpty = false
     @Flag(help: "Restart the instances of the first prefix in turn, under a lock.")
     var oneAtATime = false
@@ -102,16 +103,21 @@ struct ExecCommand: ParsableCommand {
                 restart
                 ? try KeyFollower(
                     readers, client: client, settle: settle, waker: runner.waker, fallback: saved) : nil
-            let keys: KeyState
+            var keys: KeyState
             do {
                 keys = try follower?.first ?? KeyState(reading: &readers, by: &client)
+                if file != nil, !restart { keys.cluster = try? client.learnMembers() }
             } catch {
                 keys = try saved(after: error)
+            }
+            var variables = try builder.variables(from: keys.ranges)
+            if !allowEmpty, let kept = file?.replacement(for: variables, by: &builder) {
+                (keys, variables) = kept
+                isFallback = true
             }
             for (prefix, range) in zip(prefixes, keys.ranges) where range.isEmpty {
                 printError("no key begins with \(quoted(prefix)): the command gets no values from it.")
             }
-            let variables = try builder.variables(from: keys.ranges)
             if !isFallback { try turns?.begin(mayLackLeader: file != nil || read.consistency == .local) }
             // With turns, values must prove themselves before they replace others.
             let isFirst = turns?.isRollingOut == false && fallback.map { access($0, F_OK) != 0 } == true
@@ -119,7 +125,7 @@ struct ExecCommand: ParsableCommand {
             try runner.start(environment: variables.environment)
             guard let follower else { return runner.waitForEnd() }
             let service = RestartedCommand(
-                runner, follower, builder, variables, allowsEmpty: allowEmpty, fallback: file)
+                runner, follower, builder, keys, variables, allowsEmpty: allowEmpty, fallback: file)
             if let turns { try turns.follow(service) } else { try service.follow() }
             return runner.waitForEnd()
         }
@@ -137,7 +143,7 @@ struct ExecCommand: ParsableCommand {
         if fallback == "" || fallback == "-" { throw UsageError("--fallback expects the name of a file.") }
         let needs = [
             ("--settle", settle != nil, "--restart", restart),
-            ("--allow-empty", allowEmpty, "--restart", restart),
+            ("--allow-empty", allowEmpty, "--restart or --fallback", restart || fallback != nil),
             ("--one-at-a-time", oneAtATime, "--restart", restart),
             ("--min-uptime", minUptime != nil, "--one-at-a-time", oneAtATime),
             ("--exit-is-failure", exitIsFailure, "--one-at-a-time", oneAtATime),

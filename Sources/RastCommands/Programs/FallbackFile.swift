@@ -13,6 +13,7 @@ struct FallbackFile {
 
     /// A failure is only reported, because the command can run without the file.
     func save(_ keys: KeyState) {
+        let last = try? read()
         let text = JSONWriter.line { json in
             json.field("revision", keys.revision)
             json.objects("prefixes", Array(zip(prefixes, keys.ranges))) { json, range in
@@ -25,11 +26,17 @@ struct FallbackFile {
                     json.field("revision", entry.revision)
                 }
             }
+            if let cluster = keys.cluster ?? last?.cluster {
+                json.field("cluster", utf8: Array(cluster.utf8))
+            }
         }
         do throws(StartFailure) {
             // Never replace a file of the user after a typing error.
             if let old = try? fileContents(path), !old.isEmpty, !Self.isFallback(old) {
                 throw StartFailure("\(path) has other content, which stays.")
+            }
+            if let last, keys.isOfOtherCluster(than: last.cluster), !keys.hasSameValues(as: last.keys) {
+                try keepCopy(ofRevision: last.keys.revision)
             }
             // Its mode is 0600, also if an earlier file had another one.
             let file = try AtomicFile(path, waitsForLock: true)
@@ -43,6 +50,34 @@ struct FallbackFile {
         } catch {
             printError("warning: the values are not kept for --fallback: \(error)")
         }
+    }
+
+    /// After a restore, the file can be the only copy of values that are newer than the backup.
+    private func keepCopy(ofRevision revision: UInt64) throws(StartFailure) {
+        let copy = "\(path).revision-\(revision)"
+        try AtomicFile.replace(
+            copy, with: String(decoding: try fileContents(path), as: UTF8.self), mode: 0o600)
+        printError("warning: a new or restored cluster has other values. The previous ones are in \(copy).")
+    }
+
+    /// The saved keys and their variables, if a prefix has lost all its keys in `current`.
+    func replacement(
+        for current: CommandVariables, by builder: inout EnvironmentBuilder
+    ) -> (KeyState, CommandVariables)? {
+        guard current.names.contains(where: \.isEmpty), let keys = try? read().keys,
+            let variables = try? builder.variables(from: keys.ranges),
+            let index = current.emptiedPrefix(since: variables)
+        else { return nil }
+        printError(
+            "no key with the prefix \(quoted(prefixes[index])) is left. --allow-empty accepts that.")
+        announce(keys)
+        return (keys, variables)
+    }
+
+    private func announce(_ keys: KeyState) {
+        printError(
+            "the command starts with the fallback \(path), which has the values of revision "
+                + "\(keys.revision). They may be stale.")
     }
 
     /// The file may be cut off, or formatted for a look at it.
@@ -59,11 +94,9 @@ struct FallbackFile {
         }
         try checkAccess()
         do throws(StartFailure) {
-            let keys = try read()
+            let keys = try read().keys
             printError("\(error)")
-            printError(
-                "the command starts with the fallback \(path), which has the values of revision "
-                    + "\(keys.revision). They may be stale.")
+            announce(keys)
             return keys
         } catch let problem {
             printError("there is no fallback: \(problem)")
@@ -110,7 +143,8 @@ struct FallbackFile {
         CommandError(description: "\(response.endpoint): \(text)", exitStatus: 1)
     }
 
-    private func read() throws(StartFailure) -> KeyState {
+    /// The keys lack the cluster's id, so that a command that starts with them follows any cluster.
+    private func read() throws(StartFailure) -> (keys: KeyState, cluster: String?) {
         let invalid = StartFailure("\(path) is not a complete file of --fallback.")
         guard let document = JSONValue(try fileContents(path)), let revision = document["revision"]?.number,
             let saved = document["prefixes"]?.elements
@@ -130,6 +164,6 @@ struct FallbackFile {
                     FollowedKey(key: key, value: value, revision: revision, expires: false))
             }
         }
-        return KeyState(ranges: ranges, revision: revision)
+        return (KeyState(ranges: ranges, revision: revision), document["cluster"]?.string)
     }
 }

@@ -92,6 +92,9 @@ struct Job: Sendable {
 
     mutating func start(input: [UInt8]?, environment: [[UInt8]]) throws(SystemError) {
         processes = ProcessTree()
+        // Before the start, so that the supervisor knows of the command when its READY=1 arrives.
+        tellWatchdog(isRunning: true)
+        defer { if command == nil { tellWatchdog(isRunning: false) } }
         command = try spawn(
             options.words[0], options.words, inGroup: signals.group, input: input,
             environment: manager.adapted(environment), signals: inherited)
@@ -112,6 +115,7 @@ struct Job: Sendable {
         guard ending == nil else { return true }
         beginEnding(options.endsDescendants ? .all : .session)
         heldUntil = nil
+        tellWatchdog(isRunning: false)
         send(options.stopSignal, to: command)
         if suspension.actual != nil { kill(command, SIGCONT) }
         return true
@@ -190,6 +194,7 @@ struct Job: Sendable {
             (command, commandEnd, heldUntil) = (nil, end, nil)
             if suspension.reported != nil { signals.tellSupervisor(.resume) }
             suspension = (nil, nil)
+            tellWatchdog(isRunning: false)
             // The signal that has ended the command may not be reported yet.
             for arrival in signals.take() { handle(arrival) }
             if options.endsDescendants { beginEnding(.all) }
@@ -255,6 +260,10 @@ struct Job: Sendable {
         } else {
             for _ in 0..<arrival.count { send(signal, to: command) }
         }
+    }
+
+    private func tellWatchdog(isRunning: Bool) {
+        if manager.watchdog != nil { signals.tellSupervisor(.running(isRunning)) }
     }
 
     private func isInJobGroup(_ process: pid_t) -> Bool { getpgid(process) == signals.group ?? 0 }

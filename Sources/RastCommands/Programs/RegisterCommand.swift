@@ -8,7 +8,7 @@ internal import RastSystem
 struct RegisterCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "register",
-        abstract: "Keep a key while a command runs.",
+        abstract: "Register a service while a command runs.",
         usage: "rast register [<options>] <key> <value> -- <command> ...",
         discussion: """
             Stores the key with a lease, runs COMMAND, and deletes the key when the command ends. If the \

@@ -22,20 +22,20 @@ final class RestartedCommand {
     /// Why the latest keys are refused.
     private var refusal: String?
 
-    /// Takes over a command that has started with `variables`, from the follower's first keys.
+    /// Takes over a command that has started with `variables`, from `keys`.
     init(
         _ runner: CommandRunner, _ follower: KeyFollower, _ builder: EnvironmentBuilder,
-        _ variables: CommandVariables, allowsEmpty: Bool, fallback: FallbackFile?
+        _ keys: KeyState, _ variables: CommandVariables, allowsEmpty: Bool, fallback: FallbackFile?
     ) {
         self.fallback = fallback
-        appliedKeys = follower.first
+        appliedKeys = keys
         self.runner = runner
         self.follower = follower
         self.builder = builder
         self.allowsEmpty = allowsEmpty
         applied = variables
-        cluster = follower.first.cluster
-        wanted = (follower.first, variables)
+        cluster = keys.cluster
+        wanted = (keys, variables)
     }
 
     /// Reads the keys that have settled. Returns them if the command may start with them now.
@@ -72,11 +72,8 @@ final class RestartedCommand {
                 exitStatus: 1)
         }
         cluster = keys.cluster ?? cluster
-        let all = Set(variables.names.joined())
-        for (index, prefix) in builder.prefixes.enumerated() where variables.names[index].isEmpty {
-            let lost = applied.names[index]
-            // The last override of another prefix's variable may go.
-            if allowsEmpty || lost.isEmpty || lost.count == 1 && lost.isSubset(of: all) { continue }
+        if !allowsEmpty, let index = variables.emptiedPrefix(since: applied) {
+            let prefix = builder.prefixes[index]
             throw CommandError(
                 description: "no key with the prefix \(quoted(prefix)) is left for it. `rast revert` brings "
                     + "keys back, and --allow-empty permits such a restart.",

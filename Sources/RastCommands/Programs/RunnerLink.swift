@@ -15,6 +15,8 @@ struct RunnerLink: SignalReporter {
         case resume
         /// From the runner: when it has exited, end by this signal.
         case end(Int32)
+        /// From the runner, for systemd's watchdog: a command starts, or it is asked to end or has ended.
+        case running(Bool)
     }
 
     /// Negative once either end is closed.
@@ -40,6 +42,7 @@ struct RunnerLink: SignalReporter {
             case .suspend(let signal): [2, signal]
             case .resume: [3, 0]
             case .end(let signal): [4, signal]
+            case .running(let isRunning): [5, isRunning ? 1 : 0]
             }
         let flags = waits ? Int32(MSG_NOSIGNAL) : Int32(MSG_NOSIGNAL | MSG_DONTWAIT)
         _ = Glibc.send(descriptor, words, 8, flags)
@@ -68,7 +71,9 @@ struct RunnerLink: SignalReporter {
     }
 
     private static func message(_ words: [Int32]) -> LinkMessage {
-        let kinds: [LinkMessage] = [.flush, .received(words[1]), .suspend(words[1]), .resume, .end(words[1])]
+        let kinds: [LinkMessage] = [
+            .flush, .received(words[1]), .suspend(words[1]), .resume, .end(words[1]), .running(words[1] == 1),
+        ]
         return kinds[Int(words[0])]
     }
 }

@@ -14,7 +14,7 @@ struct Supervisor {
     private let runner: pid_t
     private let witness: pid_t
     private let signals: SignalQueue
-    private let manager: ServiceManager
+    private var manager: ServiceManager
     private var link: RunnerLink
     private var processes: ProcessTree
 
@@ -65,9 +65,18 @@ struct Supervisor {
 
     /// Waits for a signal or a message, and reports the signals. Returns the messages.
     private mutating func report() -> [RunnerLink.LinkMessage] {
-        waitForInput(on: [signals.descriptor, link.descriptor, manager.descriptor])
-        manager.relayNotifications()
+        waitForInput(
+            on: [signals.descriptor, link.descriptor, manager.descriptor], until: manager.watchdog?.dueAt)
         let messages = link.receive()
+        for case .running(let isRunning) in messages {
+            if isRunning {
+                manager.watchdog?.commandStarts(at: bootNanoseconds())
+            } else {
+                manager.watchdog?.commandStops()
+            }
+        }
+        manager.relayNotifications()
+        manager.sendKeepaliveIfDue()
         for signal in signals.take(exceptFrom: runner) { link.send(.received(signal), waits: true) }
         for message in messages where message == .flush { link.send(.flush, waits: true) }
         return messages
@@ -84,7 +93,7 @@ struct Supervisor {
                 case .suspend(let signal): suspension = signal
                 case .resume: suspension = nil
                 case .end(let signal): endSignal = signal
-                case .flush, .received: break
+                case .flush, .received, .running: break
                 }
             }
             if let suspension { suspend(by: suspension) }
@@ -93,6 +102,7 @@ struct Supervisor {
                 if change.process == witness { hasWitness = false }
             }
         }
+        manager.removeSocket()
         if hasWitness, kill(witness, SIGKILL) == 0 { waitpid(witness, nil, 0) }
         guard case .exited(let code) = CommandEnd(waitStatus: status ?? 0) else { endJob(within: grace) }
         if let endSignal {

@@ -4,8 +4,11 @@ internal import Glibc
 internal import RastBlockingClient
 internal import RastJSON
 internal import RastStartup
+internal import RastSystem
 
 extension WatchCommand {
+    private static let retrySecondsMax: UInt64 = 60
+
     /// Runs the command until a signal arrives or `--count` is reached.
     func runProgram(_ options: JobOptions, selector: [UInt8]) throws {
         try refuse("COMMAND", with: "--since", if: since != nil)
@@ -20,9 +23,12 @@ extension WatchCommand {
         try CommandRunner.run(job, as: "watch-runner") { runner in
             let follower = try KeyFollower([reader], client: client, settle: settle, waker: runner.waker)
             var state = follower.first
+            if state.ranges[0].isEmpty { warnIfFolder(selector) }
             // The input of the last run, if that succeeded.
             var applied: [UInt8]?
             var runs = 0
+            // Doubles with each failure of the same keys.
+            var retrySeconds: UInt64 = 1
             while true {
                 let input = state.jsonLine
                 if input != applied {
@@ -31,10 +37,13 @@ extension WatchCommand {
                     applied = end == .exited(0) ? input : nil
                     if runs == count { return end }
                     if applied == nil, !runner.isStopping {
-                        printError("\(runner.name) failed with \(end): it runs again after a write.")
+                        printError("\(runner.name) failed with \(end): it runs again in \(retrySeconds) s.")
                     }
                 }
-                state = try nextState(after: state, follower, runner)
+                let retryAt = applied == nil ? bootNanoseconds() + retrySeconds * 1_000_000_000 : nil
+                let next = try nextState(after: state, until: retryAt, follower, runner)
+                retrySeconds = next == nil ? min(2 * retrySeconds, Self.retrySecondsMax) : 1
+                state = next ?? state
             }
         }
     }
@@ -50,14 +59,16 @@ extension WatchCommand {
         return runner.waitForEnd()
     }
 
-    /// Waits for the keys of the next run.
+    /// Waits for the keys of the next run. Returns nil if none have changed until the deadline.
     private func nextState(
-        after last: KeyState, _ follower: KeyFollower, _ runner: CommandRunner
-    ) throws -> KeyState {
+        after last: KeyState, until deadline: UInt64?, _ follower: KeyFollower, _ runner: CommandRunner
+    ) throws -> KeyState? {
         while true {
             try runner.checkStop()
             guard let state = follower.takeSettled() else {
-                runner.wait(until: follower.settlesAt)
+                let settlesAt = follower.settlesAt
+                if settlesAt == nil, let deadline, deadline <= bootNanoseconds() { return nil }
+                runner.wait(until: settlesAt ?? deadline)
                 continue
             }
             guard state.isOfOtherCluster(than: last.cluster) else {

@@ -214,7 +214,7 @@ let package = Package(
         tests("EtcdAPI", ["RastEtcdAPI", "RastAPI", "RastKeyValue"]),
         tests("System", ["RastSystem", "RastCollections", "CRastLinux", "TestSupport"]),
         tests("TLS", ["RastTLS"]),
-        tests("BlockingClient", ["RastBlockingClient", "RastTLS"]),
+        tests("BlockingClient", ["RastBlockingClient", "RastTLS", "RaftCore"]),
         tests("Load", ["RastLoad", "RaftCore", "TestSupport"]),
         tests("ImportExport", ["RastImportExport", "TestSupport"]),
         tests(

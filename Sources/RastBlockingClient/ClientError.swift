@@ -20,19 +20,21 @@ public struct NodeFailure: Error, Sendable {
     /// The members that the node cannot reach.
     public let missing: [UInt64]
     /// Whether the node accepts no connection of this client. It may still accept those of its peers.
-    private(set) var isClosedToClient: Bool
+    let isClosedToClient: Bool
 
-    init(_ endpoint: Endpoint, _ cause: Cause, _ reason: String, missing: [UInt64] = []) {
+    package init(
+        _ endpoint: Endpoint, _ cause: Cause, _ reason: String, code: String? = nil, missing: [UInt64] = []
+    ) {
         self.endpoint = endpoint
         self.cause = cause
         self.reason = reason
         self.missing = missing
-        isClosedToClient = cause == .unreachable
+        isClosedToClient = cause == .unreachable || code == "too_many_connections"
     }
 
     init(_ endpoint: Endpoint, _ cause: Cause, _ response: ClientResponse) {
-        self.init(endpoint, cause, response.errorText, missing: response.problem?.missing ?? [])
-        isClosedToClient = response.problem?.code == "too_many_connections"
+        let problem = response.problem
+        self.init(endpoint, cause, response.errorText, code: problem?.code, missing: problem?.missing ?? [])
     }
 
     /// The failure to report for an attempt close to the deadline. A timeout of that attempt says less than

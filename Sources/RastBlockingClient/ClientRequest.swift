@@ -35,6 +35,7 @@ public struct ClientRequest: Sendable {
     public init(_ method: RequestMethod, path: [UInt8]) {
         self.method = method
         self.path = path
+        isWrite = method != .get
         isRepeatable = method == .get
     }
 
@@ -82,10 +83,13 @@ public struct ClientRequest: Sendable {
     }
 
     /// Whether the request can change the store.
-    public var isWrite: Bool { method != .get }
+    public private(set) var isWrite: Bool
 
     /// Whether a retry is safe after the request may have arrived: it is idempotent by itself or by a key.
     public var isRepeatable: Bool
+
+    /// Has a POST retried as a read is, such as a dry run: earlier attempts leave no doubt about a refusal.
+    public mutating func retryAsRead() { (isWrite, isRepeatable) = (false, true) }
 
     /// Adds a random `Idempotency-Key` of 128 bits.
     public mutating func addIdempotencyKey() {

@@ -32,7 +32,9 @@ extension ClusterClient {
     private mutating func identify(_ nodes: [Endpoint], until deadline: MonotonicTime) -> NodeFailure? {
         let (request, start) = (ClientRequest(.get, path: "/status"), MonotonicTime.now)
         let exchanges = nodes.map {
-            HTTPExchange(request, target: request.path, at: $0, connectBy: deadline, deadline: deadline)
+            HTTPExchange(
+                request, target: request.path, at: $0, connectBy: deadline, deadline: deadline,
+                rotation: choice.route(to: $0).rotation)
         }
         func report(of exchange: HTTPExchange) -> ClusterAgreement.Report? {
             (try? exchange.outcome.get()).map { ClusterAgreement.Report(status: $0.status, body: $0.body) }

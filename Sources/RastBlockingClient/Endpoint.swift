@@ -104,7 +104,7 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
 
     /// Resolves the `Location` field of a response from this endpoint: the next endpoint and request target.
     /// Nil if it is not an HTTP URL that this client supports.
-    func resolving(_ location: [UInt8]) -> (endpoint: Endpoint, target: [UInt8])? {
+    package func resolving(_ location: [UInt8]) -> (endpoint: Endpoint, target: [UInt8])? {
         // The value becomes part of a request line, so it must not contain spaces or control characters.
         guard !location.isEmpty, location.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else { return nil }
         let target = location.prefix { $0 != UInt8(ascii: "#") }

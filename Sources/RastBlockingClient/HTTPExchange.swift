@@ -3,7 +3,6 @@ internal import Glibc
 internal import RastHTTP
 internal import RastSystem
 internal import RastTLS
-internal import Synchronization
 
 /// A request in flight, and its result. ``run(_:)`` drives several at once.
 final class HTTPExchange {
@@ -25,7 +24,8 @@ final class HTTPExchange {
     private var socket = Descriptor.none
     private var tls: TLSSession?
     private var addresses: ArraySlice<SocketAddress> = []
-    private let firstAddress: Int
+    private let rotation: Int
+    private(set) var addressCount = 1
     /// The deadline for the current address.
     private var addressDeadline: MonotonicTime
     private var lastError = "its name cannot be resolved"
@@ -64,15 +64,15 @@ final class HTTPExchange {
     ///   - deadline: the deadline for the response, or for the first chunk of a streamed body.
     ///   - sink: receives the body of a successful response.
     ///   - idleTimeout: nanoseconds that a streamed body may pause.
-    ///   - firstAddress: the index of the address to begin with, if the name has several.
+    ///   - rotation: selects the address to begin with, as in ``NodeRoute``.
     init(
         _ request: ClientRequest, target: [UInt8], at endpoint: Endpoint, connectBy: MonotonicTime,
         deadline: MonotonicTime,
-        to sink: (any BodySink)? = nil, idleTimeout: UInt64 = 0, firstAddress: Int = 0
+        to sink: (any BodySink)? = nil, idleTimeout: UInt64 = 0, rotation: Int = 0
     ) {
         self.endpoint = endpoint
         self.idleTimeout = idleTimeout
-        self.firstAddress = firstAddress
+        self.rotation = rotation
         isRepeatable = request.isRepeatable
         reader = ResponseReader(to: sink)
         self.deadline = deadline
@@ -109,15 +109,15 @@ final class HTTPExchange {
         }
     }
 
-    /// Runs exchanges of the same request until one has a result, or until the time that `end` returns. One
-    /// that ``excludesOthers`` runs alone to its end.
-    static func race(_ exchanges: [HTTPExchange], until end: () -> MonotonicTime) {
+    /// Runs exchanges of the same request until one has a result, or until `end`. One that
+    /// ``excludesOthers`` runs alone to its end.
+    static func race(_ exchanges: [HTTPExchange], until end: MonotonicTime) {
         while !exchanges.isEmpty, !exchanges.contains(where: \.isFinished) {
-            for (exchange, readiness) in zip(exchanges, wait(for: exchanges, until: end())) {
+            for (exchange, readiness) in zip(exchanges, wait(for: exchanges, until: end)) {
                 exchange.advance(readiness, at: .now)
                 if exchange.excludesOthers { return run([exchange]) }
             }
-            if MonotonicTime.now >= end() { return }
+            if MonotonicTime.now >= end { return }
         }
     }
 
@@ -154,8 +154,8 @@ final class HTTPExchange {
         switch state {
         case .resolving(let lookup):
             if let found = lookup.result {
-                let first = firstAddress % max(found.count, 1)
-                addresses = found[first...] + found[..<first]
+                addresses = NodeRoute.order(found, rotation: rotation)[...]
+                addressCount = found.count
                 connectNext()
             } else if now >= connectBy {
                 fail(.unreachable, "its name was not resolved in time")
@@ -304,30 +304,4 @@ final class HTTPExchange {
     private func fail(_ cause: NodeFailure.Cause, _ reason: String) {
         result = .failure(NodeFailure(endpoint, cause, reason))
     }
-}
-
-/// The lookup of one host name.
-final class HostLookup: Sendable {
-    private let finished: LoopWaker
-    private let addresses = Mutex<[SocketAddress]?>(nil)
-
-    /// Starts the lookup; nil if the system refuses a thread or a descriptor.
-    init?(_ host: HostPort) {
-        do throws(SystemError) {
-            finished = try LoopWaker()
-            try Thread(named: "lookup") { [self] in
-                let found = Resolver.lookUp(host)
-                addresses.withLock { $0 = found }
-                finished.notify()
-            }.detach()
-        } catch {
-            return nil
-        }
-    }
-
-    /// Readable once the lookup has finished.
-    var descriptor: Int32 { finished.descriptor.raw }
-
-    /// The addresses; nil while the lookup runs.
-    var result: [SocketAddress]? { addresses.withLock { $0 } }
 }

@@ -3,13 +3,17 @@ internal import Glibc
 internal import RastSystem
 
 /// An instant of the monotonic clock, in nanoseconds.
-struct MonotonicTime: Comparable, Sendable {
-    let nanoseconds: UInt64
+package struct MonotonicTime: Comparable, Sendable {
+    package let nanoseconds: UInt64
+
+    package init(nanoseconds: UInt64) { self.nanoseconds = nanoseconds }
 
     static let never = MonotonicTime(nanoseconds: .max)
     static var now: MonotonicTime { MonotonicTime(nanoseconds: monotonicNanoseconds()) }
 
-    static func < (left: MonotonicTime, right: MonotonicTime) -> Bool { left.nanoseconds < right.nanoseconds }
+    package static func < (left: MonotonicTime, right: MonotonicTime) -> Bool {
+        left.nanoseconds < right.nanoseconds
+    }
 
     /// The instant this many nanoseconds later. It saturates instead of overflowing.
     func advanced(by nanoseconds: UInt64) -> MonotonicTime {
@@ -18,7 +22,7 @@ struct MonotonicTime: Comparable, Sendable {
     }
 
     /// Nanoseconds since `earlier`; 0 if that is in the future.
-    func since(_ earlier: MonotonicTime) -> UInt64 {
+    package func since(_ earlier: MonotonicTime) -> UInt64 {
         nanoseconds > earlier.nanoseconds ? nanoseconds - earlier.nanoseconds : 0
     }
 

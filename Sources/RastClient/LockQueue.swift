@@ -32,10 +32,12 @@ struct LockQueue {
         ttl: Duration, wait: Duration?, _ body: @escaping @Sendable (RastLock) async -> Value
     ) async throws -> Value {
         let deadline = wait.flatMap { $0 < Self.waitMax ? CallDeadline.now + max($0, .zero) : nil }
+        let hasQueued = Atomic(false)
         let hasBegun = Atomic(false)
         while true {
             do {
                 return try await client.withLease(ttl: ttl) { lease in
+                    hasQueued.store(true, ordering: .sequentiallyConsistent)
                     let lock = try await acquire(with: lease, until: deadline)
                     try Task.checkCancellation()
                     hasBegun.store(true, ordering: .sequentiallyConsistent)
@@ -49,6 +51,11 @@ struct LockQueue {
                 if hasBegun.load(ordering: .sequentiallyConsistent) { throw RastError.lockLost }
                 // A client that was only waiting joins the queue again, if it has time left.
                 if let deadline, deadline <= .now { throw RastError.leaseLost }
+            } catch let error as RastError where error.isOutage {
+                // A standby must outlast an outage. Only a client that has never reached the cluster gives up.
+                guard hasQueued.load(ordering: .sequentiallyConsistent) else { throw error }
+                if let deadline, deadline <= .now { throw error }
+                try await Task.sleep(for: .milliseconds(Int.random(in: 100...300)))
             }
         }
     }

@@ -41,6 +41,15 @@ public enum RastError: Error, Hashable, CustomStringConvertible {
     /// The response is not one of rast.
     case invalidResponse(String)
 
+    /// Whether it may pass by itself, if earlier requests have succeeded. A proxy without backends may answer
+    /// 404, and an expired certificate may be about to be replaced.
+    var isOutage: Bool {
+        switch self {
+        case .unavailable, .outcomeUnknown, .tls, .refused(_, code: "", _): true
+        default: false
+        }
+    }
+
     /// A sentence for people, such as `The condition does not hold.`
     public var description: String {
         switch self {

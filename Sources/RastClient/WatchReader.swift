@@ -22,9 +22,12 @@ actor WatchReader {
     /// The part of a snapshot that has arrived.
     private var snapshot: [RastEntry] = []
     private var reconnectsAt = CallDeadline.now
+    /// Whether a node has accepted the watch, which shows that the client's settings are right.
+    private var hasBegun: Bool
 
     init(_ watch: RastWatch) {
         self.watch = watch
+        hasBegun = watch.isReached
         position = WatchPosition(after: watch.revision.map { Array("\($0)".utf8) })
         if watch.isReached, let revision = watch.revision { position.reach(revision) }
     }
@@ -40,7 +43,7 @@ actor WatchReader {
                 return (event, try document.previous.map(RastEntry.init))
             } else if let connection {
                 if await receive(from: connection) { continue }
-                if !Task.isCancelled { watch.transport.avoid(connection.endpoint) }
+                if !Task.isCancelled { watch.transport.avoid(connection.node) }
                 self.connection = nil
             } else {
                 try await connect()
@@ -61,11 +64,16 @@ actor WatchReader {
         }
         do {
             let response = try await watch.transport.send(call)
-            guard response.isSuccess else { throw response.error }
+            guard response.isSuccess else {
+                if response.error.isOutage { watch.transport.avoid(response.node) }
+                throw response.error
+            }
             if let reached = try? response.number("Rast-Revision") { position.reach(reached) }
-            connection = response.stream
+            (connection, hasBegun) = (response.stream, true)
             append(response.body)
         } catch RastError.unavailable {
+            return
+        } catch let error as RastError where hasBegun && error.isOutage {
             return
         } catch RastError.compacted where watch.revision == nil {
             position = WatchPosition(after: nil)
@@ -83,7 +91,7 @@ actor WatchReader {
                 append(bytes.readableBytesView)
             }
             if !parts.isEmpty { return splitter.incompleteCount <= CallResponse.bytesMax }
-            guard .now < deadline, await watch.transport.isReady(connection.endpoint) else { break }
+            guard .now < deadline, await watch.transport.isReady(connection.node) else { break }
         }
         return false
     }

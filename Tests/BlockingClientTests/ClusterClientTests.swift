@@ -183,7 +183,7 @@ struct ClusterClientTests {
     func uncertain() throws {
         var keyed = write("x")
         keyed.addIdempotencyKey()
-        for code in ["disk_full", "store_full", "answer_too_large"] {
+        for code in ["disk_full", "store_full", "answer_too_large", "too_large", "of_a_proxy"] {
             let refusal = ScriptedServer.problem("400 Bad Request", code)
             try withServer(.hangUp, refusal) { server in
                 let failure = try #require(errorSending(keyed, in: try client(server.url)))
@@ -194,6 +194,30 @@ struct ClusterClientTests {
                 var client = try client(server.url)
                 #expect(try client.send(keyed).problem?.code == code)
             }
+        }
+    }
+
+    @Test("asks the remaining endpoints to settle a write after a refusal that does not")
+    func settled() throws {
+        var keyed = write("x")
+        keyed.addIdempotencyKey()
+        try withServer(.hangUp) { lossy in
+            try withServer(ScriptedServer.answer("404 Not Found")) { proxy in
+                try withServer(ScriptedServer.problem("412 X", "condition_failed")) { node in
+                    var client = try client(lossy.url, proxy.url, node.url, seconds: 30)
+                    #expect(try client.send(keyed).status == 412)
+                }
+            }
+        }
+    }
+
+    @Test("returns the refusal of a dry run, also after a lost response")
+    func dryRun() throws {
+        var request = ClientRequest(.post, path: "/revert")
+        request.retryAsRead()
+        try withServer(.hangUp, ScriptedServer.problem("410 Gone", "compacted")) { server in
+            var client = try client(server.url, seconds: 30)
+            #expect(try client.send(request).status == 410)
         }
     }
 

@@ -106,6 +106,7 @@ extension CLI {
             try run([(200, "<html>")], 1, "no valid \"header\"")
             try run([(404, "Not Found")], 1, "etcd 3.4 or later")
             try run([error(400, "user name is empty")], 1, "--etcd-user")
+            try run([(400, "CommonName of client sending a request")], 1, "a certificate without one")
             try run([at(5), at(5, cluster: 2)], 1, "different clusters")
             try run([at(.max)], 1, "no valid \"revision\"")
             for (page, field) in [

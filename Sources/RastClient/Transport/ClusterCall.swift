@@ -47,6 +47,20 @@ struct ClusterCall {
         if let value { query.append("\(name)=\(Self.escaped(value.description))") }
     }
 
+    /// The call with the parameters of one attempt.
+    func attempted(until deadline: CallDeadline, isForwarded: Bool) -> ClusterCall {
+        if isStream { return self }
+        var call = self
+        // The node gives up first, so that it can report the reason and the outcome.
+        let time: Duration = (deadline - CallDeadline.now) * 0.9
+        call.add("timeout", min(max(time, .milliseconds(1)), Self.nodeTimeoutMax).parameter)
+        if isForwarded { call.add("redirect", "no") }
+        return call
+    }
+
+    /// The largest value of the parameter `timeout`.
+    private static let nodeTimeoutMax = Duration.seconds(60)
+
     func head(for endpoint: Endpoint) -> HTTPRequestHead {
         let path = endpoint.pathPrefix + self.path
         let target = query.isEmpty ? path : "\(path)?\(query.joined(separator: "&"))"
@@ -81,6 +95,7 @@ struct CallResponse {
         var outcome: String?
     }
 
+    let node: NodeRoute
     let head: HTTPResponseHead
     let body: Data
     /// When the attempt began that got this response.
@@ -96,10 +111,6 @@ struct CallResponse {
     var problem: ProblemDocument {
         (try? JSONDecoder().decode(ProblemDocument.self, from: body)) ?? ProblemDocument()
     }
-
-    /// Whether nodes keep this response for an idempotency key. Any other says nothing about an earlier
-    /// attempt, which may still be on its way.
-    var isRecorded: Bool { isSuccess || ["condition_failed", "lease_not_found"].contains(problem.code) }
 
     var error: RastError {
         let problem = problem

@@ -9,30 +9,31 @@ extension ClusterTransport {
     /// open connection needs no further check.
     ///
     /// - Throws: `ClusterAgreement.Objection`, or the failure of the connection.
-    func connection(to endpoint: Endpoint, until deadline: CallDeadline) async throws -> NodeConnection {
-        let named = agreement.withLock { $0.endpoints }
+    func connection(to node: NodeRoute, until deadline: CallDeadline) async throws -> NodeConnection {
+        let endpoint = node.endpoint
         var isConfirmed: Bool { agreement.withLock { $0.isConfirmed(endpoint) } }
-        if named.count > 1, !pool.hasConnection(to: endpoint) || !isConfirmed {
+        if endpoints.count > 1, !pool.hasConnection(to: node) || !isConfirmed {
             let start = CallDeadline.now
-            try await identify(endpoint, until: deadline)
+            try await identify(node, until: deadline)
             if !isConfirmed {
                 let elapsed = UInt64((CallDeadline.now - start) / .nanoseconds(1))
                 let grace = Duration.nanoseconds(ClusterAgreement.graceNanoseconds(after: elapsed))
-                try await identify(all: named.filter { $0 != endpoint }, until: min(deadline, .now + grace))
+                try await identify(
+                    all: endpoints.filter { $0 != endpoint }, until: min(deadline, .now + grace))
                 agreement.withLock { $0.settle() }
             }
             if let objection = agreement.withLock({ $0.objection(to: endpoint) }) { throw objection }
         }
-        return try await pool.connection(to: endpoint, until: deadline)
+        return try await pool.connection(to: node, until: deadline)
     }
 
     /// Records the report of a node. Its connection stays in the pool.
-    private func identify(_ endpoint: Endpoint, until deadline: CallDeadline) async throws {
-        let connection = try await pool.connection(to: endpoint, until: deadline)
+    private func identify(_ node: NodeRoute, until deadline: CallDeadline) async throws {
+        let connection = try await pool.connection(to: node, until: deadline)
         let response = try await perform(
             ClusterCall(.GET, "/status"), on: connection, patience: attemptTime, until: deadline)
         let report = ClusterAgreement.Report(status: response.status, body: Array(response.body))
-        agreement.withLock { $0.record(report, of: endpoint) }
+        agreement.withLock { $0.record(report, of: node.endpoint) }
     }
 
     /// Waits for the reports of these nodes until the deadline. Later ones are recorded too.
@@ -40,7 +41,7 @@ extension ClusterTransport {
         let (ends, continuation) = AsyncStream<Void>.makeStream()
         for endpoint in endpoints {
             Task {
-                try? await identify(endpoint, until: .now + attemptTime)
+                try? await identify(route(to: endpoint), until: .now + attemptTime)
                 continuation.yield()
             }
         }

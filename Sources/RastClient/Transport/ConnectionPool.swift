@@ -26,22 +26,26 @@ final class ConnectionPool: Sendable {
         slots = Mutex(RequestSlots(free: limit))
     }
 
-    func connection(to endpoint: Endpoint, until deadline: CallDeadline) async throws -> NodeConnection {
+    func connection(to node: NodeRoute, until deadline: CallDeadline) async throws -> NodeConnection {
         let now = CallDeadline.now
         let kept = idle.withLock { idle in
             idle.removeAll { $0.expires < now || !$0.connection.isOpen }
-            return idle.lastIndex { $0.connection.endpoint == endpoint }.map {
+            // After one connection to a node has failed, the others are probably useless too.
+            idle.removeAll {
+                $0.connection.endpoint == node.endpoint && $0.connection.node.rotation < node.rotation
+            }
+            return idle.lastIndex { $0.connection.node == node }.map {
                 idle.remove(at: $0).connection
             }
         }
         if let kept { return kept }
-        return try await .open(to: endpoint, on: group, until: deadline)
+        return try await .open(to: node, on: group, until: deadline)
     }
 
-    func hasConnection(to endpoint: Endpoint) -> Bool {
+    func hasConnection(to node: NodeRoute) -> Bool {
         let now = CallDeadline.now
         return idle.withLock { idle in
-            idle.contains { $0.connection.endpoint == endpoint && $0.expires >= now && $0.connection.isOpen }
+            idle.contains { $0.connection.node == node && $0.expires >= now && $0.connection.isOpen }
         }
     }
 
@@ -50,11 +54,6 @@ final class ConnectionPool: Sendable {
             if $0.count >= limit { $0.removeFirst() }
             $0.append((connection, .now + Self.idleTime))
         }
-    }
-
-    /// After one connection to a node has failed, the others are probably dead too.
-    func discardConnections(to endpoint: Endpoint) {
-        idle.withLock { $0.removeAll { $0.connection.endpoint == endpoint } }
     }
 
     /// It needs no timer, because all earlier requests have earlier deadlines.

@@ -10,14 +10,15 @@ typealias CallDeadline = ContinuousClock.Instant
 
 /// It closes when the last reference is released, so neither clients nor watches need a shutdown.
 final class NodeConnection: Sendable {
-    let endpoint: Endpoint
+    let node: NodeRoute
     private let channel: any Channel
     private let inbox: NIOLoopBound<ResponseInbox>
 
+    var endpoint: Endpoint { node.endpoint }
     var isOpen: Bool { channel.isActive }
 
-    private init(_ channel: any Channel, to endpoint: Endpoint) throws {
-        self.endpoint = endpoint
+    private init(_ channel: any Channel, to node: NodeRoute) throws {
+        self.node = node
         self.channel = channel
         inbox = NIOLoopBound(ResponseInbox(), eventLoop: channel.eventLoop)
         let pipeline = channel.pipeline.syncOperations
@@ -34,7 +35,22 @@ final class NodeConnection: Sendable {
     deinit { close() }
 
     static func open(
-        to endpoint: Endpoint, on group: any EventLoopGroup, until deadline: CallDeadline
+        to node: NodeRoute, on group: any EventLoopGroup, until deadline: CallDeadline
+    ) async throws -> NodeConnection {
+        // Until a failure, SwiftNIO chooses the address (RFC 8305).
+        let addresses = node.rotation == 0 ? [] : await node.addresses(until: deadline)
+        var hosts = addresses.count > 1 ? addresses : [node.endpoint.host]
+        while true {
+            do {
+                return try await open(to: node, at: hosts.removeFirst(), on: group, until: deadline)
+            } catch {
+                if hosts.isEmpty || Task.isCancelled || .now >= deadline { throw error }
+            }
+        }
+    }
+
+    private static func open(
+        to node: NodeRoute, at host: String, on group: any EventLoopGroup, until deadline: CallDeadline
     ) async throws -> NodeConnection {
         let (connections, result) = AsyncThrowingStream<NodeConnection, any Error>.makeStream()
         ClientBootstrap(group: group).connectTimeout(TimeAmount(deadline - .now))
@@ -43,8 +59,8 @@ final class NodeConnection: Sendable {
             .channelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: 15)
             .channelOption(.tcpOption(.init(rawValue: TCP_KEEPINTVL)), value: 5)
             .channelOption(.tcpOption(.init(rawValue: TCP_KEEPCNT)), value: 3)
-            .connect(host: endpoint.host, port: Int(endpoint.port))
-            .flatMapThrowing { try NodeConnection($0, to: endpoint) }
+            .connect(host: host, port: Int(node.endpoint.port))
+            .flatMapThrowing { try NodeConnection($0, to: node) }
             .whenComplete { result.yield(with: $0.mapError(explained)) }
         // Unlike a future, a stream ends when the task is cancelled.
         for try await connection in connections { return connection }
@@ -77,4 +93,18 @@ final class NodeConnection: Sendable {
     }
 
     private func close() { if isOpen { channel.close(promise: nil) } }
+}
+
+extension NodeRoute {
+    /// The IP addresses of the host; none if they are not known in time.
+    func addresses(until deadline: CallDeadline) async -> [String] {
+        let (results, continuation) = AsyncStream<[String]>.makeStream()
+        lookUp { continuation.yield($0) }
+        let timer = Task {
+            try? await Task.sleep(until: deadline)
+            continuation.finish()
+        }
+        defer { timer.cancel() }
+        return await results.first { _ in true } ?? []
+    }
 }

@@ -85,7 +85,7 @@ enum KeySelection {
             }
         var request = ClientRequest(.post, path: "/revert")
         request.sendsTimeout = true
-        if isDryRun { request.isRepeatable = true } else { request.addIdempotencyKey() }
+        if isDryRun { request.retryAsRead() } else { request.addIdempotencyKey() }
         request.attach(
             json: jsonObject([
                 "key": key, "prefix": prefix, "all": flag(isAll), "to": moment?.json,

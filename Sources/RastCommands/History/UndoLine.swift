@@ -15,7 +15,7 @@ struct UndoLine {
     func request(isDryRun: Bool) -> ClientRequest {
         var request = ClientRequest(.post, path: "/undo")
         request.sendsTimeout = true
-        if isDryRun { request.isRepeatable = true } else { request.addIdempotencyKey() }
+        if isDryRun { request.retryAsRead() } else { request.addIdempotencyKey() }
         request.attach(
             json: jsonObject([
                 "revisions": Array("\(revisions)".utf8), "cluster": cluster.map(jsonString),

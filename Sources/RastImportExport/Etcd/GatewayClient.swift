@@ -149,7 +149,7 @@ final class GatewayClient {
     ) throws(ImportError) -> ClientResponse? {
         var request = ClientRequest(.post, path: path)
         request.attach(json: body)
-        request.isRepeatable = true
+        request.retryAsRead()
         if let token { request.addField("Authorization", token) }
         let response: ClientResponse
         do throws(ClientError) {
@@ -181,6 +181,10 @@ final class GatewayClient {
                 side == .etcd
                 ? " Name a user who may read all keys with --etcd-user."
                 : " Give an admin token with --token-file or RAST_TOKEN."
+        } else if side == .etcd, reason.contains("CommonName of client") {
+            reason +=
+                " With authentication enabled, etcd's JSON API refuses certificates with a common name (CN)."
+                + " Give --etcd-cert a certificate without one, and log in with --etcd-user."
         } else if response.status == 404, response.etcdMessage == nil {
             reason +=
                 side == .etcd

@@ -103,6 +103,18 @@ struct LockTests {
         #expect(server.requests.all.count { $0.hasPrefix("POST /leases?") } == 1)
     }
 
+    @Test("a client in the queue keeps trying during an outage")
+    func outage() async throws {
+        let server = try ScriptedServer(
+            .response(200, #"{"id":"7"}"#),
+            .response(429, #"{"code":"overloaded"}"#, field: "Retry-After: 60"))
+        let waiting = Task { try await client(of: server.url).withLock("a", ttl: .seconds(600)) { _ in } }
+        try await eventually { server.requests.all.count { $0.hasPrefix("POST /leases?") } >= 3 }
+        waiting.cancel()
+        await #expect(throws: CancellationError.self) { try await waiting.value }
+        #expect(await failure { try await client(of: server.url).withLock("a") { _ in } } == "unavailable")
+    }
+
     @Test("the next candidate leads when the leader resigns")
     func election() async throws {
         try await withClient { client in

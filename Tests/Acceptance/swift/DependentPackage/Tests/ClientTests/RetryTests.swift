@@ -217,6 +217,17 @@ struct RetryTests {
         #expect(server.fields("Last-Event-ID") == [nil, "2.0", "7"])
     }
 
+    @Test("a watch that has begun outlasts the errors of a proxy and of TLS, but not a refusal of rast")
+    func outage() async throws {
+        let server = try ScriptedServer(
+            .response(404), .sendAndClose(streamHead), .response(404),
+            .response(400, #"{"code":"tls_required"}"#),
+            .response(403, #"{"code":"forbidden"}"#))
+        let watch = try await client(of: server.url).watch(prefix: "", from: .after(revision: 1))
+        #expect(await failure { try await watch.first { _ in true } } == "")
+        #expect(await failure { try await watch.first { _ in true } } == "forbidden")
+    }
+
     @Test("an incomplete snapshot is dropped, and a new one replaces lost history")
     func snapshots() async throws {
         let server = try ScriptedServer(

@@ -18,6 +18,19 @@ package enum RetryDecision: Equatable, Sendable {
     ]
     private static let retryAfterSecondsMax: UInt64 = 60
 
+    /// Errors that hold for all attempts of a write. Nodes store the first three under its idempotency key.
+    /// The others answer writes that are idempotent by themselves, and report the resulting state.
+    private static let settling: Set = [
+        "condition_failed", "lease_not_found", "lease_exists",
+        "member_not_found", "member_exists", "token_not_found", "token_exists",
+    ]
+
+    /// Whether a final response also decides earlier attempts that may have been applied. Any other one may
+    /// come from a proxy, or from a node with other limits.
+    package static func settles(status: Int, code: String?) -> Bool {
+        (200..<300).contains(status) || code.map(settling.contains) == true
+    }
+
     /// - Parameters:
     ///   - status: the status of the response.
     ///   - code: the member `code` of its body. Without a code of rast, a proxy has responded, which may have

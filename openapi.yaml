@@ -684,7 +684,7 @@ paths:
       description: >-
         The node is ready if it has had recent contact with a leader, is not behind with applying committed
         entries, and is not stopping. `/readyz/NAME` runs one of etcd's checks: `linearizable_read`,
-        `serializable_read` or `data_corruption`. Probes ignore unknown parameters.
+        `serializable_read` or `data_corruption`. `/readyz/non_learner` fails on a learner. Probes ignore unknown parameters.
       parameters:
         - { name: exclude, in: query, description: A check to leave out. It may be repeated., schema: { type: string } }
         - name: verbose
@@ -1572,7 +1572,7 @@ paths:
       responses:
         '200':
           description: rast's own version is in `/status`.
-          content: { application/json: { schema: { type: object }, example: { etcdserver: '3.5.30', etcdcluster: '3.5.0' } } }
+          content: { application/json: { schema: { type: object }, example: { etcdserver: '3.7.1', etcdcluster: '3.7.0' } } }
     head: *headOfText
   /health:
     get:

@@ -11,7 +11,7 @@ extension FuzzTarget {
         _ = store.apply(Array(#"{"at":0,"members":{"format":3}}"#.utf8).span, index: 1)
         for line in bytes.split(separator: 0x0A) {
             let body = Array(line.dropFirst())
-            guard let call = EtcdCall(rawValue: line[line.startIndex] &- 0x41),
+            guard let call = EtcdCall(rawValue: line[line.startIndex] &- 0x41), call != .rangeStream,
                 let request = try? EtcdRequest(
                     call, body: body.span, limits: EtcdLimits(valueBytesMax: 1_024))
             else { continue }

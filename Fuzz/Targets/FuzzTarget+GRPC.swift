@@ -17,11 +17,17 @@ extension FuzzTarget {
                 let request = try? EtcdRequest(
                     call, body: body.span, coding: .protobuf, limits: EtcdLimits(valueBytesMax: 1_024))
             else { continue }
-            for message in try execute(request, call, .protobuf, &store) {
-                let length = message.prefix(5).reduce(0) { $0 << 8 | Int($1) }
-                try expect(
-                    length == message.count - 5 && ProtobufMessage(decoding: message[5...]) != nil,
-                    "no message of gRPC: \(message)")
+            for response in try execute(request, call, .protobuf, &store) {
+                var unread = response[...]
+                repeat {
+                    let length = unread.prefix(5).reduce(0) { $0 << 8 | Int($1) }
+                    let message = unread.dropFirst(5).prefix(call == .rangeStream ? length : .max)
+                    try expect(
+                        unread.count >= 5 && length == message.count
+                            && ProtobufMessage(decoding: message) != nil,
+                        "no message of gRPC: \(response)")
+                    unread = unread[message.endIndex...]
+                } while !unread.isEmpty
             }
         }
     }

@@ -120,8 +120,7 @@ extension Route {
         if path.begins(with: "/kv/") { return .key }
         if path.begins(with: "/raft/") { return peer(path.extracting(6..<path.count)) }
         if path.count > 2, path[1] == UInt8(ascii: "v"), path[2] &- 0x30 < 10 {
-            let call = EtcdCall.find(path)
-            return call == .members || call == .authenticate ? .etcdLogin : .etcd
+            return EtcdCall.find(path)?.route ?? .etcd
         }
         if path.begins(with: "/cluster/") { return cluster(path.extracting(8..<path.count)) }
         if path.begins(with: "/leases/") { return lease(path.extracting(8..<path.count)) }

@@ -12,6 +12,8 @@ public struct EtcdLimits: Sendable {
     /// A query's response is sent in parts, which take little memory. Its records count more than they take
     /// in protobuf, so a message of gRPC stays below the 2 GiB that Go accepts.
     public static let queryAnswerBytesMax = Int(Int32.max)
+    /// More than any store has: a range in many messages needs no limit.
+    public static let streamBytesMax = 1 << 48
     static let operationsMax = 128
     static let leaseSecondsMin: Int64 = 2
     /// The log's JSON has 64 levels, and each transaction takes three.

@@ -43,6 +43,13 @@ struct EtcdRange {
     var options = RangeQuery(.all)
     var revision: Int64 = 0
     var isSerializable = false
+    /// Whether it asks for another order than that of ascending keys.
+    var hasCustomOrder = false
+
+    var hasFilter: Bool {
+        let all = RangeQuery(.all).created
+        return options.created != all || options.modified != all
+    }
 
     var isPlainKey: Bool { keys.end.isEmpty && options == RangeQuery(.all) }
 
@@ -115,12 +122,12 @@ extension EtcdReader {
         }
         guard !range.keys.key.isEmpty else { throw .missingKey }
         range.options.isDescending = isDescending ?? false
+        range.hasCustomOrder = isDescending == true || isDescending != nil && range.options.sortField != .key
         if range.revision > 0 { range.options.revision = Revision(clamping: range.revision) }
         if limit > 0 {
             range.options.limit = min(Int(limit), RangeQuery.unlimited)
             // Without an order or a filter, etcd limits the keys before it sorts them.
-            let all = RangeQuery(.all).created
-            if isDescending == nil, range.options.created == all, range.options.modified == all {
+            if isDescending == nil, !range.hasFilter {
                 range.options.candidates = range.options.limit + 1
             }
         }

@@ -86,6 +86,15 @@ extension EtcdReader {
             let range = try range(body)
             if range.isPlainKey { return .get(key: range.keys.key, isSerializable: range.isSerializable) }
             return .query(Transaction(then: [range.step]), isSerializable: range.isSerializable)
+        case .rangeStream:
+            let range = try range(body)
+            if range.hasCustomOrder {
+                throw EtcdError(.unimplemented, "RangeStream does not support custom sort orders")
+            }
+            if range.hasFilter {
+                throw EtcdError(.unimplemented, "RangeStream does not support revision filters")
+            }
+            return .query(Transaction(then: [range.step]), isSerializable: range.isSerializable)
         case .transaction:
             let transaction = try transaction(body)
             guard transaction.isReadOnly else { return .write(transaction) }
@@ -99,7 +108,7 @@ extension EtcdReader {
             let ids = try messages(body) { reader throws(EtcdError) in try reader.integer(1, "ID", body) }
             return .keepAlive(leases: ids.map(UInt64.init(bitPattern:)))
         case .watch: return .watch(try messages(body) { reader throws(EtcdError) in try reader.watch(body) })
-        case .members, .status, .leases, .hash:
+        case .members, .status, .leases, .hash, .authStatus, .watchHealth:
             try message(body) { _ in false }
             return call == .leases ? .leases : call == .hash ? .hash : .nodeStatus
         case .alarm, .snapshot, .defragment, .transfer, .hashOfKeys:

@@ -35,6 +35,9 @@ extension EtcdResponses {
     private func parts(to call: EtcdCall, _ reply: TransactionReply) throws(EtcdError) -> PartedText {
         if call == .proclaim, !reply.succeeded { throw EtcdError(.unknown, "election: not leader") }
         if call == .proclaim || call == .resign || call == .unlock { return parts { _ in } }
+        if call == .rangeStream, case .selected(let selection) = reply.results.first {
+            return stream(selection)
+        }
         if call == .leader {
             guard case .selected(let selection) = reply.results.first, let leader = selection.records.first
             else {

@@ -113,6 +113,8 @@ public struct EtcdResponses: Equatable, Sendable {
         message { $0.field(2, "token", text: String(decoding: secret, as: UTF8.self)) }
     }
 
+    public func authStatus(isEnabled: Bool) -> [UInt8] { message { $0.field(2, "enabled", isEnabled) } }
+
     public func members(_ members: [Status.Member]) -> [UInt8] {
         at(Revision(0)).message {
             $0.array("members", members) { list, member in
@@ -127,7 +129,7 @@ public struct EtcdResponses: Equatable, Sendable {
         }
     }
 
-    public func status(_ status: Status, version: String) -> [UInt8] {
+    public func status(_ status: Status, version: String, storageVersion: String) -> [UInt8] {
         // An empty database of etcd has a size too, and clients expect the fields.
         let bytes = max(status.memoryBytes ?? 0, 1)
         let alarms = status.alarms.map { "memberID:\($0.member) alarm:\($0.alarm.rawValue) " }
@@ -143,6 +145,11 @@ public struct EtcdResponses: Equatable, Sendable {
             }
             $0.field(9, "dbSizeInUse", bytes)
             $0.field(10, "isLearner", status.role == "learner")
+            // Unlike those of protobuf, strict readers of JSON would fail on fields that etcd 3.5 lacks.
+            guard coding == .protobuf else { return }
+            $0.field(11, "storageVersion", text: storageVersion)
+            $0.field(12, "dbSizeQuota", min(status.memoryBytesMax ?? 0, UInt64(Int64.max)))
+            $0.object(13, "downgradeInfo") { _ in }
         }
     }
 

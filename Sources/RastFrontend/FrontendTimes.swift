@@ -83,6 +83,8 @@ enum FrontendTimes {
     static let halfClosedProgress = Interval.milliseconds(1_000)
     /// In etcd's API, watches get their progress, and a candidate notices that its key is gone.
     static let etcdReview = Interval.milliseconds(5_000)
+    /// A stream of gRPC's health service notices a change of the readiness.
+    static let healthReview = Interval.milliseconds(500)
     /// A stream with `hasleader` outlasts this time without a leader, or 3 election timeouts.
     static let leaderlessMin = Interval.milliseconds(3_000)
 

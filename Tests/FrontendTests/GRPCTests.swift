@@ -36,12 +36,45 @@ struct GRPCTests {
         }
     }
 
+    @Test("the status has the quota and the storage version, but its JSON stays that of etcd 3.5")
+    func status() throws {
+        let node = try #require(try ThreeNodes(storeBytesMax: 100_000).leader)
+        let status = try LocalHTTP2(node).response(to: "Maintenance/Status", .empty)
+        #expect(status.text(11) == "3.7.0")
+        #expect(status.number(12) == 100_000)
+        #expect(try !LocalClient(node).ask("POST /v3/maintenance/status", "{}").text.contains("Quota"))
+    }
+
+    @Test("a client without a token learns whether it needs one")
+    func authStatus() throws {
+        #expect(try http.response(to: "Auth/AuthStatus", .empty).number(2) == 0)
+        try LocalClient(http.node).ask("POST /cluster/tokens", #"{"name":"root","admin":true}"#)
+        #expect(try http.response(to: "Auth/AuthStatus", .empty).number(2) == 1)
+        #expect(
+            try LocalClient(http.node).ask("POST /v3/auth/status", "{}").text.contains(#""enabled":true"#))
+        #expect(http.call("KV/RangeStream", .range("a")).grpcStatus == 3)
+    }
+
+    @Test("a watch of the health gets each change once")
+    func healthWatch() throws {
+        let cluster = try ThreeNodes()
+        cluster.run(milliseconds: 500)
+        let http = LocalHTTP2(try #require(cluster.follower))
+        let stream = http.call("/grpc.health.v1.Health/Watch", .empty)
+        for isCut in [false, true, false] {
+            cluster.isCut = { isCut }
+            cluster.run(milliseconds: 6_000)
+            #expect(try http.send([], on: stream).map(\.isServing) == [!isCut])
+        }
+        #expect(!stream.isOver)
+    }
+
     @Test("a failed call has its status and its text, and leaves the connection usable")
     func errors() throws {
         let future = http.call("KV/Range", .range("a", revision: 99))
         #expect(future.status == 200 && future.grpcStatus == 11 && future.body.isEmpty)
         #expect(future["grpc-message"] == "etcdserver: mvcc: required revision is a future revision")
-        #expect(http.call("KV/RangeStream", .empty).grpcStatus == 12)
+        #expect(http.call("Maintenance/Downgrade", .empty).grpcStatus == 12)
         #expect(http.call("/kv/a", .empty).grpcStatus == 12)
         #expect(http.call("Cluster/MemberAdd", .empty)["grpc-message"]?.contains("rast members") == true)
         #expect(http.call("KV/Put", .put(.number(5))).grpcStatus == 3)
@@ -67,7 +100,7 @@ struct GRPCTests {
         ]
         let stream = http.client.open(fields, hasBody: true)
         http.client.send([0, 0, 0, 0, 0], on: stream, isLast: true)
-        #expect(try http.send([], on: stream).map { $0.serverVersion } == ["3.5.30"])
+        #expect(try http.send([], on: stream).map { $0.serverVersion } == ["3.7.1"])
     }
 
     @Test("watches are created and canceled at any time, also after the client's half of the stream")

@@ -26,6 +26,7 @@ struct ProbeTests {
             ("/readyz?exclude=data_corruption", 503), ("/readyz?exclude=x&exclude=linearizable%5Fread", 200),
             ("/readyz?exclude=leader", 200), ("/readyz/linearizable_read", 503),
             ("/readyz/serializable_read", 200), ("/readyz/data_corruption", 200), ("/readyz/leader", 404),
+            ("/readyz/non_learner", 200),
         ] {
             #expect(try client.ask("GET \(path)").status == status, "\(path)")
         }

@@ -7,11 +7,13 @@ public enum EtcdCall: UInt8, CaseIterable, Sendable {
     case keepAlive, grant, revoke, timeToLive, leases
     case watch, members, status, alarm, hash, authenticate
     case lock, unlock, campaign, proclaim, leader, observe, resign
-    case snapshot, defragment, transfer, hashOfKeys
+    case snapshot, defragment, transfer, hashOfKeys, authStatus
+    /// Only gRPC has these.
+    case rangeStream, watchHealth
     /// These are refused with the name of rast's own way. They stand for all paths below them.
     case memberChange, users
 
-    /// The path after the prefix with the version.
+    /// The path after the prefix with the version; empty if only gRPC has it.
     public var path: StaticString {
         switch self {
         case .range: "kv/range"
@@ -41,6 +43,8 @@ public enum EtcdCall: UInt8, CaseIterable, Sendable {
         case .defragment: "maintenance/defragment"
         case .transfer: "maintenance/transfer-leadership"
         case .hashOfKeys: "maintenance/hashkv"
+        case .authStatus: "auth/status"
+        case .rangeStream, .watchHealth: ""
         case .memberChange: "cluster/member/"
         case .users: "auth/"
         }
@@ -76,6 +80,9 @@ public enum EtcdCall: UInt8, CaseIterable, Sendable {
         case .defragment: "/etcdserverpb.Maintenance/Defragment"
         case .transfer: "/etcdserverpb.Maintenance/MoveLeader"
         case .hashOfKeys: "/etcdserverpb.Maintenance/HashKV"
+        case .authStatus: "/etcdserverpb.Auth/AuthStatus"
+        case .rangeStream: "/etcdserverpb.KV/RangeStream"
+        case .watchHealth: "/grpc.health.v1.Health/Watch"
         case .memberChange: "/etcdserverpb.Cluster/Member"
         case .users: "/etcdserverpb.Auth/"
         }
@@ -95,6 +102,14 @@ public enum EtcdCall: UInt8, CaseIterable, Sendable {
     /// Whether a client of gRPC sends any number of messages, and gets responses meanwhile.
     public var isDuplex: Bool { self == .watch || self == .keepAlive }
 
+    /// Clients call some procedures before they have a token.
+    var route: Route {
+        switch self {
+        case .members, .authenticate, .authStatus, .watchHealth: .etcdLogin
+        default: .etcd
+        }
+    }
+
     /// The procedure at a complete path; nil if there is none.
     static func find(_ path: Span<UInt8>) -> EtcdCall? {
         guard path.begins(with: "/v3/") || path.begins(with: "/v3beta/") || path.begins(with: "/v3alpha/")
@@ -102,6 +117,7 @@ public enum EtcdCall: UInt8, CaseIterable, Sendable {
             return nil
         }
         let rest = path.extracting(droppingFirst: path.extracting(droppingFirst: 1).prefixWithoutSlash + 2)
+        if rest.isEmpty { return nil }
         for call in allCases where rest.equals(call.path) { return call }
         for call in [memberChange, users] where rest.begins(with: call.path) { return call }
         guard rest.begins(with: "kv/") else { return nil }

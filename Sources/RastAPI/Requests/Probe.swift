@@ -9,6 +9,7 @@ public struct Probe: Sendable, Equatable {
         case serializableRead = "serializable_read"
         case linearizableRead = "linearizable_read"
         case dataCorruption = "data_corruption"
+        case nonLearner = "non_learner"
 
         init(covering check: Readiness.Check) {
             switch check.name {
@@ -74,8 +75,18 @@ public struct Probe: Sendable, Equatable {
                     !excluded.contains($0.name) && !excluded.contains(EtcdCheck(covering: $0).rawValue)
                 })
         }
-        let failed = checks.filter { !$0.isOK && EtcdCheck(covering: $0) == only }
+        let failed = checks.filter { !$0.isOK && (concernsRole || EtcdCheck(covering: $0) == only) }
         return Readiness(failed.isEmpty ? [Readiness.Check(only.rawValue, isOK: true)] : failed)
+    }
+
+    /// Whether it asks for the node's role. That is no part of `/readyz`, because learners serve clients.
+    public var concernsRole: Bool { only == .nonLearner }
+
+    public func readiness(ofRoleIn status: Status) -> Readiness {
+        let name = EtcdCheck.nonLearner.rawValue
+        return readiness([
+            Readiness.Check(name, isOK: status.role != "learner", detail: "this node is a learner")
+        ])
     }
 
     /// The reason why `/health` fails; nil if it succeeds.

@@ -9,7 +9,7 @@ extension Route {
 
     fileprivate static func route(of call: EtcdCall?, at path: Span<UInt8>) -> Route? {
         guard let call else { return path.equals("/grpc.health.v1.Health/Check") ? .health : nil }
-        return call == .members || call == .authenticate ? .etcdLogin : .etcd
+        return call.route
     }
 }
 

@@ -31,6 +31,7 @@ enum EtcdAPI {
             case .enqueue(let candidate): start(EtcdLockCall(procedure, candidate), call)
             case .observe(let prefix): start(EtcdObserveCall(prefix: prefix), call)
             case .maintenance(let task): start(EtcdMaintenanceCall(task), call)
+            case .nodeStatus where procedure == .watchHealth: start(EtcdHealthWatchCall(), call)
             default: start(EtcdUnaryCall(procedure, request), call)
             }
         } catch {

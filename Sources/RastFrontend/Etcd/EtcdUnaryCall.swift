@@ -33,6 +33,9 @@ final class EtcdUnaryCall: CallHandler {
         case .query(_, let isSerializable):
             call.ask(.read(.store, isSerializable ? .afterOwnWrites : .current))
         case .leases: call.ask(.read(.store, .current))
+        case .nodeStatus where procedure == .authStatus:
+            let header = call.header(at: call.service.revision)
+            call.respond(Response(message: header.authStatus(isEnabled: call.access.requiresTokens)))
         case .nodeStatus where procedure != .status || call.service.otherLeader == nil: call.ask(.status)
         case .nodeStatus, .hash: call.ask(.read(.store, .afterOwnWrites))
         case .put(let key, let value, let lifetime):
@@ -79,10 +82,11 @@ final class EtcdUnaryCall: CallHandler {
         case .leases(let store, let times): receive(store, times, call)
         case .status(let status):
             let header = call.header(at: Revision(status.revision))
+            let version = call.settings.etcdVersion
             let message =
                 procedure == .members
                 ? header.members(call.host.etcdMembers(status.members))
-                : header.status(status, version: call.settings.etcdVersion.description)
+                : header.status(status, version: version.description, storageVersion: version.ofCluster)
             call.respond(Response(message: message))
         case .leaderResponse(let response):
             if procedure == .grant {
@@ -118,7 +122,8 @@ final class EtcdUnaryCall: CallHandler {
             call.pin?.pastRevision = query.pastRevision
             call.respond(
                 to: query, in: query.pastRevision == nil ? store.forNewCluster() : store,
-                answerBytesMax: EtcdLimits.queryAnswerBytesMax, scansMax: 50_000_000
+                answerBytesMax: procedure == .rangeStream
+                    ? EtcdLimits.streamBytesMax : EtcdLimits.queryAnswerBytesMax, scansMax: 50_000_000
             ) { [procedure] in Response($1, to: procedure, header) }
         case .hash: call.respond(Response(message: header.hash(of: store)))
         case .leases:

@@ -2,9 +2,9 @@
 
 /// Clients choose their paths by it, and installers refuse old ones. It changes no other response.
 public struct EtcdVersion: Hashable, Sendable, CustomStringConvertible {
-    private var numbers: [UInt16] = [3, 5, 30]
+    private var numbers: [UInt16] = [3, 7, 1]
 
-    /// kubeadm 1.34 takes it. From 3.5.13 on, Kubernetes relies on requests for progress.
+    /// With `RejectOldCluster`, etcd's Go client refuses servers that are two minor versions behind it.
     public init() {}
 
     /// Parses `X.Y.Z`. Releases before 3.0.0 have another API.

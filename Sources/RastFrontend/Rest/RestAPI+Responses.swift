@@ -51,6 +51,9 @@ extension RestAPI {
                 respondLeases(store, times, call)
             }
         case .leaseNotFound(let revision): respondLeaseNotFound(revision, call)
+        case .status(let status) where call.request.action == .ready:
+            let probe = call.request.probe
+            call.respond { $0.append(probe.readiness(ofRoleIn: status), isVerbose: probe.isVerbose, to: &$1) }
         case .status(var status):
             status.watchers = UInt64(call.currentCounts().watchers)
             status.time = Timestamp.text(milliseconds: call.host.clocks.wallClockMilliseconds)

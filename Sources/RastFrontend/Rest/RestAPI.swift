@@ -129,7 +129,7 @@ enum RestAPI {
         case .changeTokens: try changeTokens(call)
         case .snapshot: call.write(.takeSnapshot)
         case .members: listMembers(call)
-        case .ready: call.ask(.readiness)
+        case .ready: call.ask(call.request.probe.concernsRole ? .status : .readiness)
         case .status: call.ask(.status)
         case .metrics: call.ask(.metrics)
         case .live:

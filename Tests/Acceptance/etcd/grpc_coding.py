@@ -109,6 +109,9 @@ class Twins:
 
     def normalize(self, message: Any) -> None:
         """Notes the fields that are set, and removes the differences between two nodes."""
+        if message.DESCRIPTOR.name == "StatusResponse":
+            # Only gRPC has the fields of etcd 3.6.
+            message.DiscardUnknownFields()
         for field, value in message.ListFields():
             self.seen_fields.add(field.full_name)
             if field.message_type:

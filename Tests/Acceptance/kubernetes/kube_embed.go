@@ -18,10 +18,12 @@ type Config struct {
 	ClientTLSInfo                           transport.TLSInfo
 	Name, Dir, InitialCluster               string
 	UnsafeNoFsync                           bool
+	QuotaBackendBytes                       int64
 	ListenPeerUrls, AdvertisePeerUrls       []url.URL
 	ListenClientUrls, AdvertiseClientUrls   []url.URL
 	ZapLoggerBuilder                        *zap.Logger
 	ExperimentalWatchProgressNotifyInterval time.Duration
+	WatchProgressNotifyInterval             time.Duration
 }
 
 func NewConfig() *Config {

@@ -11,7 +11,10 @@ function setToken(secret) {
     if (secret) sessionStorage.setItem(tokenItem, secret); else sessionStorage.removeItem(tokenItem);
   } catch { /* see above */ }
 }
-/** The response of `GET /token`; null until it is known. */
+/**
+ * The response of `GET /token`; null until it is known.
+ * @type {any}
+ */
 let access = null, accessAt = 0;
 /** While a token is required and missing, the page shows only the form, and sends no requests. */
 let isSignedOut = false, lastName;
@@ -34,10 +37,13 @@ const mayAll = (right, folder) => granted(right).some(prefix => folder.startsWit
 const grantedKeys = right => grantNames(right, true).filter(key => !mayAll(right, key));
 const may = (right, key) => mayAll(right, key) || grantNames(right, true).includes(key);
 /** The parameters of a list that begins with this key. An exact grant does not cover the key as a prefix. */
-const rangeOf = key => mayAll('read', key) ? { prefix: key } : { start: key, end: `${key}\0` };
+const rangeOf = key => mayAll('read', key) ? { prefix: key } : onlyKey(key);
 /** The parts of a folder for which the token has a right. */
 const grantedIn = (right, folder) =>
   mayAll(right, folder) ? [folder] : granted(right).filter(prefix => prefix.startsWith(folder));
+/** The parameters of the lists that together have all readable keys of a folder. */
+const readableRanges = folder =>
+  [...grantedIn('read', folder).map(prefix => ({ prefix })), ...singleKeysIn(folder).map(({ key }) => onlyKey(key))];
 function grantsText(right) {
   if (mayAll(right, '')) return `Your token may ${right} all keys.`;
   const named = (text, names) => names.length ? [text + names.map(name => `“${name}”`).join(', ')] : [];
@@ -71,9 +77,12 @@ function clearViews() {
   closeEditor();
   listing++;
   listed.folder = null;
-  for (const id of ['list', 'lease-list', 'token-list', 'done', 'json', 'bytes', 'ask-more', 'change-list']) {
-    $(id).replaceChildren();
-  }
+  endSearch();
+  openFeed(null);
+  const filled = [
+    'list', 'capacity', 'lease-list', 'client-list', 'token-list', 'done', 'json', 'bytes', 'code-lines', 'ask-more',
+  ];
+  for (const id of filled) $(id).replaceChildren();
   $('value').value = '';
   for (const each of document.querySelectorAll('dialog[open]')) each.close('no');
 }
@@ -96,7 +105,7 @@ function showRefusal(text) {
 async function signIn() {
   const typed = $('token').value.trim();
   $('token').value = '';
-  if (!/^[!-~]+$/.test(typed)) { showRefusal('This is no token: tokens are ASCII text without spaces.'); return; }
+  if (!/^[!-~]+$/.test(typed)) { showRefusal('This is not a token: tokens are ASCII text without spaces.'); return; }
   const answer = await request('token', { headers: { Authorization: `Bearer ${typed}` } });
   if (!accessOf(answer)) {
     showRefusal(answer.status === 401 ? 'This token is unknown or has expired.' : explain(answer));
@@ -133,13 +142,13 @@ function showAccess() {
   $('sign-out').hidden = !token;
   // Links cannot carry the token, so the browser would ask for it again.
   $('to-status').hidden = $('to-metrics').hidden = !!token || isSignedOut;
-  $('to-leases').hidden = !isAdmin();
+  $('to-leases').hidden = $('to-clients').hidden = !isAdmin();
   // Older nodes keep no tokens in the cluster, and report no `access`.
   $('to-tokens').hidden = !isAdmin() || !status?.access;
   $('new').hidden = !isAdmin() && !access?.grants.some(grant => grant.write);
   if (!access) return;
   const end = Date.parse(access.expires), now = Date.now();
-  const parts = [access.name ? `Signed in as ${access.name}` : 'Signed in', ...(isAdmin() ? ['admin'] : [])];
+  const parts = [access.name || 'Signed in', ...(isAdmin() ? ['admin'] : [])];
   if (end > now) parts.push(`expires in ${elapsed(now, end)}`);
   setText($('account-text'), parts.join(' · '));
 }

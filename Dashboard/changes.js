@@ -44,9 +44,9 @@ async function save(revision) {
   const bytes = edited(), contentType = $('type').value.trim() || 'application/octet-stream';
   if (!bytes) { notify('bad', 'This is not valid base64.'); return; }
   if (!may('write', key)) { notify('bad', grantsText('write')); return; }
-  const fault = jsonFault(key, contentType);
-  if (fault && !await confirmed(`This is not valid JSON: ${fault}`, 'Save anyway', true)) {
-    if (open === entry) { showView(false); $('value').focus(); }
+  const fault = jsonFault();
+  if (fault && !await confirmed(`This is not valid JSON. ${fault.text}`, 'Save anyway', true)) {
+    if (open === entry) goToFault();
     return;
   }
   if (open !== entry) return;
@@ -64,15 +64,7 @@ async function save(revision) {
   notify('good', `Saved at revision ${stored.revision}.`);
   follow();
   keepVersions();
-  if (!listed.search) list(true);
-}
-/** The syntax error of the typed value, if its type, name, beginning or stored value suggest JSON. */
-function jsonFault(key, contentType) {
-  const text = $('value').value.replace(/^\uFEFF/, '');
-  const isMeant = /[/+]json\s*(;|$)/i.test(contentType) || /\.json$/i.test(key) || indented(open.shown)
-    || (/^\s*(\[\s*)?\{\s*"/.test(text) && !/json/i.test(contentType));
-  if (open.isBase64 || !isMeant) return null;
-  try { JSON.parse(text); return null; } catch (error) { return error.message; }
+  relist();
 }
 /** A condition counts as a read, so a token that may only write cannot avoid replacing a value. */
 async function saveUnseen(key, bytes, contentType) {
@@ -172,6 +164,7 @@ async function deleteKey() {
     closeEditor();
     history.replaceState(null, '', folderAddress(listed.folder, listed.search));
     arrive();
+    if (listed.search) find();
     const undo = button('Restore it', 'small', async () => {
       const { answer, stored } = await store(key, entry.bytes, contentType, expiryOf(entry), 0);
       if (stored) go(addressOf(key));

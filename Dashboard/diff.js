@@ -1,5 +1,5 @@
 // Compares two entries line by line, and shows their differences.
-const diffCellsMax = 4e6, diffLinesMax = 400, diffColumnsMax = 2000, diffContext = 3;
+const diffCellsMax = 4e6, diffLinesMax = 400, diffColumnsMax = 2000, diffContext = 2;
 
 /** The lines of both texts, each after `-`, `+` or a space. Very long changes appear as a replaced block. */
 function diffLines(old, now) {
@@ -44,6 +44,7 @@ function diffView(...entries) {
       rows.push(make({ '-': 'del', '+': 'ins' }[line[0]] || 'span', null, text));
     } else if (rows.length && rows.at(-1) !== '…\n') { rows.push('…\n'); }
   }
+  if (rows.at(-1) === '…\n') rows.pop();
   if (bytes[0] && bytes[1]) {
     if (!rows.length) rows.push(areEqual(...bytes) ? 'The value is the same.\n' : 'Later bytes differ.\n');
     const [old, now] = entries.map(entry => entry.contentType);

@@ -1,5 +1,8 @@
 // Shows and edits the open key. A change applies only to the revision that the user has seen.
-/** The open key's entry, with the value as shown, and `seen`: the store's revision of which its state is known. */
+/**
+ * The open key's entry, with the value as shown, and `seen`: the store's revision of which its state is known.
+ * @type {any}
+ */
 let open = null;
 /** Typed text that is not saved, by key; '' for a new key. It survives a look at other keys. */
 const drafts = new Map();
@@ -88,6 +91,8 @@ function closeEditor() {
   clearVersions();
   reading++;
   open = uncoveredKey = null;
+  keepAuthor();
+  markItems();
   $('editor').hidden = true;
   $('title').textContent = '';
   $('outcome').replaceChildren();
@@ -100,7 +105,9 @@ function showAbout() {
   $('read-only').hidden = !isReadOnly;
   $('save').hidden = $('upload').hidden = $('indent').disabled = isReadOnly;
   $('value').readOnly = $('type').readOnly = isReadOnly || isBusy;
-  $('delete').hidden = !exists || isReadOnly;
+  $('delete').hidden = $('move-key').hidden = !exists || isReadOnly;
+  $('copy-key').hidden = !exists || $('new').hidden;
+  $('key-menu').hidden = !exists && isReadOnly;
   $('download').hidden = !exists;
   // Links cannot carry the token.
   $('raw').hidden = !exists || !!token || !hasPath(key);
@@ -118,6 +125,7 @@ function showAbout() {
   if (contact > 1000) facts.push(['leader last heard', `${duration(contact / 1000)} before`]);
   const rows = facts.map(([name, value]) => make('div', null, make('dt', null, name), make('dd', null, value)));
   $('about').replaceChildren(...rows);
+  keepAuthor();
 }
 /** There is something to discard only after a change, and for a new key. */
 function showDirty() { $('discard').hidden = !isDirty() && open.key !== null; }
@@ -149,7 +157,8 @@ function showView(isToRead) {
   $('to-edit').setAttribute('aria-pressed', String(!isRead));
   $('json').hidden = !isRead;
   $('json').replaceChildren(...(isRead ? colored(tokens) : []));
-  $('value').hidden = isRead;
+  $('value').hidden = $('code').hidden = isRead;
+  showCode();
   $('indent').hidden = isRead || !isFormatted;
 }
 $('to-read').addEventListener('click', () => showView(true));
@@ -162,6 +171,7 @@ $('indent').addEventListener('click', () => {
 });
 $('editor').addEventListener('input', () => {
   showDirty();
+  showCode();
   if (open.isBase64) showBytes();
 });
 $('value').addEventListener('change', () => open && showView(false));

@@ -1,4 +1,5 @@
 // Builds elements, and formats numbers. Text from the node never becomes markup: it is set as textContent.
+/** @type {(id: string) => any} */
 const $ = id => document.getElementById(id);
 const make = (name, attributes, ...children) => fill(document.createElement(name), attributes, children);
 const draw = (name, attributes, ...children) =>
@@ -47,12 +48,24 @@ function duration(s) {
 const elapsed = (from, to) => duration(Math.max(0, Math.round((to - from) / 1000)));
 const nodes = ids =>
   ids.length === 1 ? `node ${ids[0]}` : `nodes ${ids.slice(0, -1).join(', ')} and ${ids[ids.length - 1]}`;
+/** Replaces control characters by their pictures, such as ␊. */
+const printable = text => text.replace(/[\0-\x1f]/g, control => String.fromCodePoint(0x2400 + control.charCodeAt(0)));
 const capitalized = text => text[0].toUpperCase() + text.slice(1);
 
 function download(content, name) {
   const url = URL.createObjectURL(new Blob([content], { type: 'application/octet-stream' }));
   make('a', { href: url, download: name }).click();
   setTimeout(() => URL.revokeObjectURL(url), 60000);
+}
+
+// A menu closes after a choice, with Escape, and when the pointer or the focus goes elsewhere.
+for (const menu of document.querySelectorAll('.menu')) {
+  const close = () => { menu.open = false; menu.firstElementChild.focus(); };
+  menu.addEventListener('click', ({ target }) => { if (target.matches('button, a')) close(); }, true);
+  menu.addEventListener('keydown', ({ key }) => { if (key === 'Escape') close(); });
+  for (const type of ['pointerdown', 'focusin']) {
+    addEventListener(type, ({ target }) => { if (!menu.contains(target)) menu.open = false; });
+  }
 }
 
 const dialog = $('ask');

@@ -1,4 +1,4 @@
-// Lists leases with their remaining time and keys, and revokes them.
+// Lists leases with their owner, remaining time and keys, and revokes them.
 const leasesMax = 50, leaseKeysShown = 20;
 /** The leases on display, and the time of the last response. */
 let leases = { at: 0, rows: new Map(), limit: leasesMax };
@@ -22,7 +22,8 @@ async function readLeases() {
   if (answer.status !== 200) { setText($('leases-note'), explain(answer)); return; }
   const rows = new Map(), readAt = Date.now();
   for (const lease of answer.body.leases) {
-    const row = leases.rows.get(lease.id) || newLease(lease.id);
+    // Another token can grant the id of an ended lease.
+    const known = leases.rows.get(lease.id), row = known && known.by === lease.by ? known : newLease(lease);
     Object.assign(row, lease, { readAt });
     rows.set(lease.id, row);
     showLease(row, readAt);
@@ -44,12 +45,13 @@ async function readLeaseKeys(rows) {
     if (answer.status === 200) showLeaseKeys(row, answer.body.keys);
   }
 }
-function newLease(id) {
+function newLease({ id, by }) {
   const bar = make('progress', { 'aria-label': `Remaining time of lease ${id}` });
-  const row = { id, left: make('span'), bar, list: make('ul', { class: 'keys' }) };
-  const end = button('Revoke', 'danger small', () => revoke(row));
-  const head = make('div', { class: 'row' }, make('h3', { class: 'mono' }, id), row.left, end);
-  row.item = make('li', { class: 'card' }, head, row.bar, row.list);
+  const row = { id, left: make('span', { class: 'quiet' }), bar, list: make('ul', { class: 'keys' }) };
+  const end = button('Revoke…', 'danger small', () => revoke(row));
+  const head = make('div', { class: 'row' }, make('h3', null, by ? authorOf(by) : 'Owner unknown'), end);
+  const facts = make('p', { class: 'row small' }, make('span', { class: 'quiet' }, `lease ${id}`), row.left);
+  row.item = make('li', { class: 'card' }, head, facts, row.bar, row.list);
   return row;
 }
 function showLease(row, now) {

@@ -1,7 +1,7 @@
 // Lists a folder of keys, and deletes it.
 const pageSize = 200, listMax = 10000;
 /** The folder on display, and the text to search in it. */
-let listed = { folder: null, search: '', limit: pageSize, at: 0, revision: -1 };
+let listed = { folder: /** @type {string | null} */ (null), search: '', limit: pageSize, at: 0, revision: -1 };
 /** Number of the latest request for a list, so that late responses to earlier ones are ignored. */
 let listing = 0;
 /** The rows on display, by key. */
@@ -12,9 +12,18 @@ function openFolder(folder, search = '') {
   items = new Map();
   clearTimeout(typing);
   if ($('search').value !== search) $('search').value = search;
-  $('search').placeholder = folder ? `Search in ${folder}` : 'Search all keys';
+  $('search').placeholder = folder ? `Search in ${folder}` : 'Search names and values';
+  $('browser').classList.toggle('has-search', !!search);
   showPath(folder);
+  endSearch();
+  openFeed(folder);
   if (search) find(); else list();
+}
+/** Reads the folder on display again, after a change by the user. */
+function relist() {
+  if (listed.folder === null) return;
+  if (listed.search) find(); else list(true);
+  renewFeed();
 }
 /** Links to the folder and to the folders around it. */
 function showPath(folder) {
@@ -27,9 +36,12 @@ function showPath(folder) {
   links.at(-1).setAttribute('aria-current', 'location');
   $('path').replaceChildren(...links);
   const isListed = !listed.search && mayAll('read', folder);
-  $('delete-folder').hidden = !folder || !isListed || !mayAll('write', folder);
-  $('fold').parentElement.hidden = $('show-changes').hidden = $('export').hidden = !isListed;
-  $('import').hidden = !!listed.search || !grantedIn('write', folder).length;
+  $('copy-folder').hidden = !folder || !isListed || !granted('write').length;
+  $('delete-folder').hidden = $('move-folder').hidden = !folder || !isListed || !mayAll('write', folder);
+  $('fold').parentElement.hidden = !isListed;
+  $('export').hidden = !mayAll('read', folder);
+  $('import').hidden = !grantedIn('write', folder).length;
+  $('folder-menu').hidden = $('export').hidden && $('import').hidden;
 }
 
 async function list(isQuiet) {
@@ -39,16 +51,14 @@ async function list(isQuiet) {
   if (id !== listing || (isQuiet && answer.status !== 200)) return;
   if (answer.status !== 200) { showListError(answer); return; }
   const { entries, prefixes, next, revision } = answer.body;
-  const found = [...entries, ...prefixes.map(key => ({ key, isFolder: true }))];
   Object.assign(listed, { at: Date.now(), revision });
-  showItems(found.sort((a, b) => a.key < b.key ? -1 : 1));
+  showItems([...prefixes.map(key => ({ key, isFolder: true })), ...entries]);
   const parts = [];
   if (entries.length) parts.push(count(entries.length, 'key'));
   if (prefixes.length) parts.push(count(prefixes.length, 'folder'));
   const text = parts.join(' and ') || (folder ? 'No key begins with this.' : 'The store is empty.');
   showNote(next ? `The first ${text}.` : text, isQuiet);
   $('more').hidden = !next || limit >= listMax;
-  setText($('more'), 'Show more');
 }
 /** The node never filters a list. So a folder that the token may not read shows its readable parts. */
 function showGranted(folder) {
@@ -63,7 +73,7 @@ function showListError(answer) {
   $('more').hidden = true;
   showNote(explain(answer));
 }
-/** Shows a text below the search. Screen readers skip automatic updates. */
+/** Shows a text about the list. Screen readers skip automatic updates. */
 function showNote(text, isQuiet) {
   $('list-note').setAttribute('aria-live', isQuiet ? 'off' : 'polite');
   setText($('list-note'), text);
@@ -74,6 +84,7 @@ function showItems(found) {
   for (const entry of found) {
     const id = `${entry.isFolder ? 'folder' : 'key'} ${entry.key}`, item = items.get(id) || newItem(entry);
     setText(item.querySelector('.expiry-kind'), entry.lease ? 'lease' : entry.ttl !== undefined ? 'expires' : '');
+    if (item.entry?.excerpt !== entry.excerpt) item.previewed = null;
     item.entry = entry;
     kept.set(id, item);
   }
@@ -83,19 +94,18 @@ function showItems(found) {
   inSight.clear();
   for (const item of kept.values()) sight.observe(item);
   markItems();
+  showCapacity();
 }
 function newItem({ key, isFolder }) {
-  const text = (key.slice(listed.folder.length) || key).replace(/[\0-\x1f]/g, visible);
-  const name = make('span', { class: 'name' }, ...markedName(text, listed.search));
+  const name = make('span', { class: 'name' }, ...withMatch(printable(key.slice(listed.folder.length) || key)));
   const address = isFolder ? folderAddress(key) : addressOf(key);
   const kind = isFolder ? 'folder' : 'key';
   const link = make('a', { href: address, title: key, class: kind }, name,
-    make('span', { class: 'preview' }), make('span', { class: 'expiry-kind' }));
+    make('span', { class: 'content' }, ...['preview', 'expiry-kind', 'quota'].map(part => make('span', { class: part }))),
+    make('span', { class: 'changed' }));
   link.dataset.key = key;
   return make('li', null, link);
 }
-/** The picture of a control character, such as ␊. */
-const visible = control => String.fromCodePoint(0x2400 + control.charCodeAt(0));
 /** Marks the open key, and keys with unsaved changes. */
 function markItems() {
   for (const link of $('list').querySelectorAll('a.key')) {
@@ -120,9 +130,8 @@ $('list').addEventListener('keydown', event => {
 });
 $('fold').addEventListener('change', () => list());
 $('more').addEventListener('click', () => {
-  if (listed.search) { find(true); return; }
   listed.limit = Math.min(listMax, listed.limit * 5);
-  list();
+  if (listed.search) showFound(); else list();
 });
 
 /** Counts the keys with a prefix, up to ten pages. Returns null after an error. */
@@ -159,8 +168,8 @@ async function deletePrefix(prefix) {
   const revisions = [];
   let deleted = 0, end = {};
   for (;;) {
-    const query = new URLSearchParams({ prefix, redirect: 'no', ...end });
-    const answer = await request(`kv?${query}`, { method: 'DELETE' });
+    const query = new URLSearchParams({ prefix, redirect: 'no', timeout: '30s', ...end });
+    const answer = await request(`kv?${query}`, { method: 'DELETE', patience: 35000 });
     noteChange(answer);
     if (answer.status === 200) {
       deleted += answer.body.deleted;

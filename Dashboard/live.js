@@ -31,16 +31,13 @@ async function readWatch(own) {
   // The node no longer has these events, or they are of another cluster.
   if (answer.status === 410) { keepDraft(); leastRevision = 0; openKey(own.key); return false; }
   if (answer.status !== 200 || !(answer.headers.get('Content-Type') || '').includes('ndjson')) return false;
-  const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
-  let rest = '', isServed = false;
-  for (;;) {
-    const { done, value } = await reader.read();
-    if (done || own.signal.aborted) return isServed;
-    const lines = (rest + value).split('\n');
-    rest = lines.pop();
-    for (const line of lines) if (line) take(JSON.parse(line));
+  let isServed = false;
+  for await (const lines of linesIn(answer.body)) {
+    if (own.signal.aborted) break;
+    for (const line of lines) take(JSON.parse(line));
     isServed ||= lines.length > 0;
   }
+  return isServed;
 }
 function take(event) {
   showLive(true);

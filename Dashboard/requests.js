@@ -2,8 +2,12 @@
 /** With `X-Requested-With`, a `401` has no Basic challenge, for which the browser would open its own dialog. */
 const commonHeaders = () => ({ 'X-Requested-With': 'fetch', ...(token ? { Authorization: `Bearer ${token}` } : {}) });
 
-/** Sends a request. `status` is -1 without a response, and 0 for a redirect. `isRaw` parses only errors. */
-async function request(path, { patience = 8000, headers, isRaw, ...options } = {}) {
+/**
+ * Sends a request. `status` is -1 without a response, and 0 for a redirect. `isRaw` parses only errors. With
+ * `isStream`, a success has the unread `stream`.
+ * @type {(path: string, options?: any) => Promise<any>}
+ */
+async function request(path, { patience = 8000, headers, isRaw, isStream, ...options } = {}) {
   const sent = token;
   try {
     const answer = await fetch(path, {
@@ -12,11 +16,24 @@ async function request(path, { patience = 8000, headers, isRaw, ...options } = {
     });
     // A late refusal of an earlier token says nothing about the present one.
     if (answer.status === 401 && sent === token) requireSignIn();
+    if (isStream && answer.ok) return { status: answer.status, headers: answer.headers, stream: answer.body };
     const text = await answer.text();
     const isJSON = text && !(isRaw && answer.ok) && answer.headers.get('Content-Type')?.includes('json');
     return { status: answer.status, headers: answer.headers, text, body: isJSON ? JSON.parse(text) : null };
   } catch (error) {
     return { status: -1, headers: new Headers(), text: '', body: null, error: String(error.message || error) };
+  }
+}
+/** Yields the complete lines of a stream, as many at a time as have arrived. */
+async function* linesIn(stream) {
+  const reader = stream.pipeThrough(new TextDecoderStream()).getReader();
+  for (let rest = ''; ;) {
+    const { done, value } = await reader.read();
+    if (done) return;
+    const lines = value.split('\n');
+    lines[0] = rest + lines[0];
+    rest = lines.pop();
+    yield lines.filter(Boolean);
   }
 }
 

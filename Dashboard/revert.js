@@ -1,5 +1,5 @@
-// Lists the recent changes of a folder, and undoes one, or reverts a key or a folder, after a dry run.
-const namedMax = 100, changesMax = 50;
+// Undoes a change, or reverts a key or a folder, after a dry run.
+const namedMax = 100;
 const keepsVersions = () => status?.cluster.format?.active >= 4;
 const hasUndo = () => status?.cluster.format?.active >= 6;
 const mayRevert = prefix => keepsVersions() && mayAll('read', prefix) && mayAll('write', prefix);
@@ -15,14 +15,13 @@ function explainHistory(answer) {
 }
 /** Shows the result of an action, and moves the focus there, because its button may be gone. */
 function conclude(kind, ...content) {
-  $('changes').close();
   announce(kind, ...content);
   $('done').focus();
 }
 /** A heading with a number of keys, and the first of their names. Nothing without keys. */
 function namedKeys(what, keys = [], total = keys.length) {
   if (!total) return '';
-  const names = keys.slice(0, namedMax).map(key => key.replace(/[\0-\x1f]/g, visible));
+  const names = keys.slice(0, namedMax).map(printable);
   if (total > names.length) names.push(`… and ${number(total - names.length)} more`);
   return make('div', { class: 'named' }, make('strong', null, `${count(total, 'key')} ${what}`),
     make('pre', { tabindex: '0' }, names.join('\n')));
@@ -89,7 +88,7 @@ async function revert(scope, to) {
 }
 /** Shows the list and the open key after a change of many keys. */
 async function showWritten() {
-  if (!listed.search && listed.folder !== null) list(true);
+  relist();
   await recheck();
   keepVersions();
 }
@@ -105,49 +104,3 @@ async function alone(act) {
   isWorking = true;
   try { await act(); } finally { isWorking = false; }
 }
-
-async function showChanges() {
-  const prefix = listed.folder;
-  const answer = await readKeys({ prefix, history: true, limit: changesMax }, 'kv', { patience: 30000 });
-  if (answer.status !== 200) { conclude('bad', explainHistory(answer)); return; }
-  changesInSight.disconnect();
-  const rows = answer.body.changes.map(change => changeRow(prefix, change));
-  setText($('changes-title'), `Recent changes of ${scopeText({ prefix })}`);
-  $('change-list').replaceChildren(...(rows.length ? rows : [make('li', null, 'No change is known.')]));
-  $('changes').showModal();
-}
-function changeRow(prefix, change) {
-  const { revision, put = 0, deleted = 0, keys } = change, more = put + deleted - keys.length;
-  const parts = [`revision ${revision}`];
-  if (put) parts.push(`${number(put)} written`);
-  if (deleted) parts.push(`${number(deleted)} deleted`);
-  const lines = keys.map(key => make('p', { class: 'keys' },
-    make('a', { href: addressOf(key) }, key.slice(prefix.length) || key), ' ', valueChange(key, revision)));
-  // One click must never revert the whole store.
-  const revertButton = prefix && mayRevert(prefix)
-    ? button('Revert folder to before…', 'small', () => alone(() => askToRevert({ prefix }, revision - 1))) : '';
-  return make('li', null,
-    make('p', null, timeOf(change), ' ', make('span', { class: 'quiet' }, parts.join(' · ') + writerOf(change))),
-    ...lines, more > 0 ? make('p', { class: 'keys' }, `and ${number(more)} more`) : '',
-    make('div', { class: 'row' }, keys.every(key => may('write', key)) ? undoButton([revision]) : '', revertButton));
-}
-/** Only changes in sight cause requests, one after the other. */
-let valuesRead = Promise.resolve();
-const changesInSight = new IntersectionObserver(changes => {
-  for (const { target } of changes.filter(each => each.isIntersecting)) {
-    changesInSight.unobserve(target);
-    valuesRead = valuesRead.then(() => $('changes').open && target.isConnected && target.read());
-  }
-});
-/** An element that gets the key's values before and after a revision. */
-function valueChange(key, revision) {
-  const element = make('span', { class: 'values' }, '…');
-  const valueAt = async at => await previewOf({ key }, { at }) ?? make('i', null, 'unknown');
-  element.read = async () => element.replaceChildren(await valueAt(revision - 1), ' → ', await valueAt(revision));
-  if (hasPath(key)) changesInSight.observe(element);
-  return element;
-}
-$('show-changes').addEventListener('click', () => alone(showChanges));
-$('changes').addEventListener('click', ({ target }) => {
-  if (target.matches('a, #changes-no')) $('changes').close();
-});

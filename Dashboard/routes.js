@@ -13,7 +13,7 @@ const folderOf = key => key.slice(0, key.lastIndexOf('/', key.length - 2) + 1);
 
 function routeOf(hash) {
   const path = hash.replace(/^#\/?/, '');
-  if (['leases', 'tokens', 'cluster'].includes(path)) return { view: path };
+  if (['leases', 'clients', 'tokens', 'cluster'].includes(path)) return { view: path };
   if (path === 'new') return { view: 'keys', isNew: true };
   if (path.startsWith('kv/') && path.length > 3) {
     try {
@@ -28,7 +28,7 @@ function routeOf(hash) {
 function arrive() {
   keepDraft();
   route = routeOf(location.hash);
-  for (const view of ['keys', 'leases', 'tokens', 'cluster']) {
+  for (const view of ['keys', 'leases', 'clients', 'tokens', 'cluster']) {
     $(view).hidden = !access || view !== route.view;
     $(`to-${view}`).setAttribute('aria-current', view === route.view ? 'page' : 'false');
   }
@@ -37,13 +37,19 @@ function arrive() {
   if (route.view === 'keys') showPane(hasEditor);
   $('to-keys').href = route.view === 'keys' ? '#/kv' : keysAddress;
   if (route.view === 'leases') showLeases();
+  if (route.view === 'clients') showClients();
   if (route.view === 'tokens') showTokens();
   if (route.view === 'keys') {
-    if (listed.folder === null && hasEditor) openFolder(folderOf(route.key || ''));
+    // A link can lead to a key that is not in the list, such as from the recent changes.
+    const isElsewhere = route.key !== undefined && !items.has(`key ${route.key}`) && folderOf(route.key) !== listed.folder;
+    if ((listed.folder === null && hasEditor) || isElsewhere) openFolder(folderOf(route.key || ''));
     if (!hasEditor) returnTo(route.folder || '', route.search || '');
     if (route.isNew) createKey(); else if (hasEditor) openKey(route.key); else closeEditor();
     if (route.isInvalid) announce('bad', 'The address of this page names no key: keys are UTF-8, escaped with %.');
-  } else { closeEditor(); }
+  } else {
+    closeEditor();
+    searching?.stop.abort();
+  }
   show();
 }
 /** The last address in the view of keys, for the way back from other views. */
@@ -59,14 +65,15 @@ function showPane(hasEditor) {
 }
 /** Shows a folder. If it is on display already, its rows and the place in them stay. */
 function returnTo(folder, search) {
-  if (folder !== listed.folder || search !== listed.search) openFolder(folder, search); else if (!search) list(true);
+  if (folder !== listed.folder || search !== listed.search) openFolder(folder, search); else if (!search) relist();
 }
 function go(address) {
   if (location.hash === address) arrive(); else location.hash = address;
 }
 /** Reads everything on display again, after the node was unreachable. Keeps typed text. */
 function catchUp() {
-  $('done').replaceChildren();
+  // A result with a button stays, because it offers an undo.
+  if (!$('done').querySelector('button')) $('done').replaceChildren();
   listed.revision = -1;
   if (open) recheck(); else if (route.view === 'keys') arrive();
 }

@@ -1,64 +1,128 @@
-// Searches key names for a text. The API finds keys by their beginning, so the page reads all names, in parts.
-const searchedMax = 50000, foundMax = 200, searchTime = 3000;
+// Searches names and values for a text. The node has no index, so the page reads the folder as a stream.
+const searchSliceMs = 15, searchReportMs = 200, excerptLead = 24, excerptMax = 200;
 
-/** Searches the folder on display. `isMore` goes on where the last search has stopped. */
-async function find(isMore) {
-  const id = ++listing, { folder, search } = listed;
-  if (!isMore) Object.assign(listed, { found: [], searched: 0, cursor: null, rest: grantedIn('read', folder) });
-  if (!isMore) {
-    const isFound = key => key.slice(folder.length).toLowerCase().includes(search.toLowerCase());
-    listed.found = singleKeysIn(folder).filter(({ key }) => isFound(key));
-    if (!listed.rest.length && !listed.found.length) { showGranted(folder); return; }
-  }
+/** @param {boolean} hasMasked whether masked values are searched, which shows an onlooker what they contain. */
+const newSearch = hasMasked => ({
+  folder: String(listed.folder), text: listed.search, pattern: patternOf(listed.search), hasMasked,
+  stop: new AbortController(), total: 0, searched: 0, skipped: 0, isCut: false,
+  found: /** @type {Map<string, object>} */ (new Map()),
+});
+/** @typedef {ReturnType<typeof newSearch>} Search */
+/**
+ * The search on display.
+ * @type {Search | null}
+ */
+let searching = null;
+
+/** @param {string} text */
+const patternOf = text => new RegExp(text.replace(/[\\^$.*+?()[\]{}|/]/g, '\\$&'), 'iu');
+function endSearch() {
+  searching?.stop.abort();
+  searching = null;
+  $('search-progress').hidden = $('search-masked').hidden = true;
+}
+/** Searches the folder on display. */
+async function find(hasMasked = !!searching?.hasMasked) {
+  endSearch();
+  listing++;
+  const own = searching = newSearch(hasMasked);
+  $('search-progress').hidden = false;
+  $('search-bar').removeAttribute('value');
   showNote('Searching…');
+  const failure = await readMatches(own).catch(() => 'The connection was lost.');
+  if (own !== searching) return;
+  const isStopped = own.stop.signal.aborted;
+  own.stop.abort();
+  if (document.activeElement === $('search-stop')) $('search').focus();
+  $('search-progress').hidden = true;
+  $('search-masked').hidden = !own.skipped;
+  showFound();
+  const parts = [`${own.found.size ? count(own.found.size, 'key') : 'No key'} with “${own.text}”.`];
+  if (isStopped || failure || own.isCut) parts.push(`The search stopped after ${count(own.searched, 'key')}.`);
+  if (failure && !isStopped) parts.push(failure);
+  if (own.skipped) parts.push(`${count(own.skipped, 'masked value was', 'masked values were')} not searched.`);
+  showNote(parts.join(' '));
+}
+/**
+ * Returns the explanation of an error response.
+ * @param {Search} own
+ */
+async function readMatches(own) {
+  const ranges = readableRanges(own.folder), { signal } = own.stop;
   // Names that begin with the text are found at once, even among millions.
-  if (!isMore && mayAll('read', folder + search)) {
-    const answer = await readKeys({ prefix: folder + search, limit: 50, keys: true });
-    if (id !== listing) return;
-    if (answer.status !== 200) { showListError(answer); return; }
-    listed.found.push(...answer.body.entries);
-    showItems(listed.found);
+  if (mayAll('read', own.folder + own.text)) {
+    const { body } = await readKeys({ prefix: own.folder + own.text, limit: 50, keys: true }, 'kv', { signal });
+    for (const entry of body?.entries ?? []) own.found.set(entry.key, entry);
   }
-  const answer = listed.rest.length ? await findContaining(id) : null;
-  if (id !== listing) return;
-  if (answer && answer.status !== 200) { showListError(answer); return; }
-  showItems(listed.found);
+  for (const range of ranges) own.total += (await readKeys({ ...range, count: true }, 'kv', { signal })).body?.count ?? 0;
+  let pausedAt = performance.now(), reportedAt = pausedAt;
+  for (const range of ranges) {
+    const answer = await readKeys(range, 'kv', { signal, isStream: true, headers: { Accept: 'application/x-ndjson' } });
+    if (answer.status !== 200) return explain(answer);
+    for await (const lines of linesIn(answer.stream)) {
+      for (const line of lines) {
+        examine(own, JSON.parse(line));
+        if (performance.now() - pausedAt > searchSliceMs) {
+          await nextTask();
+          pausedAt = performance.now();
+        }
+        if (signal.aborted || own.isCut) return '';
+        if (pausedAt - reportedAt > searchReportMs) { reportedAt = pausedAt; showProgress(own); }
+      }
+    }
+  }
+  return '';
+}
+/** Lets the browser draw and handle input. A timer would wait for a second in a hidden tab. */
+const nextTask = () => new Promise(done => {
+  const { port1, port2 } = new MessageChannel();
+  port1.onmessage = () => { port1.close(); done(null); };
+  port2.postMessage(null);
+});
+/** @param {Search} own @param {{key: string, value: string, encoding: string}} listedEntry */
+function examine(own, listedEntry) {
+  const { key } = listedEntry, text = listedEntry.encoding === 'base64' ? '' : listedEntry.value;
+  const isMasked = !!text && looksSecret(key, text), isSkipped = isMasked && !own.hasMasked;
+  const at = isSkipped ? -1 : text.search(own.pattern);
+  own.searched++;
+  if (isSkipped) own.skipped++;
+  if (at < 0 && !own.pattern.test(key.slice(own.folder.length))) return;
+  const start = Math.max(0, at - excerptLead);
+  // Joining makes a copy. A slice would keep the whole value in memory.
+  const excerpt = at < 0 || isMasked ? undefined
+    : [start ? '…' : '', ...text.slice(start, at + own.text.length + excerptMax)].join('');
+  own.found.set(key, { ...listedEntry, value: undefined, excerpt });
+  own.isCut = own.found.size >= listMax;
+}
+/** @param {Search} own */
+function showProgress({ searched, total, found }) {
+  const all = Math.max(searched, total);
+  $('search-bar').value = searched / all;
+  showNote(`Searched ${number(searched)} of ${count(all, 'key')}, found ${number(found.size)}…`, true);
   showFound();
 }
-/** Reads names from the prefixes in `listed.rest` until enough are found or searched. Returns an error response. */
-async function findContaining(id) {
-  const { folder, search } = listed, wanted = search.toLowerCase(), started = performance.now();
-  const known = new Set(listed.found.map(entry => entry.key));
-  const searchedEnd = listed.searched + searchedMax, foundEnd = listed.found.length + foundMax;
-  do {
-    const from = listed.cursor ? { cursor: listed.cursor } : {};
-    const answer = await readKeys({ prefix: listed.rest[0], limit: 5000, keys: true, ...from });
-    if (id !== listing || answer.status !== 200) return answer;
-    for (const entry of answer.body.entries) {
-      const isFound = entry.key.slice(folder.length).toLowerCase().includes(wanted) && !known.has(entry.key);
-      if (isFound) listed.found.push(entry);
-    }
-    listed.searched += answer.body.entries.length;
-    listed.cursor = answer.body.next || null;
-    if (!listed.cursor) listed.rest.shift();
-  } while (listed.rest.length && listed.searched < searchedEnd && listed.found.length < foundEnd
-    && performance.now() - started < searchTime);
-}
 function showFound() {
-  const { found, search, searched, rest } = listed;
-  const keys = found.length ? count(found.length, 'key') : 'No key';
-  const part = rest.length ? ` among the first ${number(searched)} keys; the others were not searched yet` : '';
-  showNote(`${keys} with “${search}” in the name${part}.`);
-  $('more').hidden = !rest.length;
-  setText($('more'), 'Search further');
+  const found = [...searching?.found.values() ?? []];
+  showItems(found.slice(0, listed.limit));
+  $('more').hidden = found.length <= listed.limit;
 }
-/** A name with the found text marked. */
-function markedName(name, search) {
-  const at = search ? name.toLowerCase().indexOf(search.toLowerCase()) : -1;
-  if (at < 0) return [name];
-  const end = at + search.length;
-  return [name.slice(0, at), make('mark', null, name.slice(at, end)), name.slice(end)];
+/**
+ * A text with the searched one marked.
+ * @param {string} text
+ */
+function withMatch(text) {
+  const found = searching?.pattern.exec(text);
+  if (!found) return [text];
+  return [text.slice(0, found.index), make('mark', null, found[0]), text.slice(found.index + found[0].length)];
 }
+$('search-stop').addEventListener('click', () => searching?.stop.abort());
+$('search-masked').addEventListener('click', () => { $('search').focus(); find(true); });
+addEventListener('keydown', event => {
+  const isTyping = document.activeElement?.matches('input, textarea, select') || document.querySelector('dialog[open]');
+  if (event.key !== '/' || isTyping || event.ctrlKey || event.metaKey || route.view !== 'keys') return;
+  event.preventDefault();
+  $('search').focus();
+});
 
 let typing = 0;
 function searchTyped() {
@@ -72,7 +136,7 @@ function searchTyped() {
   openFolder(listed.folder, search);
 }
 $('search').addEventListener('input', () => { clearTimeout(typing); typing = setTimeout(searchTyped, 250); });
-$('find').addEventListener('submit', async event => {
+$('find').addEventListener('submit', async (/** @type {Event} */ event) => {
   event.preventDefault();
   clearTimeout(typing);
   const name = listed.folder + $('search').value;

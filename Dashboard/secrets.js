@@ -12,7 +12,10 @@ const secretLabels = new RegExp([
  */
 const looksSecret = (...texts) => texts.some(text => !!text && (/_KEY|\.key|key\.pem|:[^\0- ":@]*@/.test(text)
   || secretLabels.test(text.replace(/([a-z])([A-Z])/g, '$1 $2').toLowerCase())));
-/** The labels in a binary value show in its hex dump. @param {Uint8Array} bytes */
+/**
+ * The labels in a binary value show in its hex dump.
+ * @param {Uint8Array} bytes
+ */
 const looseText = bytes => new TextDecoder().decode(bytes);
 /** The element with these values of a key, or a button that a click replaces by it. */
 function masked(key, values, element) {

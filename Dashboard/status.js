@@ -1,5 +1,9 @@
 // Polls the node's status every second, and shows the health of the cluster in the banner.
-let status = null, absence = null, probedAt = 0, lostAt = null, lostAnswer = null, answeredAt = 0;
+/** @type {any} */
+let status = null;
+/** @type {number | null} */
+let lostAt = null;
+let absence = null, probedAt = 0, lostAnswer = null, answeredAt = 0;
 /** The leader's report about the members. */
 let report = { at: 0, members: [] };
 
@@ -32,16 +36,20 @@ async function refresh() {
   show();
   if (!access) return;
   keepListed(now);
+  keepFeed();
   keepOpen();
+  keepAuthor();
   keepVersions();
   keepPreviews();
   keepLeases(now);
+  keepClients(now);
   keepTokens(now);
 }
 /** Forgets the state of an earlier cluster. */
 function forget() {
   leastRevision = 0;
   report = { at: 0, members: [] };
+  listed.folder = null;
   arrive();
 }
 /** Followers ask the leader for the state of all members. */

@@ -18,7 +18,7 @@ function parseEntry(line, folder) {
   try { entry = JSON.parse(line); } catch { /* refused below */ }
   const { key, value, encoding = 'utf-8', contentType = 'application/octet-stream' } = entry || {};
   if ([key, value, contentType].some(each => typeof each !== 'string')) {
-    throw Error('this is no JSON object with a key and a value');
+    throw Error('this is not a JSON object with a key and a value');
   }
   if (entry.keyBase64) throw Error('the key is not UTF-8. Use “rast import”');
   if (!key || toBytes(key).length > 1024) throw Error('a key has 1 to 1,024 bytes');
@@ -70,22 +70,28 @@ async function parseExport(file, folder) {
   });
   return [...entries.values()];
 }
+/** Returns the `stored` entry of each key, or null for an absent one. `failure` is an error response. */
+async function readStored(keys) {
+  const stored = [];
+  for (let step = operationsMax; stored.length < keys.length;) {
+    const answer = await transact({ then: keys.slice(stored.length, stored.length + step).map(key => ({ get: { key } })) });
+    if (answer.body?.code === 'answer_too_large' && step > 1) { step = Math.ceil(step / 10); continue; }
+    if (answer.status !== 200) return { stored, failure: answer };
+    stored.push(...answer.body.results.map(result => result.get));
+  }
+  return { stored };
+}
 /** Gives each entry the stored key's `revision` and `lease`, and `isSame`. Returns an error response. */
 async function compareStored(entries) {
-  for (let at = 0, step = operationsMax; at < entries.length;) {
-    const part = entries.slice(at, at + step);
-    const answer = await transact({ then: part.map(({ key }) => ({ get: { key } })) });
-    if (answer.body?.code === 'answer_too_large' && step > 1) { step = Math.ceil(step / 10); continue; }
-    if (answer.status !== 200) return answer;
-    part.forEach((entry, place) => {
-      const stored = answer.body.results[place].get;
-      entry.revision = stored?.revision || 0;
-      entry.lease = stored?.lease;
-      entry.isSame = stored?.contentType === entry.put.contentType && areEqual(bytesOf(stored), entry.bytes)
-        && (stored.ttl === undefined) === !entry.put.ttl;
-    });
-    at += part.length;
-  }
+  const { stored, failure } = await readStored(entries.map(entry => entry.key));
+  stored.forEach((old, place) => {
+    const entry = entries[place];
+    entry.revision = old?.revision || 0;
+    entry.lease = old?.lease;
+    entry.isSame = old?.contentType === entry.put.contentType && areEqual(bytesOf(old), entry.bytes)
+      && (old.ttl === undefined) === !entry.put.ttl;
+  });
+  return failure;
 }
 /** Splits writes into transactions. Each applies only to the revisions that the preview has seen. */
 function batchesOf(entries) {

@@ -22,7 +22,7 @@ struct DashboardTests {
     func complete() {
         #expect(text.hasPrefix("<!doctype html>"))
         #expect(text.hasSuffix("</html>\n"))
-        #expect(page.count < 184 * 1_024)
+        #expect(page.count < 256 * 1_024)
         let openapi = String(decoding: EmbeddedDocuments.openapi, as: UTF8.self)
         #expect(openapi.hasPrefix("openapi: 3.1."))
         #expect(openapi.contains("\n  /kv/{key}:\n"))

@@ -17,7 +17,9 @@ import page_history
 import page_keys
 import page_members
 import page_secrets
+import page_teams
 import page_tokens
+import page_walk
 from lib.cluster import Process, serve_command, wait_until
 from page_setup import Visitor, ask, check, go, open_key
 
@@ -27,7 +29,8 @@ options.add_argument("--rast", type=pathlib.Path, default=root / ".build/release
 options.add_argument("--pictures", type=pathlib.Path)
 options.add_argument("--files", action="store_true")
 options.add_argument("--port", type=int, default=18431)
-options.add_argument("--only", choices=["cluster", "access", "members", "tokens", "history", "secrets"])
+options.add_argument(
+    "--only", choices=["walk", "teams", "cluster", "access", "members", "tokens", "history", "secrets"])
 options = options.parse_args(sys.argv[2:])
 
 urls = {node: f"http://127.0.0.1:{options.port + node - 1}" for node in (1, 2, 3)}
@@ -206,13 +209,16 @@ def with_dev_cluster(visitor, rast, folder):
 
 
 PARTS = {
+    "walk": page_walk.run, "teams": page_teams.run,
     "cluster": with_dev_cluster, "access": page_access.run, "members": page_members.run,
     "tokens": page_tokens.run, "history": page_history.run, "secrets": page_secrets.run}
 with data, sync_playwright() as play:
     browser = play.chromium.launch(
         executable_path=shutil.which("chromium"),
-        # Chromium cannot use its sandbox as root.
-        args=["--no-sandbox"] if os.getuid() == 0 else [])
+        # The sandbox works neither as root, nor without user namespaces. The browser reaches only the test's nodes.
+        args=["--no-sandbox", "--no-proxy-server", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"],
+        # Chromium needs a home that it can write to.
+        env=os.environ | dict.fromkeys(["HOME", "XDG_CONFIG_HOME", "XDG_CACHE_HOME"], data.name))
     visitor = Visitor(browser, options.files, options.pictures)
     try:
         for name in [options.only] if options.only else PARTS:

@@ -37,7 +37,7 @@ def signing_in(visitor, cluster, node):
     token, responses = cluster.secrets.admin, []
     page = visitor.visit(node, address="#/kv/app/colour", is_open=False)
     page.on("response", lambda response: responses.append(response))
-    for wrong, text in [("töken", "This is no token"), ("wrong", "unknown or has expired")]:
+    for wrong, text in [("töken", "This is not a token"), ("wrong", "unknown or has expired")]:
         sign_in(page, wrong)
         expect(page.locator("#refusal")).to_contain_text(text)
     challenges = [each.header_value("WWW-Authenticate") for each in responses if each.status == 401]
@@ -45,7 +45,7 @@ def signing_in(visitor, cluster, node):
     visitor.take_picture(page, "sign-in")
     sign_in(page, f" {token} ")
     expect(page.locator("#value")).to_have_value("red")
-    expect(page.locator("#account-text")).to_have_text("Signed in as root · admin")
+    expect(page.locator("#account-text")).to_have_text("root · admin")
     expect(page.locator("#health")).to_have_text("Healthy")
     expect(page.locator("#live")).to_have_text("live")
     expect(page.locator("#raw")).to_be_hidden()

@@ -8,7 +8,7 @@ from playwright.sync_api import Locator, Page, expect
 
 from lib.cluster import SMALL_FILES, Cluster, Secrets, wait_until
 from page_access import sign_in
-from page_setup import Visitor, check, go, open_key
+from page_setup import Visitor, check, choose, go, open_key
 from page_tokens import with_newest_format
 
 MARKUP = "<img src=x onerror=fail()>"
@@ -21,13 +21,13 @@ class Store:
         self.cluster = cluster
 
     def post(self, path: str, body: Any) -> Any:
-        return json.loads(self.cluster.ask(1, path, "POST", json.dumps(body), 30))
+        return json.loads(self.cluster.ask(1, f"{path}?timeout=60s", "POST", json.dumps(body), 90))
 
     def put(self, values: dict[str, str], **fields: str) -> None:
         self.post("/txn", {"then": [{"put": {"key": key, "value": values[key], **fields}} for key in values]})
 
     def entries(self, prefix: str) -> list[Any]:
-        return json.loads(self.cluster.ask(1, f"/kv?prefix={prefix}&limit=10000"))["entries"]
+        return json.loads(self.cluster.ask(1, f"/kv?prefix={prefix}&limit=10000&timeout=60s", timeout=90))["entries"]
 
     def values(self, prefix: str) -> dict[str, str]:
         return {entry["key"]: entry["value"] for entry in self.entries(prefix)}
@@ -97,10 +97,10 @@ def previews(page: Page, store: Store, at: str, camera: Camera) -> None:
     page.on("request", lambda request: read.append(request.url) if request.method == "GET" else None)
     open_folder(page, at)
     shown = page.locator("#list .preview")
-    for place, text in enumerate([MARKUP, "488 KiB", "binary, 2 B", "{ no", f"2 keys, {2 * len(at) + 8} B"]):
+    for place, text in enumerate([f"2 keys, {2 * len(at) + 8} B", MARKUP, "488 KiB", "binary, 2 B", "{ no"]):
         expect(shown.nth(place)).to_have_text(text)
     store.put({f"{at}a": "changed"})
-    expect(shown.first).to_have_text("changed")
+    expect(shown.nth(1)).to_have_text("changed")
     camera.take("previews")
     check(not any("big?" in url or "row-100" in url for url in read), "a large or distant value was read")
     shown.last.scroll_into_view_if_needed()
@@ -129,7 +129,7 @@ def invalid_json(page: Page, store: Store, at: str, camera: Camera) -> None:
 
 def upload(page: Page, content: bytes) -> None:
     with page.expect_file_chooser() as chooser:
-        press(page.locator("#import"))
+        choose(page, "#import")
     chooser.value.set_files({"name": "keys.jsonl", "mimeType": "text/plain", "buffer": content})
 
 
@@ -144,7 +144,7 @@ def transfer(page: Page, store: Store, at: str, camera: Camera) -> None:
     before = store.entries(at)
     open_folder(page, at)
     with page.expect_download() as download:
-        press(page.locator("#export"))
+        choose(page, "#export")
     exported = pathlib.Path(download.value.path()).read_bytes()
     check([json.loads(line) for line in exported.splitlines()] == before, "the export differs from the list")
     store.post("/txn", {"then": [{"delete": {"key": f"{at}bytes"}}]})
@@ -216,14 +216,14 @@ def changes(page: Page, store: Store, at: str, camera: Camera) -> None:
     store.put({f"{at}workers": "5", f"{at}password": "hunter2"})
     store.put({f"{at}workers": "eight", f"{at}password": "hunter3", f"{at}name": MARKUP})
     open_folder(page, at)
-    press(page.locator("#show-changes"))
     rows = page.locator("#change-list li")
-    expect(rows.first.locator(".values")).to_have_text([f"absent → {MARKUP}", "•••••••• → ••••••••", "5 → eight"])
+    press(rows.first.locator("summary"))
+    expect(rows.first.locator("del, ins")).to_have_text([f"+ {MARKUP}", "- 5", "+ eight"])
+    expect(rows.first.locator(".mask")).to_have_count(1)
     camera.take("values")
     check("hunter" not in page.content(), "the page has a secret")
     press(rows.last.get_by_role("button", name="Undo…"))
     expect(page.locator("#done")).to_contain_text(re.compile("password. has changed since: revision \\d+ by "))
-    press(page.locator("#show-changes"))
     undo(page, rows.first.get_by_role("button", name="Undo…"), "2 restored, 1 deleted")
     check(store.values(at) == {f"{at}workers": "5", f"{at}password": "hunter2"}, "a change was not undone")
 
@@ -260,7 +260,6 @@ def versions(page: Page, store: Store, at: str, camera: Camera) -> None:
     page.click("#ask-yes")
     expect(page.locator("#done")).to_contain_text("Deleted")
     open_folder(page, at)
-    press(page.locator("#show-changes"))
     press(page.locator("#change-list a").first)
     expect(rows.first).to_contain_text("deleted")
     press(rows.nth(1).get_by_role("button"))
@@ -274,12 +273,12 @@ def folders(page: Page, store: Store, at: str, camera: Camera) -> None:
     values = {f"{at}old/a": "1", f"{at}old/b/{MARKUP}": "2"}
     store.put(values)
     open_folder(page, f"{at}old/")
-    page.click("#delete-folder")
+    choose(page, "#delete-folder")
     page.click("#ask-yes")
     expect(page.locator("#done")).to_contain_text("Deleted 2 keys")
     store.put({f"{at}old/lock": ""}, ttl="1h")
     undo(page, page.locator("#done button"), "2 restored, 0 deleted")
-    press(page.locator("#show-changes"))
+    expect(page.locator("#change-list li").first).to_contain_text("wrote 2 keys")
     press(page.locator("#change-list li").first.get_by_role("button", name="Revert folder"))
     expect(page.locator("#ask-more pre")).to_have_text(["\n".join(values)])
     check(len(store.values(at)) == 3, "a dry run changed keys")
@@ -295,14 +294,13 @@ def folders(page: Page, store: Store, at: str, camera: Camera) -> None:
     store.cluster.ask(1, f"/kv?prefix={at}old/", "DELETE")
     store.put({f"{at}neighbour": "stays"})
     expect(page.locator("#list .name")).to_have_text(["neighbour"])
-    press(page.locator("#show-changes"))
+    expect(page.locator("#change-list li").first).to_contain_text("neighbour")
     deletion = page.locator("#change-list li", has_text="deleted").first
     expect(deletion).to_be_visible()
     camera.take("changes")
     undo(page, deletion.get_by_role("button", name="Undo…"), "3 restored, 0 deleted")
     check(store.values(at) == values | {f"{at}neighbour": "stays"}, "a deleted folder was not restored alone")
     page.route("**/revert?*", lambda route: route.fulfill(status=410, json={"code": "compacted"}), times=1)
-    press(page.locator("#show-changes"))
     press(deletion.get_by_role("button", name="Revert folder"))
     expect(page.locator("#done")).to_contain_text("no longer knows that state exactly")
 
@@ -323,8 +321,7 @@ def limited_grants(page: Page, store: Store) -> None:
     go(page, "#/kv/single-not")
     expect(page.locator("#done")).to_contain_text("and exactly “single”")
     open_folder(page, "shared/")
-    expect(page.locator("#import")).to_be_hidden()
-    page.click("#show-changes")
+    expect(page.locator("#import")).to_have_attribute("hidden", "")
     page.locator("#change-list a").first.click()
     expect(page.locator("#version-list li")).to_have_count(2)
     expect(page.locator("#version-list button, #change-list button")).to_have_count(0)

@@ -2,11 +2,12 @@
 import json
 import pathlib
 import re
+import time
 
 from playwright.sync_api import expect
 
 from lib.cluster import wait_until
-from page_setup import address_of, ask, check, go, open_key, stored, transact
+from page_setup import address_of, ask, check, choose, go, open_key, stored, transact
 
 MARKUP = "<img src=x onerror=fail()>/../é %2F+"
 
@@ -121,7 +122,7 @@ def bytes_stay(visitor, page, url):
             expect(page.locator("#bytes")).to_contain_text(
                 "0040  40 41 42 43 44 45 46 47 48 49 4a 4b 4c 4d 4e 4f  @ABCDEFGHIJKLMNO")
             with page.expect_download() as download:
-                page.click("#download")
+                choose(page, "#download")
             check(pathlib.Path(download.value.path()).read_bytes() == value, "the downloaded bytes differ")
             check(download.value.suggested_filename == "bytes", "the file is not named after the key")
             visitor.take_picture(page, "bytes")
@@ -224,47 +225,59 @@ def deletions(page, url):
 
 
 def search(visitor, page, url):
-    """The search finds parts of names, and says if it has not read all names."""
+    """The search finds parts of names, and reads 100,000 values without blocking the page."""
     go(page, "#/kv")
     page.fill("#search", "HRE")
     expect(page.locator("#list .name")).to_have_text(["page/three"])
-    expect(page.locator("#list mark")).to_have_text("hre")
+    expect(page.locator("#list mark")).to_have_text(["hre", "hre"])
     page.fill("#search", "page/one")
     page.keyboard.press("Enter")
     expect(page.locator("#title")).to_have_text("page/one")
     go(page, "#/kv?search=wo")
     expect(page.locator("#list .name")).to_have_text(["page/two"])
-    for start in range(0, 51_000, 1_000):
-        transact(url, *[{"put": {"key": f"many/{n:05}", "value": ""}} for n in range(start, start + 1_000)])
-    transact(url, {"put": {"key": "many/needle/last", "value": ""}})
-    go(page, "#/kv?prefix=many/&search=last")
-    expect(page.locator("#list-note")).to_contain_text("others were not searched yet", timeout=20000)
-    visitor.take_picture(page, "search")
-    page.click("text=Search further")
+    for start in range(0, 100_000, 1_000):
+        transact(url, *[{"put": {"key": f"many/{n:05}", "value": "hay " * 25}}
+                        for n in range(start, start + 1_000)])
+    transact(url, {"put": {"key": "many/needle/last", "value": "a pin"}})
+    page.evaluate("""() => {
+        window.longest = 0;
+        new PerformanceObserver(tasks => { longest = Math.max(longest, ...tasks.getEntries().map(it => it.duration)); })
+            .observe({ type: 'longtask' });
+    }""")
+    started = time.monotonic()
+    go(page, "#/kv?prefix=many/&search=pin")
+    expect(page.locator("#list-note")).to_have_text("1 key with “pin”.")
+    longest = page.evaluate("longest")
+    print(f"search of 100,000 keys: {time.monotonic() - started:.1f} s, longest task {longest:.0f} ms")
+    check(longest < 1000, "the search blocks the page")
     expect(page.locator("#list .name")).to_have_text(["needle/last"])
+    page.fill("#search", "hay")
+    expect(page.locator("#list-note")).to_contain_text("stopped after 10,000 keys")
+    expect(page.locator("#list li")).to_have_count(200)
+    visitor.take_picture(page, "search")
 
 
 def folders(visitor, page, url):
     """A folder is deleted with all its keys, after a confirmation with their number."""
     transact(url, *[{"put": {"key": key, "value": ""}} for key in ("old/a", "old/b/c", "older")])
     go(page, "#/kv?prefix=old/")
-    expect(page.locator("#list .name")).to_have_text(["a", "b/"])
-    page.click("#delete-folder")
+    expect(page.locator("#list .name")).to_have_text(["b/", "a"])
+    choose(page, "#delete-folder")
     expect(page.locator("#ask-text")).to_contain_text("Delete 2 keys that begin with “old/”")
     visitor.take_picture(page, "delete-folder")
     page.click("dialog >> text=Cancel")
     check(stored(url, "old/a") == "", "a cancelled delete removed a folder")
-    page.click("#delete-folder")
+    choose(page, "#delete-folder")
     page.click("#ask-yes")
     expect(page.locator("#done")).to_contain_text("Deleted 2 keys")
     check(stored(url, "old/b/c") is None, "a key of a deleted folder is still there")
     check(stored(url, "older") == "", "a key beside the deleted folder is gone")
     # More keys than one request deletes.
     go(page, "#/kv?prefix=many/")
-    page.click("#delete-folder")
-    expect(page.locator("#ask-text")).to_contain_text("Delete 51,001 keys", timeout=20000)
+    choose(page, "#delete-folder")
+    expect(page.locator("#ask-text")).to_contain_text("Delete more than 100,000 keys")
     page.click("#ask-yes")
-    expect(page.locator("#done")).to_contain_text("Deleted 51,001 keys that began with", timeout=60000)
+    expect(page.locator("#done")).to_contain_text("Deleted 100,001 keys that began with", timeout=240000)
     check(json.loads(ask(f"{url}/kv?prefix=many/&keys")[2])["count"] == 0, "keys of a large folder are still there")
 
 
@@ -277,7 +290,7 @@ def leases(visitor, page, url):
     expect(lease).to_contain_text(re.compile(r"ends in \d+ s of 60 s"))
     expect(lease.locator("a")).to_have_text("service/a")
     visitor.take_picture(page, "leases")
-    page.click("text=Revoke")
+    lease.get_by_role("button").click()
     expect(page.locator("#ask-text")).to_have_text("Revoke lease 7? This deletes its 1 key.")
     page.click("#ask-yes")
     expect(page.locator("#done")).to_contain_text("Revoked lease 7")

@@ -5,13 +5,13 @@ from typing import Any
 from playwright.sync_api import Page, expect
 
 from lib.cluster import SMALL_FILES, Cluster
-from page_setup import check, go, open_key
+from page_setup import check, choose, go, open_key
 
 SECRETS = {
     "shop/DB_PASSWORD": "hunter2", "shop/STRIPE_KEY": "hunter2", "shop/apiKey": "hunter2",
     "shop/db-url": "postgres://shop:hunter2@db/shop", "shop/mail.json": '{"host":"mail","password":"hunter2"}',
     "shop/env": "- name: DB_PASSWORD\n  value: hunter2", "shop/Authorization": "hunter2"}
-PLAIN = {"shop/direction": "north", "shop/motd": " ".join(["Welcome to the shop."] * 5), "shop/sort-key": "price"}
+PLAIN = {"shop/direction": "north", "shop/motd": " ".join(["Welcome to the shop."] * 3), "shop/sort-key": "price"}
 
 
 def run(visitor: Any, rast: str, folder: pathlib.Path) -> None:
@@ -45,8 +45,8 @@ def masks(visitor: Any, page: Page, name: str) -> None:
     expect(page.locator("#examples")).to_be_hidden()
     require_hidden(page)
     if name == "wide":
-        is_cut = page.locator("[data-key='shop/motd'] .preview").evaluate("it => it.scrollWidth > it.clientWidth")
-        check(not is_cut, "a value of 100 characters is cut")
+        is_cut = page.locator("[data-key='shop/motd'] .preview").evaluate("it => it.scrollHeight > it.clientHeight")
+        check(not is_cut, "a value of 60 characters is cut")
     visitor.take_picture(page, f"masks-{name}")
     for key in ["shop/mail.json", "shop/DB_PASSWORD"]:
         open_key(page, key)
@@ -77,6 +77,6 @@ def other_files(visitor: Any, page: Page, name: str) -> None:
         page.set_input_files("#import-file", {"name": file, "mimeType": "text/plain", "buffer": text.encode()})
         expect(page.locator("#done pre")).to_contain_text(command)
     visitor.take_picture(page, f"other-file-{name}")
-    page.click("#delete-folder")
+    choose(page, "#delete-folder")
     expect(page.locator("#ask-cluster")).to_have_text("production")
     visitor.take_picture(page, f"named-question-{name}")

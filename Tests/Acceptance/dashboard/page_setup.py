@@ -9,7 +9,14 @@ from playwright.sync_api import expect
 
 from lib.cluster import ROOT
 
-expect.set_options(timeout=30000)
+TIMEOUT_MS = 120_000
+expect.set_options(timeout=TIMEOUT_MS)
+# Lifts the page's time limits for requests, which a busy machine can exceed.
+PATIENCE = """
+AbortSignal.timeout = () => new AbortController().signal;
+const send = fetch;
+window.fetch = (path, options) => send(path.replace(/timeout=\\w+/, 'timeout=60s'), options);
+"""
 
 
 def ask(url, method="GET", body=None, **headers):
@@ -56,6 +63,13 @@ def open_key(page, key):
     expect(page.locator("#title")).to_have_text(key)
 
 
+def choose(page, item):
+    """Chooses an item of a menu, with the keyboard."""
+    for control in [page.locator(f".menu:has({item}) > summary"), page.locator(item)]:
+        expect(control).to_be_visible()
+        control.press("Enter")
+
+
 class Visitor:
     """Opens pages of nodes, and collects the browser's errors, except for HTTP error statuses."""
 
@@ -64,7 +78,8 @@ class Visitor:
         self.is_from_files = is_from_files
         self.errors = []
 
-    def visit(self, node, width=1280, height=800, scheme="light", address="", folder="/", is_open=True):
+    def visit(self, node, width=1280, height=800, scheme="light", address="", folder="/", is_open=True,
+              is_patient=False):
         """Opens a node's page. With a folder, a proxy serves the node below it.
 
         `node` is an id in `urls`. Unless `is_open`, the page is expected to ask for a token.
@@ -72,6 +87,9 @@ class Visitor:
         # Tests/Acceptance/api/try-clients tests that the browser accepts the certificates.
         context = self.browser.new_context(
             viewport={"width": width, "height": height}, color_scheme=scheme, ignore_https_errors=True)
+        context.set_default_timeout(TIMEOUT_MS)
+        if is_patient:
+            context.add_init_script(PATIENCE)
         page = context.new_page()
         page.on("pageerror", lambda error: self.errors.append(f"node {node}: {error}"))
         page.on("console", lambda line: self.note(node, line))

@@ -85,7 +85,7 @@ def first_token(page: Page) -> str:
     expect(page.locator("#sign-in")).to_be_visible()
     route, response = held[0]
     route.fulfill(response=response)
-    expect(page.locator("#account-text")).to_have_text("Signed in as root · admin")
+    expect(page.locator("#account-text")).to_have_text("root · admin")
     expect(row(page, "root").locator("td")).to_have_text(["admin", "never", "Revoke…"])
     expect(page.locator("#tokens-open")).to_be_hidden()
     expect(page.get_by_role("button", name="Copy")).to_be_focused()

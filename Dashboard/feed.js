@@ -1,0 +1,170 @@
+// Shows the recent changes of the folder on display, with their diffs, and follows new ones.
+const feedPageSize = 20, feedMax = 500, feedOpenKeys = 2, feedValueBytesMax = 64 << 10;
+
+/**
+ * `revision` is that of the store before the last read.
+ * @param {string | null} folder
+ */
+const emptyFeed = folder => ({
+  folder, limit: feedPageSize, revision: -1, nextAt: 0, isReading: false, isPaused: false,
+  rows: /** @type {Map<string, HTMLElement>} */ (new Map()),
+});
+let feed = emptyFeed(null);
+
+/** @param {string | null} folder */
+function openFeed(folder) {
+  feed = emptyFeed(folder);
+  $('change-list').replaceChildren();
+  setText($('changes-note'), 'Loading…');
+  setText($('pause-changes'), 'Pause');
+  $('more-changes').hidden = true;
+  keepFeed();
+}
+/** Reads the changes at once, after an action of the user. */
+function renewFeed() {
+  feed = { ...feed, revision: -1, nextAt: 0, isReading: false };
+  keepFeed();
+}
+const isFeedShown = () => !!access && !document.hidden && route.view === 'keys' && route.key === undefined
+  && !route.isNew && !listed.search;
+async function keepFeed() {
+  const own = feed, { folder, limit } = own, started = performance.now();
+  if (folder === null || !status || lostAt !== null || !isFeedShown()) return;
+  keepDiffs();
+  const { revision } = status.store;
+  if (own.isReading || own.revision === revision || started < own.nextAt || (own.isPaused && own.revision > 0)) return;
+  own.isReading = true;
+  const { changes, error } = await readChanges(folder, limit);
+  own.isReading = false;
+  // The node visits every key of the folder, so a large one is read less often.
+  own.nextAt = performance.now() + Math.min(15000, 10 * (performance.now() - started));
+  if (own !== feed) return;
+  setText($('changes-note'), error ?? (changes.length ? '' : 'No changes yet. New ones appear here as they happen.'));
+  if (error) return;
+  own.revision = revision;
+  own.rows = new Map(changes.map(change => {
+    const content = JSON.stringify([change, hasUndo()]);
+    return [content, own.rows.get(content) ?? changeRow(folder, change)];
+  }));
+  setChildren($('change-list'), [...own.rows.values()]);
+  $('more-changes').hidden = changes.length < limit || limit >= feedMax;
+  keepDiffs();
+}
+/**
+ * The latest changes in all parts of a folder that the token may read.
+ * @param {string} folder
+ * @param {number} limit
+ */
+async function readChanges(folder, limit) {
+  /** @type {Map<number, Change>} */
+  const found = new Map();
+  for (const range of readableRanges(folder)) {
+    const answer = await readKeys({ ...range, history: true, limit }, 'kv', { patience: 30000 });
+    if (answer.status !== 200) return { changes: [], error: explainHistory(answer) };
+    for (const change of answer.body.changes) {
+      const { put, deleted, keys } = found.get(change.revision) ?? { put: 0, deleted: 0, keys: [] };
+      found.set(change.revision, {
+        ...change, put: put + change.put, deleted: deleted + change.deleted, keys: [...keys, ...change.keys],
+      });
+    }
+  }
+  return { changes: [...found.values()].sort((a, b) => b.revision - a.revision).slice(0, limit) };
+}
+
+/** @param {string} folder @param {Change} change */
+function changeRow(folder, change) {
+  const { revision, by, put, deleted, keys } = change, total = put + deleted;
+  const what = [put && `wrote ${count(put, 'key')}`, deleted && `deleted ${count(deleted, 'key')}`]
+    .filter(Boolean).join(', ');
+  const head = make('p', null, ...(by ? [authorOf(by), ` ${what} `] : [`${capitalized(what)} `]),
+    make('span', { class: 'quiet' }, agoOf(change), `${change.time ? ' · ' : ''}revision ${revision}`));
+  // One click must never revert the whole store.
+  const revertButton = folder && mayRevert(folder)
+    ? button('Revert…', 'small plain', () => alone(() => askToRevert({ prefix: folder }, revision - 1))) : '';
+  if (revertButton) revertButton.title = revertButton.ariaLabel = 'Revert folder to before this change';
+  const undo = keys.every(key => may('write', key)) ? undoButton([revision]) : '';
+  const blocks = keys.map(key => {
+    const place = make('div', { class: 'pending' }, 'Loading…');
+    unreadDiffs.set(place, { key, revision, undo: total === 1 ? undo : '' });
+    const link = make('a', { href: addressOf(key) }, printable(key.slice(folder.length) || key));
+    return make('div', { class: 'changed-key' }, link, place);
+  });
+  const rest = total <= feedOpenKeys ? '' : make('details', null,
+    make('summary', null, count(total - feedOpenKeys, 'more key')), ...blocks.slice(feedOpenKeys),
+    total > keys.length ? make('p', { class: 'quiet' }, `and ${number(total - keys.length)} more`) : '');
+  return make('li', null, make('div', { class: 'row' }, head, revertButton, undo), ...blocks.slice(0, feedOpenKeys), rest);
+}
+
+/** @typedef {{key: string, revision: number, undo: HTMLElement | '', isWanted?: boolean}} UnreadDiff */
+/**
+ * By the element that the diff replaces.
+ * @type {WeakMap<HTMLElement, UnreadDiff>}
+ */
+const unreadDiffs = new WeakMap();
+let isReadingDiffs = false;
+/** Reads the diffs in and near the window, one after the other. The next poll repeats a failed read. */
+async function keepDiffs() {
+  if (isReadingDiffs) return;
+  isReadingDiffs = true;
+  /** @param {HTMLElement} place */
+  const isNear = place => !place.closest('details:not([open])')
+    && Math.abs(place.getBoundingClientRect().top - innerHeight / 2) < innerHeight;
+  while (isFeedShown()) {
+    const place = [...$('change-list').querySelectorAll('.pending')].find(isNear), unread = unreadDiffs.get(place);
+    const view = unread && await readDiff(unread, place);
+    if (!view) break;
+    place.replaceWith(view);
+  }
+  isReadingDiffs = false;
+}
+/**
+ * Returns null if the node does not answer.
+ * @param {UnreadDiff} unread
+ * @param {HTMLElement} place
+ */
+async function readDiff(unread, place) {
+  const { key, revision, undo } = unread;
+  /** @param {string} text */
+  const note = text => make('p', { class: 'quiet' }, text);
+  if (!hasPath(key)) return note('A browser cannot request this key’s versions.');
+  const bytesMax = unread.isWanted ? Infinity : feedValueBytesMax;
+  const [old, now] = await Promise.all([revision - 1, revision].map(at => readVersion(key, at, bytesMax)));
+  if (!old || !now) return null;
+  if (old.isLarge || now.isLarge) {
+    const load = button('Compare large values', 'mask', () => {
+      unread.isWanted = true;
+      load.replaceWith(place);
+      keepDiffs();
+    });
+    return load;
+  }
+  if (now.isUnknown || (!old.entry && !now.entry)) return note('The values of this change are not available.');
+  const isExpiring = now.entry?.lease !== undefined || now.entry?.ttl !== undefined;
+  if (isExpiring && undo) undo.replaceWith(make('span', { class: 'pill' }, now.entry.lease ? 'lease' : 'expires'));
+  return make('div', null, diffView(old.entry, now.entry), old.isUnknown ? note('The previous value is not kept.') : '');
+}
+/**
+ * A key at a revision. An absent key has no `entry`.
+ * @param {string} key
+ * @param {number} at
+ * @param {number} bytesMax
+ * @returns {Promise<{entry?: any, isLarge?: boolean, isUnknown?: boolean} | null>}
+ */
+async function readVersion(key, at, bytesMax) {
+  let answer = await readKeys({ at }, pathOf(key), { method: 'HEAD', isRaw: true });
+  if (answer.status === 200) {
+    if (Number(answer.headers.get('Content-Length')) > bytesMax) return { isLarge: true };
+    answer = await readKeys({ at, format: 'json' }, pathOf(key));
+  }
+  if (answer.status === 200) return { entry: answer.body };
+  return answer.status < 400 || answer.status >= 429 ? null : { isUnknown: answer.status !== 404 };
+}
+
+addEventListener('scroll', keepDiffs, { passive: true });
+$('change-list').addEventListener('toggle', keepDiffs, true);
+$('more-changes').addEventListener('click', () => { feed.limit = Math.min(feedMax, feed.limit * 3); renewFeed(); });
+$('pause-changes').addEventListener('click', () => {
+  feed.isPaused = !feed.isPaused;
+  setText($('pause-changes'), feed.isPaused ? 'Resume' : 'Pause');
+  keepFeed();
+});

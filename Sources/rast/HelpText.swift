@@ -3,13 +3,6 @@
 enum HelpText {
     /// The option for the long help.
     static let longOption = "--help-all"
-    /// Options that few users need. Man pages and completions have them all.
-    private static let tuningOptions: Set<Substring> = [
-        "--heartbeat", "--election-timeout", "--segment-size", "--snapshot-bytes", "--snapshot-entries",
-        "--log-tail", "--disk-reserve", "--scrub-interval", "--history-events", "--history-bytes",
-        "--max-connections", "--max-connection-memory", "--head-time", "--idle-time", "--slow-request",
-        "--io-threads",
-    ]
     private static let columnsMax = 80
 
     /// The words with `--help` in place of the option for the long help, which the parser does not know.
@@ -26,20 +19,14 @@ enum HelpText {
             let own = sections.firstIndex(where: { $0.hasPrefix("OPTIONS:\n") })
         else { return text }
         sections[usage] = wrapped(usage: sections[usage])
-        var (common, tuning) = ("", "")
-        var isTuning = false
-        for line in sections.remove(at: own).split(separator: "\n") {
-            if line.hasPrefix("  -") {
-                isTuning = tuningOptions.contains(line.dropFirst(2).prefix { $0 != " " })
-            }
-            if isTuning { tuning += "\n\(line)" } else { common += "\n\(line)" }
-        }
+        let options = sections.remove(at: own).split(separator: "\n").joined(separator: "\n")[...]
         let hasArguments = sections.dropFirst(usage + 1).first?.hasPrefix("ARGUMENTS:") == true
-        sections.insert(common.dropFirst(), at: usage + (hasArguments ? 2 : 1))
-        if !tuning.isEmpty {
-            let isLong = words.contains(longOption) || words.contains("--help-hidden")
-            let hint = " \(longOption) also shows the options for timeouts, snapshots and limits."
-            sections.append("TUNING:\(isLong ? tuning : hint)")
+        sections.insert(options, at: usage + (hasArguments ? 2 : 1))
+        if !words.contains(longOption), !words.contains("--help-hidden"),
+            let tuning = sections.firstIndex(where: { $0.hasPrefix("TUNING:\n") })
+        {
+            sections[tuning] =
+                "TUNING: \(longOption) also shows the options for timeouts, snapshots and limits."
         }
         return sections.joined(separator: "\n\n")
     }

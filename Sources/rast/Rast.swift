@@ -63,6 +63,10 @@ struct Rast: ParsableCommand {
             arguments = try CommandLineWords.prepared(
                 arguments, commands: commands.compactMap(\.commandName) + commands.flatMap(\.aliases))
             var command = try parseAsRoot(arguments)
+            if var serve = command as? ServeCommand {
+                serve.givenValues = ServeOptions.values(in: arguments)
+                command = serve
+            }
             try command.run()
         } catch {
             exitIfFailure(error)

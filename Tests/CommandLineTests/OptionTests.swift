@@ -56,6 +56,7 @@ extension CLI {
                 (#"{"max-store-bytes":"1,5GB"}"#, "such as 64MiB"), (#"{"peers":[1]}"#, "array of strings"),
                 (#"{"peers":" ,"}"#, "--peers expects"), (#"{"audit-log":false}"#, "a path"),
                 (#"{"max-value-size":"65Mi"}"#, "1 to 67108864 bytes"),
+                (#"{"wait-for-quorum":"soon"}"#, "--wait-for-quorum expects a time"),
             ])
         func wrongFile(text: String, word: String) throws {
             let folder = try TemporaryFolder()
@@ -87,6 +88,24 @@ extension CLI {
                 RAST_ALLOW_ORIGIN='["https://a.test", "https://b.test"]' RAST_LOG_TAIL='1.5 GB' \\
                     rast serve --config c.json --check --insecure-peers=False --idle-time 1m30s
                 """)
+        }
+
+        @Test("every option in the help has a variable, and a name in the file")
+        func everyOption() throws {
+            let help = try complaint(["--help-all"]).output
+            let names = Set(help.matches(of: /\n  --([a-z0-9-]+)/).map { String($0.1) })
+                .subtracting(["check", "config", "version"])
+            try #require(names.count > 50, "\(help)")
+            let shell = try ShellSession()
+            let members = names.map { "\"\($0)\":\"1\"" }.joined(separator: ",")
+            try shell.run("echo '{\(members)}' >all; rast serve --config all --check", 2, "--listen expects")
+            try shell.run("RAST_DATA=d rast serve --check")
+            // The other options refuse this value, so a variable that is ignored passes the check.
+            for name in names.subtracting(["data", "audit-log"]) {
+                let variable = "RAST_" + name.uppercased().replacing("-", with: "_")
+                let run = try complaint(["--check", "--data", "d"], environment: ["\(variable)=/\u{1}"])
+                #expect(run.end == 1 || run.end == 2, "\(variable): \(run)")
+            }
         }
 
         @Test("a flag with a false value overrides its variable")

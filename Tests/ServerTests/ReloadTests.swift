@@ -19,10 +19,10 @@ import Testing
         let node = try TestNode(["--config", file.path])
         let slow = "/kv/a?consistency=local&min-revision=99&timeout=30ms"
         #expect(try TestClient(node.port).ask("GET", slow).status == 504)
-        try file.write(#"{"slow-request":"10ms","log-level":"debug","snapshot-entries":5000}"#)
+        try file.write(#"{"slow-request":"10ms","log-level":"debug","log-format":"json"}"#)
         kill(node.process, SIGHUP)
         try until { node.log.contains("New values: --log-level, --slow-request.") }
-        #expect(node.log.contains("After a restart only: --snapshot-entries"))
+        #expect(node.log.contains("After a restart only: --log-format node="))
         #expect(!node.log.contains("slow request: "))
         // The message of the log precedes the change by an iteration.
         try until {

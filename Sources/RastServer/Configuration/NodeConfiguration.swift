@@ -46,7 +46,7 @@ public struct NodeConfiguration: Sendable {
     public var diskReserveBytes = Defaults.diskReserveBytes
     /// The time between two checks of all files; nil for none (rule 33).
     public var scrubInterval: Interval? = Defaults.scrubInterval
-    /// The limits of the store while this node leads. They must be the same on all nodes.
+    /// The limits of the watch history that this node wants. Those of a majority apply.
     public var store = Store.HistoryLimits.standard
     /// The memory that the store may take while this node leads; nil: the rest of the process's memory.
     public var storeBytesMax: Int?

@@ -1,7 +1,6 @@
 // Settings of the process, and the flags that a running node takes over from a changed configuration.
 public import Logging
 public import RaftCore
-internal import RastKeyValue
 
 /// Settings that concern the process, not the member of the cluster.
 public struct ProcessSettings: Sendable {
@@ -14,6 +13,8 @@ public struct ProcessSettings: Sendable {
     public var ioThreads: Int?
     /// Remarks about the options, which the node logs at its start.
     package var warnings: [String] = []
+    /// The options from all sources, as text.
+    package var givenValues: [String: [String]] = [:]
 
     public init() {}
 
@@ -39,93 +40,48 @@ extension NodeConfiguration {
         return min(ProcessSettings.ioThreads(forCores: cores), max(1, affordable))
     }
 
-    /// A flag whose value can differ when the configuration is read again.
+    /// A flag whose new value a running node can apply.
     private struct Flag: Sendable {
         let name: String
-        /// Whether a running node can take the new value over.
-        let isReloadable: Bool
         let differs: @Sendable (NodeConfiguration, NodeConfiguration) -> Bool
         let copy: @Sendable (NodeConfiguration, inout NodeConfiguration) -> Void
 
         init<Value: Equatable & Sendable>(
-            _ name: String, _ path: any WritableKeyPath<NodeConfiguration, Value> & Sendable,
-            isReloadable: Bool = false
+            _ name: String, _ path: any WritableKeyPath<NodeConfiguration, Value> & Sendable
         ) {
             self.name = name
-            self.isReloadable = isReloadable
             differs = { $0[keyPath: path] != $1[keyPath: path] }
             copy = { $1[keyPath: path] = $0[keyPath: path] }
         }
     }
 
-    private static let flags: [Flag] = [
-        Flag("--log-level", \.process.logLevel, isReloadable: true),
-        Flag("--drain-time", \.process.drainTime, isReloadable: true),
-        Flag("--wait-for-quorum", \.process.quorumWait, isReloadable: true),
-        Flag("--slow-request", \.slowRequest, isReloadable: true),
-        Flag("--head-time", \.headTime, isReloadable: true),
-        Flag("--idle-time", \.idleTime, isReloadable: true),
-        Flag("--allow-origin", \.allowedOrigins, isReloadable: true),
-        Flag("--allow-host", \.allowedHosts, isReloadable: true),
-        Flag("--redirect", \.mayRedirect, isReloadable: true),
-        Flag("--log-tail", \.logTailBytes, isReloadable: true),
-        Flag("--disk-reserve", \.diskReserveBytes, isReloadable: true),
-        Flag("--io-threads", \.process.ioThreads),
-        Flag("--id", \.node),
-        Flag("--listen", \.listen),
-        Flag("--http2", \.http2),
-        Flag("--etcd-api", \.etcd.isOnNormalPort),
-        Flag("--etcd-version", \.etcd.version),
-        Flag("--etcd-listen", \.etcd.listen),
-        Flag("--advertise", \.advertise),
-        Flag("--peers", \.peers),
-        Flag("--advertise-peer", \.advertisePeer),
-        Flag("--join", \.join),
-        Flag("--auto-join", \.joinsByItself),
-        Flag("--hold-format", \.heldFormat),
-        Flag("--leader-priority", \.leaderPriority),
-        Flag("--data", \.data),
-        Flag("--cluster-name", \.clusterName),
-        Flag("--heartbeat", \.heartbeat),
-        Flag("--election-timeout", \.electionTimeout),
-        Flag("--max-value-size", \.valueBytesMax),
-        Flag("--segment-size", \.segmentBytes),
-        Flag("--snapshot-bytes", \.snapshotBytes),
-        Flag("--snapshot-entries", \.snapshotEntries),
-        Flag("--scrub-interval", \.scrubInterval),
-        Flag("--history-events", \.store.historyEvents),
-        Flag("--history-bytes", \.store.historyBytes),
-        Flag("--versions-bytes", \.versionBytesMax),
-        Flag("--max-store-bytes", \.storeBytesMax),
-        Flag("--max-connections", \.connectionsMax),
-        Flag("--max-connection-memory", \.connectionBytesMax),
-        Flag("--tls-cert", \.security.clientTLS.certificate),
-        Flag("--tls-key", \.security.clientTLS.key),
-        Flag("--tls-client-ca", \.security.clientTLS.authority),
-        Flag("--allow-plain-http", \.security.allowsPlainHTTP),
-        Flag("--tokens", \.security.tokensFile),
-        Flag("--open-metrics", \.security.areMetricsOpen),
-        Flag("--audit-log", \.security.auditFile),
-        Flag("--peer-tls-cert", \.security.peerTLS.certificate),
-        Flag("--peer-tls-key", \.security.peerTLS.key),
-        Flag("--peer-tls-ca", \.security.peerTLS.authority),
-        Flag("--peer-allow-name", \.security.peerNames),
-        Flag("--peer-secret-file", \.security.peerSecretFile),
-        Flag("--peer-listen", \.security.peerListen),
-        Flag("--insecure-peers", \.security.allowsInsecurePeers),
+    private static let reloadable: [Flag] = [
+        Flag("--log-level", \.process.logLevel),
+        Flag("--drain-time", \.process.drainTime),
+        Flag("--wait-for-quorum", \.process.quorumWait),
+        Flag("--slow-request", \.slowRequest),
+        Flag("--head-time", \.headTime),
+        Flag("--idle-time", \.idleTime),
+        Flag("--allow-origin", \.allowedOrigins),
+        Flag("--allow-host", \.allowedHosts),
+        Flag("--redirect", \.mayRedirect),
+        Flag("--log-tail", \.logTailBytes),
+        Flag("--disk-reserve", \.diskReserveBytes),
     ]
 
     /// The flags with another value in `new`: those that a running node takes over, and those that need a
     /// restart.
     package func changes(to new: NodeConfiguration) -> (reloaded: [String], restart: [String]) {
-        let changed = Self.flags.filter { $0.differs(self, new) }
+        let (before, after) = (process.givenValues, new.process.givenValues)
+        let others = Set(before.keys).union(after.keys).subtracting(Self.reloadable.map(\.name))
         return (
-            changed.filter(\.isReloadable).map(\.name), changed.filter { !$0.isReloadable }.map(\.name)
+            Self.reloadable.filter { $0.differs(self, new) }.map(\.name),
+            others.filter { before[$0] != after[$0] }.sorted()
         )
     }
 
     /// Takes over the settings that a running node can change.
     mutating func reload(from new: NodeConfiguration) {
-        for flag in Self.flags where flag.isReloadable { flag.copy(new, &self) }
+        for flag in Self.reloadable { flag.copy(new, &self) }
     }
 }

@@ -6,7 +6,6 @@ internal import Logging
 internal import RaftCore
 internal import RastCommands
 internal import RastJSON
-internal import RastKeyValue
 internal import RastServer
 internal import RastStartup
 internal import RastSystem
@@ -19,8 +18,8 @@ struct ServeCommand: ParsableCommand {
             Without --peers and --join, a new node is a cluster of one. \
             On SIGTERM it transfers leadership, serves \
             requests for --drain-time, finishes the last ones for at most 5 s, and exits with 0. A further \
-            SIGTERM, at least 1 s later, skips the rest. On SIGHUP it reads the options again, and takes \
-            over those that can change while it runs.
+            SIGTERM, at least 1 s later, skips the rest. On SIGHUP it reads the options again, and \
+            applies those that can change while it runs.
 
             Options can also be set in the environment (--election-timeout as RAST_ELECTION_TIMEOUT) and in \
             --config FILE, a JSON object ({"election-timeout":"500ms"}). The command line overrides the \
@@ -49,43 +48,14 @@ struct ServeCommand: ParsableCommand {
             "The node's URL for clients. Without it: the node's URL in --peers, or else the listen address."))
     var advertise: String?
     @Option(help: .value("list", "All members with their URLs, including this node: 1=http://…,2=http://…"))
-    var peers: String?
+    var peers: ListArgument?
     @Option(help: .value("dir", "The data directory. It is created if it does not exist."))
-    var data: String
+    var data: NewPathArgument
     @Option(
-        help: .value("name", "A name for people, such as production. The dashboard and commands show it."))
+        help: .value("name", "A display name, such as production, for the dashboard and commands."))
     var clusterName: String?
-    @Option(help: .time("The interval between a leader's heartbeats."))
-    var heartbeat = Self.text(NodeConfiguration.Defaults.heartbeat)
-    @Option(help: .time("A node campaigns after one to two times this time without a leader."))
-    var electionTimeout = Self.text(NodeConfiguration.Defaults.electionTimeout)
     @Option(help: .bytes("The maximum size of a value."))
     var maxValueSize = ByteCount(NodeConfiguration.Defaults.valueBytesMax)
-    @Option(help: .bytes("The size of each log file."))
-    var segmentSize = ByteCount(NodeConfiguration.Defaults.segmentBytes)
-    @Option(
-        help: .bytes(
-            "Take a snapshot after this much new log on disk. The default grows with the snapshot. "
-                + "(default: \(NodeConfiguration.Defaults.snapshotBytes))"))
-    var snapshotBytes: ByteCount?
-    @Option(
-        help: .count(
-            "Take a snapshot after this many new entries. The default grows with the snapshot. "
-                + "(default: \(NodeConfiguration.Defaults.snapshotEntries))"))
-    var snapshotEntries: Int?
-    @Option(help: .bytes("How much log to retain after a snapshot, for followers that are slightly behind."))
-    var logTail = ByteCount(NodeConfiguration.Defaults.logTailBytes)
-    @Option(
-        help: .bytes(
-            "Free disk space to reserve for deletes and the next snapshot; more if that one is large."))
-    var diskReserve = ByteCount(NodeConfiguration.Defaults.diskReserveBytes)
-    @Option(
-        help: .time("How often to reread snapshot and log, and to replace bad files; off or 0 for never."))
-    var scrubInterval = "\(NodeConfiguration.Defaults.scrubInterval.milliseconds / 3_600_000)h"
-    @Option(help: .count("The number of events to retain for watches. A majority's value applies."))
-    var historyEvents = Store.HistoryLimits.standard.historyEvents
-    @Option(help: .bytes("The size of the keys and values in retained events. A majority's value applies."))
-    var historyBytes = ByteCount(Store.HistoryLimits.standard.historyBytes)
     @Option(
         help: .bytes(
             "The memory for the last versions of keys. A majority's value applies. Without it: 64 MiB, "
@@ -95,22 +65,14 @@ struct ServeCommand: ParsableCommand {
         help: .bytes(
             "The memory limit for keys, leases and stored responses. Without it: the machine's limit."))
     var maxStoreBytes: ByteCount?
-    @Option(help: .count("The maximum number of client connections. A small node lowers the default."))
-    var maxConnections = NodeConfiguration.Defaults.connectionsMax
-    @Option(help: .bytes("The memory limit for the request and response bodies of all connections."))
-    var maxConnectionMemory = ByteCount(NodeConfiguration.Defaults.connectionBytesMax)
-    @Option(help: .time("The time limit for receiving a request."))
-    var headTime = Self.text(NodeConfiguration.Defaults.headTime)
-    @Option(help: .time("The time limit for an idle connection."))
-    var idleTime = Self.text(NodeConfiguration.Defaults.idleTime)
     @Option(
         help: .value(
             "list", "Origins of other web pages that may send requests, such as https://kv.example.com."))
-    var allowOrigin: String?
+    var allowOrigin: ListArgument?
     @Option(
         help: .value(
             "list", "Names to accept as Host. Without it: any. Addresses and localhost are always accepted."))
-    var allowHost: String?
+    var allowHost: ListArgument?
     @Option(
         help: .value(
             "yes|no",
@@ -120,8 +82,6 @@ struct ServeCommand: ParsableCommand {
         help: .value(
             "yes|prefer|no", "Whether clients may use HTTP/2. With prefer, TLS selects it if it is offered."))
     var http2 = "yes"
-    @Option(help: .time("Log requests that take at least this long."))
-    var slowRequest = Self.text(NodeConfiguration.Defaults.slowRequest)
     @Option(
         help: .time("How long to serve requests after SIGTERM, while /readyz sends load balancers elsewhere.")
     )
@@ -131,13 +91,10 @@ struct ServeCommand: ParsableCommand {
             "How long to wait at most after SIGTERM, until the other members have a quorum without this node."
         ))
     var waitForQuorum = Self.text(ProcessSettings().quorumWait)
-    @Option(
-        help: .value(
-            "n|auto", "The number of threads that serve clients; auto: two fewer than cores, at most 8."))
-    var ioThreads = "auto"
     @OptionGroup(title: "Members") var members: ServeMemberOptions
     @OptionGroup(title: "Clients of etcd") var etcd: ServeEtcdOptions
     @OptionGroup(title: "Security") var security: ServeSecurityOptions
+    @OptionGroup(title: "Tuning") var tuning: ServeTuningOptions
     @Option(help: .value("level", "The log level: trace, debug, info, notice, warning or error."))
     var logLevel = "info"
     @Option(help: .value("form", "The format of log lines: text or json."))
@@ -149,11 +106,8 @@ struct ServeCommand: ParsableCommand {
     @Option(help: .hidden)
     var parent: Int32?
 
-    /// The interval as an option has it.
-    private static func text(_ interval: Interval) -> String {
-        let milliseconds = interval.milliseconds
-        return milliseconds % 1_000 == 0 ? "\(milliseconds / 1_000)s" : "\(milliseconds)ms"
-    }
+    /// The options after ``ServeOptions/completed(_:)``, by which a reload finds the changed ones.
+    var givenValues: [String: [String]] = [:]
 
     func run() throws {
         if let parent { try die(with: parent) }
@@ -169,12 +123,13 @@ struct ServeCommand: ParsableCommand {
     @Sendable
     private static func reread() throws(UsageError) -> RastServer.NodeConfiguration {
         let arguments = try ServeOptions.completed(Array(CommandLine.arguments.dropFirst()))
-        let command: ServeCommand
+        var command: ServeCommand
         do {
             command = try ServeCommand.parse(Array(arguments.dropFirst()))
         } catch {
             throw UsageError(message(for: error))
         }
+        command.givenValues = ServeOptions.values(in: arguments)
         return try command.checked()
     }
 
@@ -192,7 +147,7 @@ struct ServeCommand: ParsableCommand {
         if let advertise { url = try BaseURL(advertise, for: "--advertise") }
         let node = try RastServer.NodeConfiguration.nodeID(
             id == "hostname" ? try hostNumber() : id ?? "1", for: "--id")
-        var peers = try peers.map(RastServer.NodeConfiguration.peers) ?? []
+        var peers = try (peers?.argument).map(RastServer.NodeConfiguration.peers) ?? []
         let isJoining = members.autoJoin && !peers.contains { $0.id == node }
         let peersToJoin = isJoining ? exchange(&peers, with: []).map(\.url) : []
         var peerURL = peers.first { $0.id == node }?.url
@@ -201,37 +156,16 @@ struct ServeCommand: ParsableCommand {
         let urls = [peerURL, security.tlsCert == nil || peerURL == nil ? url : nil].compactMap { $0 }
         let hosts = urls.isEmpty ? [address.locallyReachable.host] : Set(urls.map(\.place.host)).sorted()
         var configuration = try RastServer.NodeConfiguration(
-            node: node, listen: address, advertise: url, peers: peers, data: data,
+            node: node, listen: address, advertise: url, peers: peers, data: data.argument,
             security: try security.settings(hosts: hosts, id: "\(node)"))
+        configuration.process.givenValues = givenValues
         configuration.clusterName = clusterName
-        configuration.heartbeat = try time(heartbeat, for: "--heartbeat")
-        configuration.electionTimeout = try time(electionTimeout, for: "--election-timeout")
-        // etcd's flags of these names count milliseconds.
-        for (flag, text) in [("--heartbeat", heartbeat), ("--election-timeout", electionTimeout)]
-        where UInt64(text) ?? 0 >= 30 {
-            configuration.process.warnings.append(
-                "\(flag) \(text) means \(text) seconds, which delays elections: perhaps write \(text)ms"
-            )
-        }
-        configuration.headTime = try time(headTime, for: "--head-time")
-        configuration.idleTime = try time(idleTime, for: "--idle-time")
         configuration.valueBytesMax = maxValueSize.bytes
-        configuration.segmentBytes = segmentSize.bytes
-        configuration.snapshotBytes = snapshotBytes?.bytes
-        configuration.snapshotEntries = snapshotEntries
-        configuration.logTailBytes = logTail.bytes
-        configuration.diskReserveBytes = diskReserve.bytes
-        configuration.scrubInterval = try checkedScrubInterval()
-        configuration.store.historyEvents = historyEvents
-        configuration.store.historyBytes = historyBytes.bytes
         configuration.versionBytesMax = versionsBytes?.bytes
         configuration.storeBytesMax = maxStoreBytes?.bytes
-        configuration.connectionsMax = maxConnections
-        configuration.connectionBytesMax = maxConnectionMemory.bytes
-        configuration.allowedOrigins = allowOrigin.map { Notation.list($0) } ?? []
-        configuration.allowedHosts = allowHost.map { Notation.list($0) } ?? []
+        configuration.allowedOrigins = allowOrigin.map { Notation.list($0.argument) } ?? []
+        configuration.allowedHosts = allowHost.map { Notation.list($0.argument) } ?? []
         configuration.mayRedirect = try isOn(redirect, for: "--redirect")
-        configuration.slowRequest = try time(slowRequest, for: "--slow-request")
         guard let level = Logger.Level(rawValue: logLevel) else {
             throw UsageError(
                 "--log-level expects trace, debug, info, notice, warning or error, not \"\(logLevel)\".")
@@ -239,10 +173,7 @@ struct ServeCommand: ParsableCommand {
         configuration.process.logLevel = level
         configuration.process.drainTime = try time(drainTime, for: "--drain-time", min: 0)
         configuration.process.quorumWait = try time(waitForQuorum, for: "--wait-for-quorum", min: 0)
-        configuration.process.ioThreads = Int(ioThreads)
-        if Int(ioThreads) == nil, ioThreads != "auto" {
-            throw UsageError("--io-threads expects auto or a number, not \"\(ioThreads)\".")
-        }
+        try tuning.apply(to: &configuration)
         try configuration.setHTTP2(http2)
         try etcd.apply(to: &configuration.etcd)
         try members.apply(to: &configuration, hasID: id != nil, peersToJoin: peersToJoin)
@@ -261,28 +192,6 @@ struct ServeCommand: ParsableCommand {
             throw UsageError("--id hostname expects a host name that ends in a number, not \"\(host)\".")
         }
         return "\(number + 1)"
-    }
-
-    private func checkedScrubInterval() throws(UsageError) -> Interval? {
-        let time = interval(scrubInterval)
-        if Notation.isOn(scrubInterval) == false || time?.nanoseconds == 0 { return nil }
-        guard let time, time.milliseconds >= 100 else {
-            throw UsageError(
-                "--scrub-interval expects off, or a time from 100ms on such as 24h, not \"\(scrubInterval)\"."
-            )
-        }
-        return time
-    }
-
-    private func time(
-        _ text: String, for option: String, min nanosecondsMin: UInt64 = 1
-    ) throws(UsageError) -> Interval {
-        guard let time = interval(text), time.nanoseconds >= nanosecondsMin,
-            time.nanoseconds <= 3_600_000_000_000
-        else {
-            throw UsageError("\(option) expects a time of at most 1h, such as 500ms or 2s, not \"\(text)\".")
-        }
-        return time
     }
 
     /// Makes the kernel kill this node when its parent ends. `rast dev` and tests use it.

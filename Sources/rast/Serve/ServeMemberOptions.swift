@@ -9,7 +9,7 @@ internal import RastWire
 
 struct ServeMemberOptions: ParsableArguments {
     @Option(help: .value("list", "Join the cluster of the member at this peer URL, or of several."))
-    var join: String?
+    var join: ListArgument?
     @Option(
         help: .value(
             "learner|voter",
@@ -25,7 +25,7 @@ struct ServeMemberOptions: ParsableArguments {
     var holdFormat: UInt64?
     @Option(
         help: .value(
-            "number", "0 to 100. A leader hands over to a healthy voter with a higher one."))
+            "number", "0 to 100. Leadership moves to the healthy voter with the highest priority."))
     var leaderPriority = LeadershipReport.defaultPriority
 
     /// `hasID`: whether `--id` is given. `peersToJoin`: the URLs of a `--peers` without this node.
@@ -59,7 +59,7 @@ struct ServeMemberOptions: ParsableArguments {
             return
         }
         var urls: [BaseURL] = []
-        for text in Notation.list(join) { urls.append(try BaseURL(text, for: "--join")) }
+        for text in Notation.list(join.argument) { urls.append(try BaseURL(text, for: "--join")) }
         configuration.join = JoinSettings(urls: urls, isVoter: role == "voter", hasID: hasID)
     }
 }

@@ -1,4 +1,5 @@
 // Adds options of `rast serve` from the environment and from a file to the command line.
+internal import ArgumentParser
 internal import RastBlockingClient
 internal import RastCommands
 internal import RastServer
@@ -7,21 +8,8 @@ internal import RastSystem
 
 /// The options of `serve` that the environment and `--config FILE` can set.
 enum ServeOptions {
-    static let valued = [
-        "id", "listen", "advertise", "peers", "data", "heartbeat", "election-timeout", "max-value-size",
-        "segment-size", "snapshot-bytes", "snapshot-entries", "log-tail", "disk-reserve", "history-events",
-        "history-bytes", "versions-bytes", "max-store-bytes", "max-connections", "io-threads",
-        "max-connection-memory", "head-time", "idle-time", "allow-origin", "allow-host", "redirect",
-        "slow-request", "log-level", "log-format", "drain-time", "tls-cert", "tls-key", "tls-client-ca",
-        "tokens", "audit-log", "peer-tls-cert", "peer-tls-key", "peer-tls-ca", "peer-secret-file",
-        "peer-listen", "join", "role", "advertise-peer", "hold-format", "etcd-api", "etcd-listen", "http2",
-        "etcd-version", "leader-priority",
-        "scrub-interval", "peer-allow-name", "certs", "cluster-name",
-    ]
-    static let flags = ["auto-join", "insecure-peers", "allow-plain-http", "open-metrics"]
-    private static let lists = ["peers", "join", "allow-origin", "allow-host", "peer-allow-name"]
-    /// A node creates these paths, so a boolean must not become their name.
-    private static let createdPaths = ["data", "audit-log"]
+    private static let table = ServeCommand.declaredOptions.filter { !["check", "parent"].contains($0.name) }
+    private static let flags = table.filter { $0.kind == .flag }.map(\.name)
 
     /// Completes the arguments of `serve`. The command line overrides the environment, which overrides
     /// `--config`, which overrides the file in `RAST_DEFAULTS`.
@@ -29,13 +17,14 @@ enum ServeOptions {
         // SIGHUP must not end a node, not even before it handles signals.
         holdHangUpSignal()
         var all = arguments
-        for name in valued + flags + ["config"] where !isGiven(name, in: all) {
+        for name in table.map(\.name) where !isGiven(name, in: all) {
             let variable = "RAST_" + name.uppercased().map { $0 == "-" ? "_" : String($0) }.joined()
             guard let value = environmentValue(variable) else { continue }
             try add(name, value, from: variable, to: &all)
         }
         let files = [
-            ("--config", value(of: "config", in: all)), ("RAST_DEFAULTS", environmentValue("RAST_DEFAULTS")),
+            ("--config", all.last == "--config" ? nil : values(in: all)["--config"]?.first),
+            ("RAST_DEFAULTS", environmentValue("RAST_DEFAULTS")),
         ]
         // An empty list adds no argument, but overrides a default too.
         var named: Set<String> = []
@@ -59,12 +48,15 @@ enum ServeOptions {
         arguments.contains { $0 == "--\(name)" || $0.hasPrefix("--\(name)=") }
     }
 
-    private static func value(of name: String, in arguments: [String]) -> String? {
-        for (index, argument) in arguments.enumerated() {
-            if argument.hasPrefix("--\(name)=") { return String(argument.dropFirst(name.count + 3)) }
-            if argument == "--\(name)", index + 1 < arguments.count { return arguments[index + 1] }
+    /// The values of each option among the arguments, by its name with dashes. A flag has an empty value.
+    static func values(in arguments: [String]) -> [String: [String]] {
+        var values: [String: [String]] = [:]
+        for (argument, next) in zip(arguments, arguments.dropFirst() + [""]) where argument.hasPrefix("--") {
+            let parts = argument.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+            let value = parts.count == 2 ? String(parts[1]) : next.hasPrefix("--") ? "" : next
+            values[String(parts[0]), default: []].append(value)
         }
-        return nil
+        return values
     }
 
     private static func add(
@@ -89,25 +81,25 @@ enum ServeOptions {
             func wrong(_ problem: String) -> UsageError {
                 UsageError(file.located("At byte \(member.value.range.lowerBound): \(problem)."))
             }
-            guard valued.contains(member.name) || flags.contains(member.name) else {
+            guard let option = table.first(where: { $0.name == member.name }), option.name != "config" else {
                 throw wrong("unknown option \"\(member.name)\"")
             }
             guard !found.contains(where: { $0.name == member.name }) else {
                 throw wrong("\"\(member.name)\" appears twice")
             }
-            let isList = lists.contains(member.name)
+            let (isList, isPath) = (option.kind == .list, option.kind == .newPath)
             if isList, let items = items(member.value, hasIDs: member.name == "peers") {
                 // A template with an empty group would found a cluster on each machine, or admit all peers.
                 if items.isEmpty, ["peers", "join", "peer-allow-name"].contains(member.name) {
                     throw wrong("\"\(member.name)\" is empty: name an item, or remove the option")
                 }
                 found.append((member.name, items.isEmpty ? nil : items.joined(separator: ",")))
-            } else if let value = text(member.value, mayBeSwitch: !createdPaths.contains(member.name)) {
+            } else if let value = text(member.value, mayBeSwitch: !isPath) {
                 found.append((member.name, value))
             } else {
                 let kinds = isList ? "a string, or an array of strings" : "a string, a number or a boolean"
                 throw wrong(
-                    "\"\(member.name)\" expects \(createdPaths.contains(member.name) ? "a path" : kinds)")
+                    "\"\(member.name)\" expects \(isPath ? "a path" : kinds)")
             }
         }
         return found

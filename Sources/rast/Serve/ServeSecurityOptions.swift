@@ -1,4 +1,4 @@
-// The options of `rast serve` for TLS, tokens and the proofs of peers.
+// The options of `rast serve` for TLS, tokens and peer authentication.
 internal import ArgumentParser
 internal import RastCommands
 internal import RastJSON
@@ -25,7 +25,7 @@ struct ServeSecurityOptions: ParsableArguments {
     @Flag(help: "Serve /metrics without a token.")
     var openMetrics = false
     @Option(help: .file("Append a line for each request of a client, without values."))
-    var auditLog: String?
+    var auditLog: NewPathArgument?
     @Option(help: .file("The certificate for peers. It must name this node's host in --peers."))
     var peerTlsCert: String?
     @Option(help: .file("The key of --peer-tls-cert."))
@@ -37,11 +37,11 @@ struct ServeSecurityOptions: ParsableArguments {
             "list", "Accept only peers whose certificate has one of these names, such as rast-*.example.com.")
     )
     var peerAllowName: [String] = []
-    @Option(help: .file("A secret that all nodes share, with which peers prove themselves."))
+    @Option(help: .file("A shared secret with which the nodes authenticate each other."))
     var peerSecretFile: String?
     @Option(help: .value("host:port", "Serve peers only at this address, and clients only at --listen."))
     var peerListen: String?
-    @Flag(help: "Accept peers without a proof, also on other machines.")
+    @Flag(help: "Accept unauthenticated peers, even from other machines.")
     var insecurePeers = false
 
     /// `hosts` and `id` identify this node's certificate in `--certs`.
@@ -60,7 +60,7 @@ struct ServeSecurityOptions: ParsableArguments {
         settings.peerNames = peerAllowName.flatMap { Notation.list($0, itemsHaveSpaces: true) }
         settings.peerSecretFile = peerSecretFile
         settings.tokensFile = tokens
-        settings.auditFile = auditLog
+        settings.auditFile = auditLog?.argument
         settings.allowsInsecurePeers = insecurePeers
         settings.allowsPlainHTTP = allowPlainHttp
         settings.areMetricsOpen = openMetrics

@@ -69,7 +69,7 @@ const reasons = {
   election: 'A leader is being elected.',
   starting: 'The cluster starts once every named member has answered.',
   disk_full: 'This node’s disk is full: free some space. Reads continue.',
-  disk_failed: 'A write to this node’s disk has failed: restart the node.',
+  disk_failed: 'A write to this node’s disk has failed. Read its warning before you restart it.',
   wiped: 'This node lost its data: it votes again once it has caught up.',
   damaged: 'This node’s log is corrupted: the others are repairing it.',
   wrong_state: 'This node’s state differs from the majority’s: it serves again once it is repaired.',

@@ -21,6 +21,8 @@ public struct Shutdown {
         case endingWaits(until: UInt64, read: SlotToken?)
         /// No request is taken any more. Those in flight may finish until this moment.
         case draining(until: UInt64)
+        /// Deleted files are written again from memory, which is about to be lost.
+        case securingFiles(until: UInt64)
         /// The journal writes its last batch.
         case closingJournal(until: UInt64)
         case over
@@ -68,7 +70,7 @@ public struct Shutdown {
         switch stage {
         case .running: .max
         case .announced(let until): until
-        case .awaitingPermit, .endingWaits, .draining, .closingJournal, .over:
+        case .awaitingPermit, .endingWaits, .draining, .securingFiles, .closingJournal, .over:
             now + FrontendTimes.shutdownCheck
         }
     }
@@ -102,7 +104,7 @@ public struct Shutdown {
         case .announced, .awaitingPermit:
             log(.notice, "asked to stop again: finishing requests in flight")
             stopServing(&frontend, &service)
-        case .endingWaits, .draining, .closingJournal, .over:
+        case .endingWaits, .draining, .securingFiles, .closingJournal, .over:
             log(.warning, "asked to stop again: stopping at once")
             stage = .over
         }
@@ -145,6 +147,7 @@ public struct Shutdown {
                 frontend.phase.lastStreamedRevision = service.state.revision
             }
             drain(frontend, &service, host, until: until)
+        case .securingFiles(let until): secureFiles(&service, at: now, until: until)
         case .closingJournal(let until): if now >= until { stage = .over }
         }
     }
@@ -206,7 +209,17 @@ public struct Shutdown {
         {
             log(.warning, "5 s have passed: requests that are still in flight get no response")
         }
-        stage = .closingJournal(until: max(until, now + FrontendTimes.shutdownJournal))
+        service.checkFiles()
+        secureFiles(&service, at: now, until: max(until, now + FrontendTimes.shutdownJournal))
+    }
+
+    private mutating func secureFiles(_ service: inout Service, at now: UInt64, until: UInt64) {
+        // A snapshot that saves the data gets all the time that it needs.
+        let isSaving = service.hasLostFiles && service.replica.nextSnapshot.isProgressing
+        let until = isSaving ? now + FrontendTimes.shutdownDrain : until
+        stage = .securingFiles(until: until)
+        if service.isSecuringFiles, now < until { return }
+        stage = .closingJournal(until: now < until ? max(until, now + FrontendTimes.shutdownJournal) : until)
         service.stopJournal()
     }
 

@@ -3,11 +3,13 @@ internal import RaftCore
 internal import RastWire
 
 extension Journal {
+    /// Whether the journal has a log, and still writes it.
+    public var isOpen: Bool { isStarted && failure == nil && shutdown == .none && files.active != nil }
+
     /// Whether the journal can write new files now.
-    var canReplaceFiles: Bool {
-        isStarted && failure == nil && shutdown == .none && files.active != nil && space.failure == nil
-            && !space.isWaiting
-    }
+    var canReplaceFiles: Bool { isOpen && space.failure == nil && !space.isWaiting }
+
+    var spares: [Spare] { files.pool.spares + [files.spare].compactMap { $0 } }
 
     /// Whether this operation and all before it are complete.
     func hasCompleted(_ operation: UInt64) -> Bool {
@@ -17,7 +19,14 @@ extension Journal {
     var isCleanupComplete: Bool { cleanup.steps.isEmpty && !cleanup.isInFlight }
 
     /// A number that changes when existing bytes of the file are written again; nil if it is not in use.
-    func version(of file: File) -> UInt64? {
+    func version(of file: File, _ scrubbed: ScrubbedSnapshot?) -> UInt64? {
+        if case .snapshot(let id) = file {
+            // An installation removes the old snapshot before the replica learns of the new one.
+            return scrubbed?.id == id && id.index >= snapshot?.index ?? .zero ? scrubbed?.version : nil
+        }
+        if case .spare(let number) = file {
+            return spares.contains { $0.number == number && $0.prepared > 0 } ? 0 : nil
+        }
         if file == .vote { return vote.count }
         if file == .identity { return format.rawValue }
         return files.segments.contains { file == .segment($0.number) } ? 0 : nil
@@ -48,27 +57,30 @@ extension Journal {
     }
 
     /// Writes no further batch to a bad segment. The next compaction that can removes it, with all before it.
-    ///
-    /// - Returns: the entry that a snapshot must cover for that.
-    mutating func abandonSegment(
-        _ number: UInt64, isMissing: Bool, into operations: inout [DiskOperation]
-    ) -> LogIndex {
-        guard let position = files.segments.firstIndex(where: { $0.number == number }) else { return .zero }
-        files.segments[position].isCorrupted = true
+    mutating func abandonSegment(_ number: UInt64, into operations: inout [DiskOperation]) {
+        guard let position = files.segments.firstIndex(where: { $0.number == number }) else { return }
+        files.segments[position].isAbandoned = true
         files.segments[position].reusableBytes = nil
-        if isMissing { replaceSpares(into: &operations) }
-        if number == files.active?.number {
-            chooseSpare()
-            openSegment(into: &operations)
+        guard number == files.active?.number else { return }
+        // The next header makes all entries after `end` invalid.
+        for index in files.segments.indices {
+            files.segments[index].highest = min(files.segments[index].highest, end.index)
         }
+        chooseSpare()
+        openSegment(into: &operations)
+    }
+
+    /// The entry that a snapshot must cover to remove all abandoned segments; nil if there are none.
+    var abandonedEnd: LogIndex? {
+        guard let position = files.segments.lastIndex(where: \.isAbandoned) else { return nil }
         // The log cannot begin with a segment whose header the start could not read.
         let next = files.segments[(position + 1)...].first { $0.base != LogIndex(maxSafeInteger) }
         return files.segments[...position].reduce(next?.base ?? .zero) { max($0, $1.highest) }
     }
 
-    /// The spares may be missing too, and a failed renaming of one would be fatal.
-    private mutating func replaceSpares(into operations: inout [DiskOperation]) {
-        for spare in files.pool.spares + [files.spare].compactMap({ $0 }) {
+    /// Removes the spares. The next segment is a new file of zeros.
+    mutating func replaceSpares(into operations: inout [DiskOperation]) {
+        for spare in spares {
             enqueue(.remove(.spare(spare.number)), reaching: .removed(.spare(spare.number)), to: &operations)
         }
         files.pool.spares = []

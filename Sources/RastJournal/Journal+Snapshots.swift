@@ -137,8 +137,8 @@ extension Journal {
         var highest = LogIndex.zero
         /// The size of the file, if it may be reused: this process wrote it, and has found no corruption.
         var reusableBytes: UInt64?
-        /// The file is corrupted or missing. It is removed as soon as a snapshot covers it (rule 33).
-        var isCorrupted = false
+        /// The file is removed as soon as a snapshot covers it (rule 33).
+        var isAbandoned = false
     }
 
     /// Removes files that a snapshot covers: older snapshots, and the first segments.
@@ -172,14 +172,14 @@ extension Journal {
         guard let snapshot, files.active != nil else { return }
         var left = files.segments.reduce(0) { $0 + $1.bytes }
         var filesLeft = files.segments.dropLast().reduce(0) { $0 + $1.fileBytes }
-        let lastCorrupted = files.segments.lastIndex(where: \.isCorrupted) ?? -1
+        let lastAbandoned = files.segments.lastIndex(where: \.isAbandoned) ?? -1
         var count = 0
         for (index, segment) in files.segments.dropLast().enumerated() {
             left -= segment.bytes
             filesLeft -= segment.fileBytes
-            // Peers cannot catch up from a corrupted segment, or one without valid entries. And frequent
+            // Peers cannot catch up from an abandoned segment, or one without valid entries. And frequent
             // starts leave many files that are almost empty.
-            let isUseless = segment.highest == .zero || index <= lastCorrupted
+            let isUseless = segment.highest == .zero || index <= lastAbandoned
             guard segment.highest <= snapshot.index, isUseless || max(left, filesLeft / 2) >= retained else {
                 break
             }

@@ -18,6 +18,8 @@ public struct ScrubRead: Sendable {
         /// Two slots, of which the newer one has this count.
         case vote(count: UInt64)
         case identity(Identity)
+        /// The directory that has the file also has all of these.
+        case directory([PresenceCheck.ExpectedFile])
     }
 
     /// Reads and verifies the part. Runs on the reader thread.
@@ -29,6 +31,9 @@ public struct ScrubRead: Sendable {
             switch content {
             case .segment(let number, let end): return try verifySegment(number, end: end, storage)
             case .snapshot(let snapshot, let sum): return try verify(snapshot, after: sum, storage)
+            case .directory(let files):
+                // A pass reports files that cannot be read.
+                return .listed((try? PresenceCheck.findings(among: files, on: storage)) ?? [])
             case .vote(let count):
                 let bytes = try read(2 * pageBytes, at: 0, storage)
                 for start in [0, pageBytes] {
@@ -111,6 +116,8 @@ public enum ScrubResult: Sendable {
     /// This many bytes are valid. `rest` is nil at the end of the file.
     case valid(bytes: Int, rest: ScrubRead?)
     case invalid(ScrubFinding)
+    /// The folders were listed, and these files are lost.
+    case listed([ScrubFinding])
 }
 
 /// A file that a start could not use.
@@ -118,7 +125,7 @@ public struct ScrubFinding: Error, Hashable, Sendable, CustomStringConvertible {
     public enum FileProblem: Hashable, Sendable {
         /// The offset is nil if only the checksum of the whole file is known.
         case corrupted(offset: UInt64?)
-        case missing
+        case missing, truncated
         case unreadable(DiskFailure)
     }
     public let file: File
@@ -135,10 +142,14 @@ public struct ScrubFinding: Error, Hashable, Sendable, CustomStringConvertible {
         problem = corruption.reason == .segment ? .missing : .corrupted(offset: corruption.offset)
     }
 
+    /// Whether another program has caused it, rather than the disk.
+    public var isLoss: Bool { problem == .missing || problem == .truncated }
+
     public var description: String {
         switch problem {
         case .corrupted(let offset): "\(file) is corrupted" + (offset.map { " at byte \($0)" } ?? "")
         case .missing: "\(file) is missing"
+        case .truncated: "\(file) was truncated or replaced"
         case .unreadable(let failure): "\(file) cannot be read (\(failure.message))"
         }
     }

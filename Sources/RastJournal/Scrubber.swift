@@ -34,7 +34,7 @@ public enum ScrubEvent: Sendable {
     case passCompleted
 }
 
-/// Decides which file is read when, and how a bad one is replaced. One read is in flight at a time.
+/// Decides which file is read when, and how a bad one is replaced. A pass has one read in flight.
 public struct Scrubber: Sendable {
     public struct ScrubSettings: Hashable, Sendable {
         /// The time from the beginning of a pass to that of the next one; nil for no passes.
@@ -45,8 +45,12 @@ public struct Scrubber: Sendable {
         public var bytesPerSecond: UInt64 = 8 << 20
         /// The bytes of one read, a multiple of 4 KiB.
         public var readBytes = 1 << 20
+        /// The time between two checks that all files exist; nil for no checks.
+        public var presenceInterval: Interval?
 
-        public init(interval: Interval?) { self.interval = interval }
+        public init(interval: Interval?, presenceInterval: Interval? = nil) {
+            (self.interval, self.presenceInterval) = (interval, presenceInterval)
+        }
     }
 
     /// A file as it was at one moment.
@@ -55,6 +59,7 @@ public struct Scrubber: Sendable {
         let version: UInt64
         /// The journal's last operation at that moment. The disk has the content once that is complete.
         let operation: UInt64
+        var isLost = false
     }
 
     private struct ScrubPass: Sendable {
@@ -72,6 +77,7 @@ public struct Scrubber: Sendable {
     }
 
     private let settings: ScrubSettings
+    private var presence: PresenceCheck
     private var pass: ScrubPass?
     private var readState = ReadState.idle
     private var nextPassAt: Instant?
@@ -90,6 +96,7 @@ public struct Scrubber: Sendable {
     ///   - corrupted: bytes that the start did not need. It has replaced the small files itself.
     public init(_ settings: ScrubSettings, replacing corrupted: [CorruptedBytes] = []) {
         self.settings = settings
+        presence = PresenceCheck(interval: settings.presenceInterval)
         reported = corrupted.filter { $0.file.folder != .root }
             .map { ScrubFinding($0.file, .corrupted(offset: $0.offset)) }
     }
@@ -97,9 +104,17 @@ public struct Scrubber: Sendable {
     /// Whether a bad file is not replaced yet.
     public var isRepairing: Bool { !repairs.isEmpty || !reported.isEmpty }
 
+    /// Whether a file was deleted or emptied, and only memory has its content.
+    public var hasLostFiles: Bool { repairs.contains(where: \.isLost) || reported.contains(where: \.isLoss) }
+
+    /// Begins a check that all files exist, ahead of its time.
+    public mutating func checkPresence() { presence.request() }
+
+    public var isCheckingPresence: Bool { presence.isPending }
+
     /// Whether ``advance(now:_:snapshot:into:)`` has anything to do.
     public func isDue(at now: Instant) -> Bool {
-        if isRepairing { return true }
+        if isRepairing || presence.isDue(at: now) { return true }
         switch readState {
         case .inFlight: return false
         case .completed: return true
@@ -107,7 +122,10 @@ public struct Scrubber: Sendable {
         }
     }
 
-    public mutating func completed(_ result: ScrubResult) { readState = .completed(result) }
+    public mutating func completed(_ result: ScrubResult) {
+        if case .listed(let findings) = result { return presence.completed(findings) }
+        readState = .completed(result)
+    }
 
     /// Another read has found a bad segment.
     public mutating func report(_ finding: ScrubFinding) {
@@ -121,11 +139,24 @@ public struct Scrubber: Sendable {
         now: Instant, _ journal: inout Journal, snapshot: ScrubbedSnapshot?,
         into operations: inout [DiskOperation]
     ) -> [ScrubEvent] {
-        guard journal.canReplaceFiles else { return [] }
+        guard journal.isOpen else { return [] }
         var events: [ScrubEvent] = []
+        for finding in presence.advance(now: now, journal, snapshot, &events) {
+            if case .spare = finding.file {
+                journal.replaceSpares(into: &operations)
+            } else {
+                report(finding)
+            }
+        }
+        guard journal.canReplaceFiles else { return events }
         if case .completed(let result) = readState { readCompleted(result, now: now, journal, snapshot) }
         for finding in reported { repair(finding, &journal, snapshot, &events, &operations) }
         reported = []
+        // A new leader has shortened the log, and an idle cluster would never reach its former end.
+        if journal.abandonedEnd ?? .zero > journal.end.index, let active = journal.files.active {
+            journal.abandonSegment(active.number, into: &operations)
+            events.append(.replaceLog(through: journal.end.index))
+        }
         for repair in repairs where isReplaced(repair, journal, snapshot) {
             events.append(.repaired(repair.file))
         }
@@ -188,6 +219,7 @@ public struct Scrubber: Sendable {
                 nanoseconds: now.nanoseconds - min(now.nanoseconds, Self.creditNanosecondsMax))
             let pause = Interval(nanoseconds: UInt64(bytes) * 1_000_000_000 / before.bytesPerSecond)
             nextReadAt = max(nextReadAt, earliest) + pause
+        case .listed: return
         case .invalid(let finding):
             guard case .unreadable = finding.problem, !before.isRetry else { return report(finding) }
             pass?.current = current
@@ -198,13 +230,9 @@ public struct Scrubber: Sendable {
 
     /// The present content of a file; nil if a start would not read it.
     private func version(of file: File, _ journal: Journal, _ snapshot: ScrubbedSnapshot?) -> ScrubbedFile? {
-        let version: UInt64? =
-            if case .snapshot(let id) = file {
-                snapshot?.id == id ? snapshot?.version : nil
-            } else {
-                journal.version(of: file)
-            }
-        return version.map { ScrubbedFile(file: file, version: $0, operation: journal.queue.lastID) }
+        journal.version(of: file, snapshot).map {
+            ScrubbedFile(file: file, version: $0, operation: journal.queue.lastID)
+        }
     }
 
     // MARK: Repairs
@@ -221,13 +249,16 @@ public struct Scrubber: Sendable {
         if case .snapshot = file {
             events.append(.replaceSnapshot)
         } else if case .segment(let number) = file {
-            let index = journal.abandonSegment(
-                number, isMissing: finding.problem == .missing, into: &operations)
-            events.append(.replaceLog(through: index))
+            // The spares may be lost too, and a failed renaming of one would be fatal.
+            if finding.isLoss { journal.replaceSpares(into: &operations) }
+            journal.abandonSegment(number, into: &operations)
+            events.append(.replaceLog(through: journal.abandonedEnd ?? .zero))
         } else {
             journal.rewrite(finding, into: &operations)
         }
-        repairs.append(ScrubbedFile(file: file, version: bad.version, operation: journal.queue.lastID))
+        repairs.append(
+            ScrubbedFile(
+                file: file, version: bad.version, operation: journal.queue.lastID, isLost: finding.isLoss))
     }
 
     private func isReplaced(_ bad: ScrubbedFile, _ journal: Journal, _ snapshot: ScrubbedSnapshot?) -> Bool {

@@ -52,8 +52,8 @@ extension Service {
                 .critical,
                 """
                 the disk failed (\(failure.message)): this node writes nothing more, leads and votes no \
-                more, and acknowledges nothing. It serves local reads until it is stopped. Check the disk, \
-                then restart the node
+                more, and acknowledges nothing. It serves local reads until it is stopped. \
+                \(DiskSpaceRecord.failureAdvice)
                 """)
             replica.diskFailed()
         }
@@ -170,4 +170,7 @@ struct DiskSpaceRecord {
     var fullLoggedAt: Instant?
 
     static let advice = "Free some space or enlarge the volume; no restart is needed"
+    static let failureAdvice =
+        "Unless a majority is healthy, first run `rast backup FILE --consistency local` against this node. "
+        + "Then repair the disk, and restart the node"
 }

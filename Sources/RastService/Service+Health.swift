@@ -160,7 +160,7 @@ extension NodeCondition {
             restart these
             """
         case .diskFull: "it is full, and writes get 507. \(DiskSpaceRecord.advice)"
-        case .diskFailed: "a write failed: restart this node"
+        case .diskFailed: "a write failed. \(DiskSpaceRecord.failureAdvice)"
         }
     }
 }

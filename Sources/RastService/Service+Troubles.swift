@@ -36,8 +36,9 @@ extension Service {
     }
 
     private var suspectedTroubles: [Trouble] {
-        if isBrieflyTroubled { return replica.warnings }
-        var own = replica.problems
+        let lost = [lostFilesTrouble].compactMap { $0 }
+        if isBrieflyTroubled { return lost + replica.warnings }
+        var own = lost + replica.problems
         let isExplained = own.contains {
             $0.code == .majorityLost || $0.member == node && ![.behind, .leaderUnreachable].contains($0.code)
         }

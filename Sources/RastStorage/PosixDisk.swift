@@ -80,6 +80,8 @@ package final class PosixDisk {
         if result < 0 { throw failure("rename \(path)/\(file) to \(path)/\(to)", -result) }
         forget(to)
         guard to.isLog else { return forget(file) }
+        // Earlier segments are complete. If somebody deletes them, they must not keep their space.
+        if case .segment(let number) = to { forget(.segment(number - 1)) }
         guard let token = token(of: file), let moved = open.remove(token) else { return }
         remember(to, moved.intoDescriptor())
     }
@@ -217,6 +219,7 @@ package final class PosixDisk {
                 usesDirectIO = false
                 continue
             }
+            if code == ENOENT, directory.recreate(folder) { continue }
             guard SystemError("open", code: code).isShortageOfDescriptors,
                 monotonicNanoseconds() < deadline
             else { throw failure("open \(path)/\(file)", code) }

@@ -24,6 +24,7 @@ package final class UncachedStorage: Storage {
     }
 
     func read(_ file: File, offset: UInt64, count: Int) throws(DiskFailure) -> [UInt8]? {
+        if count == 0 { return try directory.read(file, offset: offset, count: 0) }
         if offset == 0 { directory.dropCache(of: file) }
         guard isDirect else { return try directory.read(file, offset: offset, count: count) }
         guard let descriptor = try directory.openToRead(file, O_NONBLOCK) else { return nil }

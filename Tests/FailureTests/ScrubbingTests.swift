@@ -36,6 +36,65 @@ extension Failures {
             return folder + "/" + (try #require(numbered.max { $0 < $1 })).1
         }
 
+        /// Runs a node without scrub passes, with one key in its snapshot and one in its log.
+        private func withNode(after mistake: String, _ body: (TestCluster) throws -> Void) throws {
+            try withCluster(of: 1, isStarted: false) { cluster in
+                cluster.options = ["--scrub-interval", "off", "--segment-size", "1MiB"]
+                try cluster.start(1)
+                try cluster.store(1, "old")
+                try snapshot(cluster)
+                try cluster.store(1, "new")
+                try ShellSession().run("cd '\(cluster[1].data)' && \(mistake)")
+                try body(cluster)
+            }
+        }
+
+        private func expectKeys(afterStartOf cluster: TestCluster) throws {
+            try cluster.start(1)
+            for key in ["old", "new", "last"] {
+                #expect(cluster.sendUntilDecided(.get(cluster.url(1, "/kv/\(key)"))).status == 200, "\(key)")
+            }
+        }
+
+        @Test(
+            "a stop right after a deletion loses nothing",
+            arguments: [
+                "rm -f log/*", "rm snapshot/* vote rast.json", "truncate -s 0 log/* snapshot/*",
+                "until rm -rf log snapshot; do :; done", "sed -i s/x/x/ log/1.ndjson",
+            ])
+        func stop(mistake: String) throws {
+            try withNode(after: mistake) { cluster in
+                try cluster.store(1, "last")
+                cluster.signal(1, SIGTERM)
+                #expect(cluster.waitForExit(1, seconds: 30) == 0)
+                #expect(access(cluster[1].data + "/vote", F_OK) == 0)
+                try expectKeys(afterStartOf: cluster)
+            }
+        }
+
+        @Test("a deleted log is replaced without a scrub pass, so that a crash loses nothing")
+        func crash() throws {
+            try withNode(after: "rm -f log/*") { cluster in
+                try cluster.store(1, "last")
+                try #require(cluster.logs(1, "log/1.ndjson is replaced", seconds: 30))
+                cluster.kill(1)
+                try expectKeys(afterStartOf: cluster)
+            }
+        }
+
+        @Test("a node without its directory takes no more writes, and advises a backup that works")
+        func wholeDirectory() throws {
+            try withNode(after: "rm lock && cd .. && until rm -rf 1; do :; done") { cluster in
+                try #require(cluster.logs(1, "Then restore that backup", seconds: 30))
+                let shell = try ShellSession()
+                shell.profile = "export RAST_ENDPOINTS=\(cluster[1].url)"
+                try shell.run("rast put last 1 --timeout 200ms", 3)
+                try shell.run("rast backup FILE --consistency local", 0, "2 keys")
+                cluster.signal(1, SIGTERM)
+                #expect(cluster.waitForExit(1, seconds: 30) == 1)
+            }
+        }
+
         @Test("a single node replaces each kind of bad file, and has all keys after a crash")
         func replaces() throws {
             try withCluster(of: 1, isStarted: false) { cluster in

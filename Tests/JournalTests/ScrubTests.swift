@@ -154,7 +154,7 @@ struct ScrubTests {
 
     @Test("writes, votes and compactions beside a scrub are no corruption")
     func busy() throws {
-        var node = try ScrubbedMember(interval: 100)
+        var node = try ScrubbedMember(interval: 100) { $0.presenceInterval = .milliseconds(10) }
         for round in 1...600 {
             if round % 2 == 0 { node.member.append(1) }
             if round % 17 == 0 { node.member.store(term: node.member.term + 1, vote: nil) }

@@ -111,7 +111,8 @@ extension ResponseWriter {
             case .election: "A leader is being elected; nothing was applied."
             case .starting:
                 "The cluster starts after all members in --peers have answered; nothing was applied."
-            case .diskFailed: "A write to this node's disk has failed; restart the node. Nothing was applied."
+            case .diskFailed:
+                "A write to this node's disk has failed; see `rast status`. Nothing was applied."
             case .lostData:
                 "This node has lost its data, and is not readmitted; nothing was applied. See /readyz."
             case .corrupted:

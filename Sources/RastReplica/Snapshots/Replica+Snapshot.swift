@@ -61,6 +61,11 @@ public struct SnapshotSchedule: Sendable {
     /// A full disk causes no further snapshot before this time.
     var pausedUntil = Instant(nanoseconds: 0)
 
+    fileprivate var hasLastFailed = false
+
+    /// Whether a snapshot is being written, and does not repeat a failed one.
+    public var isProgressing: Bool { inProgress != nil && !hasLastFailed }
+
     /// The disk space of the log since the last snapshot.
     var diskBytes: Int { logBytes + overheadBytes }
 
@@ -69,7 +74,7 @@ public struct SnapshotSchedule: Sendable {
 
     /// The log is compacted as soon as a snapshot covers `index`, and that snapshot is taken (rule 33).
     public mutating func replaceLog(through index: LogIndex) {
-        mustCover = max(mustCover, index, LogIndex(1))
+        mustCover = max(index, LogIndex(1))
         allowsCompaction = true
     }
 
@@ -87,7 +92,7 @@ public struct SnapshotSchedule: Sendable {
         if allowsCompaction, let id = last?.id, id != stored.id { outdated.append(id) }
         last = stored
         storedCount += 1
-        (replacesLast, allowsCompaction) = (false, true)
+        (replacesLast, allowsCompaction, hasLastFailed) = (false, true, false)
     }
 }
 
@@ -195,6 +200,7 @@ extension Replica {
     /// The snapshot could not be written. The log keeps its entries, and the replica retries later.
     public mutating func snapshotFailed(_ id: EntryID) {
         guard let taken = nextSnapshot.end(id, at: now) else { return }
+        nextSnapshot.hasLastFailed = true
         // A repaired node does not serve until its state is durable, and a corrupted file may fail a start.
         let isRepaired = stateIntegrity == .repaired
         let isUrgent =

@@ -47,7 +47,7 @@ final class ReaderThread: Sendable {
         }
     }
 
-    /// Reads a part of a file from the disk itself. The scrubber has one read in flight, so no limit applies.
+    /// Reads a part of a file from the disk itself. The scrubber limits the reads in flight.
     func scrub(_ read: ScrubRead) {
         var batch: [ReadTask] = [{ .scrubbed(read.carryOut(on: UncachedStorage($0))) }]
         tasks.put(all: &batch)

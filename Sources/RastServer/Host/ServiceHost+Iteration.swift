@@ -126,10 +126,11 @@ extension ServiceHost {
         case .read(let read): reader.scrub(read)
         case .found(let finding):
             meters.scrub.foundFiles += 1
-            log.error("\(configuration.data)/\(finding): this node replaces it from memory. Check the disk")
+            let advice = finding.isLoss ? "Never delete or rotate these files" : "Check the disk"
+            log.error("\(configuration.data)/\(finding): this node replaces it from memory. \(advice)")
         case .repaired(let file):
             meters.scrub.repairedFiles += 1
-            log.notice("\(configuration.data)/\(file) is replaced: a start needs none of its bad bytes")
+            log.notice("\(configuration.data)/\(file) is replaced: the next start does not need the old file")
         case .passCompleted: meters.scrub.lastPassSeconds = wallClockSeconds()
         case .replaceSnapshot, .replaceLog: return
         }

@@ -69,7 +69,8 @@ struct ServiceHost: ~Copyable {
         service = Service(
             configuration.serviceSettings, replica, recovered.journal,
             Scrubber(
-                .init(interval: configuration.scrubInterval), replacing: recovered.log.unneededCorruption),
+                .init(interval: configuration.scrubInterval, presenceInterval: .milliseconds(1_000)),
+                replacing: recovered.log.unneededCorruption),
             addresses: NodeAddressRules(configuration: configuration), usage: directory.usage(),
             now: Instant(nanoseconds: now))
         health = MemberHealth(configuration)

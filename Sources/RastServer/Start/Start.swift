@@ -53,6 +53,11 @@ public func serve(
         node.close()
         security.audit?.close()
         if node.host.service.end == .withoutData { try startWithoutData(directory, log, writer) }
+        if node.host.service.hasLostFiles {
+            throw StartFailure(
+                "Files in \(directory.path) were deleted, and this node could not write them again. If a "
+                    + "majority is healthy, start it with an empty directory. Otherwise restore a backup.")
+        }
     } catch  where !(error is StartFailure || error is UsageError) {
         throw StartFailure("Cannot go on: \(error).")
     }

@@ -1,0 +1,33 @@
+// Files that were deleted under a running node: the warning, and the last check before a stop (rule 33).
+internal import RaftCore
+internal import RastJournal
+internal import RastReplica
+
+extension Service {
+    /// Whether a start would lack data that this process has in memory.
+    public var hasLostFiles: Bool { scrubber.hasLostFiles || journal.failure?.reason == .absent }
+
+    /// Begins to look for lost files.
+    public mutating func checkFiles() { scrubber.checkPresence() }
+
+    /// Whether this node is looking for lost files, or replacing them.
+    public var isSecuringFiles: Bool {
+        journal.isOpen && replica.mayScrub && (scrubber.isCheckingPresence || scrubber.hasLostFiles)
+    }
+
+    var lostFilesTrouble: Trouble? {
+        guard hasLostFiles else { return nil }
+        let (fact, hasFailed) = ("Files of node \(node) were deleted.", journal.failure != nil)
+        let code: Trouble.Code = hasFailed ? .diskFailed : .corrupted
+        let step = hasFailed ? "It cannot write them again." : "It writes them again from memory."
+        let isAlone = replica.raft.membership.all == [node]
+        let backup =
+            isAlone
+            ? "Its memory has the only copy of the data: take a backup before you stop it."
+            : "Unless a majority is healthy, take a backup from this node before you stop it."
+        let restart = isAlone ? " Then restore that backup." : " Then start it with an empty data directory."
+        return Trouble(
+            code, node, fact, "\(step) \(backup)\(hasFailed ? restart : "")",
+            command: "rast backup FILE --consistency local" + (isAlone ? "" : " --endpoints URL"))
+    }
+}

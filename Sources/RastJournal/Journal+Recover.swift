@@ -37,6 +37,7 @@ extension Journal {
     ///   - incarnationStep: a random number, at least 1. It is the incarnation of the first start. Later
     ///     starts raise the last incarnation by a step that is derived from it.
     ///   - storage: the data directory.
+    ///   - isPurge: tells whether a command purges values.
     ///   - onEntry: receives each committed entry after the snapshot, in order, as a buffer and the position
     ///     of the entry in it.
     /// - Returns: the journal, which must be started, and the state of the node.
@@ -44,10 +45,12 @@ extension Journal {
     public static func recover(
         node: NodeID, settings: JournalSettings = JournalSettings(), snapshot: EntryID? = nil,
         corrupted: [EntryID] = [], incarnationStep: Incarnation = Incarnation(1), from storage: some Storage,
+        isPurge: @escaping (Span<UInt8>) -> Bool = { _ in false },
         onEntry: (Span<UInt8>, EntryLine) throws(RecoveryError) -> Void
     ) throws(RecoveryError) -> (journal: Journal, recovered: RecoveryReport) {
         let directory = try DirectoryContents(storage, node: node)
         var log = LogRecovery(snapshot: snapshot ?? .zero, delivered: snapshot?.index ?? .zero)
+        log.isPurge = isPurge
         try log.read(directory, from: storage, isSnapshotLost: !corrupted.isEmpty, onEntry: onEntry)
         if log.mustDiscard {
             try directory.checkFolders(needed: log.neededSnapshot, isSnapshotLost: !corrupted.isEmpty)
@@ -177,6 +180,7 @@ extension Journal {
                 sequence: sequence, durable: sequence, recordedDurable: sequence, lastWithEntries: sequence,
                 term: log.term, commit: log.commit),
             base: log.base.index, end: log.last, snapshot: snapshot)
+        journal.erasure.isRequested = log.hasPurge
         journal.countRecoveredFiles(in: directory)
         let recovered = RecoveryReport(
             cluster: directory.cluster, incarnation: incarnation, hardState: vote.held,

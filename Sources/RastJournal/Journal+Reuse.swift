@@ -82,6 +82,11 @@ extension Journal {
     mutating func addToPool(_ spare: Spare, into operations: inout [DiskOperation]) {
         files.pool.wasOvertaken = spare.number <= lastFileNumber
         if files.pool.wasOvertaken { return }
+        guard spare.isReused else {
+            // A purge came during the renaming.
+            let file = File.spare(spare.number)
+            return enqueue(.remove(file), reaching: .removed(file), to: &operations)
+        }
         let zeros = ByteSlice([UInt8](repeating: 0, count: pageBytes))
         enqueue(.write(.spare(spare.number), offset: 0, [zeros], isSynced: true), to: &operations)
         files.pool.spares.append(spare)

@@ -78,6 +78,14 @@ extension Journal {
         return files.segments[...position].reduce(next?.base ?? .zero) { max($0, $1.highest) }
     }
 
+    /// Abandons the active segment too if a new leader has shortened the log. An idle cluster would never
+    /// reach the former end. Returns whether it has done so.
+    mutating func lowerAbandonedEnd(into operations: inout [DiskOperation]) -> Bool {
+        guard abandonedEnd ?? .zero > end.index, let active = files.active else { return false }
+        abandonSegment(active.number, into: &operations)
+        return true
+    }
+
     /// Removes the spares. The next segment is a new file of zeros.
     mutating func replaceSpares(into operations: inout [DiskOperation]) {
         for spare in spares {

@@ -97,6 +97,8 @@ extension Journal {
         for index in files.segments.indices { files.segments[index].highest = .zero }
         base = id.index
         end = id
+        // The entries that this node has missed may include a purge.
+        forbidReuse(into: &operations)
         chooseSpare()
         openSegment(into: &operations)
         enqueue(.syncFolder(.log), reaching: .persisted(write), to: &operations)

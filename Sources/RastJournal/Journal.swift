@@ -40,6 +40,7 @@ public struct Journal: Sendable {
     public internal(set) var snapshot: EntryID?
     var incoming = IncomingTransfer()
     var cleanup = Cleanup()
+    var erasure = Erasure()
 
     var queue = DiskQueue()
     var space = SpaceState()

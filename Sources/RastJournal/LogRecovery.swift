@@ -47,6 +47,9 @@ struct LogRecovery {
     var leftovers: [UInt64] = []
     private(set) var bytes: UInt64 = 0
     private(set) var tornBytes: UInt64 = 0
+    var isPurge: (Span<UInt8>) -> Bool = { _ in false }
+    /// Whether any batch has a purge, even one that the snapshot covers.
+    private(set) var hasPurge = false
 
     /// - Parameters:
     ///   - snapshot: the last entry of the snapshot; zero without one.
@@ -220,6 +223,8 @@ extension LogRecovery {
             guard let group = try? nextGroup(bytes, &offset, upTo: batch.entries.upperBound), append(group)
             else { throw .inconsistent(segment: number, offset: batch.offset) }
             lastSegmentWithEntries = number
+            let lines = bytes.extracting(begin..<offset)
+            for line in group.lines where isPurge(lines.extracting(line.command)) { hasPurge = true }
             if let current = segments.indices.last {
                 segments[current].highest = max(segments[current].highest, last.index)
             }

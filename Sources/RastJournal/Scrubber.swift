@@ -152,9 +152,7 @@ public struct Scrubber: Sendable {
         if case .completed(let result) = readState { readCompleted(result, now: now, journal, snapshot) }
         for finding in reported { repair(finding, &journal, snapshot, &events, &operations) }
         reported = []
-        // A new leader has shortened the log, and an idle cluster would never reach its former end.
-        if journal.abandonedEnd ?? .zero > journal.end.index, let active = journal.files.active {
-            journal.abandonSegment(active.number, into: &operations)
+        if journal.lowerAbandonedEnd(into: &operations) {
             events.append(.replaceLog(through: journal.end.index))
         }
         for repair in repairs where isReplaced(repair, journal, snapshot) {

@@ -75,7 +75,8 @@ public struct RecoveredNode {
         var hasMissedHistory = false
         (journal, log) = try Journal.recover(
             node: options.node, settings: options.settings, snapshot: file?.head.last,
-            corrupted: corrupted.map(\.id), incarnationStep: options.incarnationStep, from: storage
+            corrupted: corrupted.map(\.id), incarnationStep: options.incarnationStep, from: storage,
+            isPurge: { Command.isPurge($0) }
         ) { bytes, line throws(RecoveryError) in
             if applied.missesHistory(applying: bytes, line) { hasMissedHistory = true }
         }

@@ -34,6 +34,7 @@ extension Service {
     public mutating func decide() {
         reportDiskSpace()
         scrub()
+        erasePurgedValues()
         replica.iterationEnded()
         replica.takeEffects(into: &effects)
     }
@@ -112,6 +113,16 @@ extension Service {
         if case .became(_, _, let leader) = event { meters.noteLeader(leader) }
         if case .transferred(let isDone) = event { transferred(isDone) }
         tasks.append(.report(event))
+    }
+
+    private mutating func erasePurgedValues() {
+        if replica.takeDurablePurge() { journal.beginErasure() }
+        guard journal.isErasing, replica.mayScrub else { return }
+        switch journal.continueErasure(now: now, into: &operations) {
+        case .replaceLog(let index): replica.nextSnapshot.replaceLog(through: index)
+        case .completed: log(.notice, "purge complete: the older log and snapshot files are removed")
+        case nil: return
+        }
     }
 
     /// Has the scrubber take its next step (rule 33).

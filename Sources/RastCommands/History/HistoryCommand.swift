@@ -16,8 +16,8 @@ struct HistoryCommand: ParsableCommand {
             back.
 
             --purge drops the past values for good, and prints their number. It needs an admin. The current \
-            value stays, so replace or delete a secret first. The nodes' files have the values until \
-            snapshots replace the log.
+            value stays, so replace or delete a secret first. Each node then writes a snapshot, and removes \
+            its older files. Backups keep the values.
 
             EXAMPLES:
               rast history config/app
@@ -71,7 +71,7 @@ struct HistoryCommand: ParsableCommand {
         if purge, let count = document?["deleted"]?.number {
             try writeLine("\(count)")
             printError(
-                "current values stay. The nodes' files have the past ones until snapshots replace the log.")
+                "current values stay. The nodes now remove the past ones from their disks.")
         } else if let versions = document?["versions"]?.elements {
             try writeTable(
                 [["REVISION", "TIME", "BY", "EVENT", "VALUE"]] + versions.map(Self.row(ofVersion:)))

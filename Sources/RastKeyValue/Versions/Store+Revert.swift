@@ -244,6 +244,18 @@ extension Command {
         append(",\"forget\":{\"range\":{", range, .revision(revision), to: &out)
     }
 
+    /// Whether this is a client's purge, with any author or clock around it. A leader that drops versions
+    /// for disk space names a revision instead of the largest one.
+    public static func isPurge(_ command: Span<UInt8>) -> Bool {
+        var end = command.count
+        while end > 0, command[end &- 1] == UInt8(ascii: "}") { end &-= 1 }
+        guard end > 22, equals(command.extracting(end - 22..<end), ",\"to\":9007199254740991") else {
+            return false
+        }
+        // No string contains this text, because its quotes would be escaped.
+        return (0..<end - 22).contains { equals(command.extracting($0..<$0 + 11), ",\"forget\":{") }
+    }
+
     private static func append(
         _ opening: StaticString, _ range: KeyRange, _ point: PastPoint, to out: inout [UInt8]
     ) {

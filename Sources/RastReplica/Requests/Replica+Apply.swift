@@ -18,6 +18,8 @@ public struct ApplyProgress: Sendable {
     /// dropped them from the history (rule 24).
     public var newEvents: [Event] = []
     var committed = LogIndex.zero
+    /// The last purge, until the journal learns of it.
+    var purge: LogIndex?
     var effortLeft = Self.effortMax
 
     /// This many puts take 10 to 20 ms. The entry that exceeds it is still applied.
@@ -53,6 +55,7 @@ extension Replica {
             }
             guard let bytes else { preconditionFailure("entries that are not applied are in the cache") }
             if progress.keepsEvents { keepEvents(after: revision) }
+            if store.revision == revision { notePurge(at: next) }
             applied = next
             if verifier.checkpoints.isCheckpoint(next) {
                 verifier.checkpoints.add(store, in: raft.configuration(at: next).membership.roster.format)
@@ -88,6 +91,20 @@ extension Replica {
             index = index.next
         }
         return latest
+    }
+
+    /// Records the committed entry if it is a purge.
+    mutating func notePurge(at index: LogIndex) {
+        var isPurge = false
+        _ = cache.withCommand(at: index) { isPurge = Command.isPurge($0) }
+        if isPurge { progress.purge = index }
+    }
+
+    /// Returns true once after a purge, when the disk has all entries up to it (rule 33).
+    public mutating func takeDurablePurge() -> Bool {
+        guard let index = progress.purge, index <= raft.durable else { return false }
+        progress.purge = nil
+        return true
     }
 
     private mutating func keepEvents(after revision: Revision) {

@@ -171,6 +171,7 @@ extension Replica {
         } else {
             for index in applied.next.rawValue...id.index.rawValue {
                 proposalBytes -= cache.lineBytes(at: LogIndex(index))
+                notePurge(at: LogIndex(index))
             }
             proposalBytes = max(0, proposalBytes)
         }

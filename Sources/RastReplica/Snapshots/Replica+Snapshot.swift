@@ -48,7 +48,7 @@ public struct SnapshotSchedule: Sendable {
     var isForced = false
     /// The file of the last snapshot is unusable. It is replaced even if no entry follows it.
     var replacesLast = false
-    /// The log up to this entry has a corrupted file, so a snapshot must cover it.
+    /// The log up to this entry has a corrupted file or purged values, so a snapshot must cover it.
     var mustCover = LogIndex.zero
     /// A newer snapshot allows the disk to remove log entries.
     var allowsCompaction = false

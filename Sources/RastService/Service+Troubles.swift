@@ -14,6 +14,7 @@ struct TroubleRecord {
     }
 
     fileprivate var entries: [Entry] = []
+    var throttling = ThrottlingMeter()
 
     fileprivate func position(of trouble: Trouble) -> Int? {
         entries.firstIndex { $0.trouble.isSame(as: trouble) && $0.trouble.step == trouble.step }
@@ -43,7 +44,11 @@ extension Service {
             $0.code == .majorityLost || $0.member == node && ![.behind, .leaderUnreachable].contains($0.code)
         }
         if !isExplained, let trouble = NodeCondition(replica.view).trouble(of: node) { own.append(trouble) }
-        return own + replica.warnings
+        guard let throttled = troubleRecord.throttling.trouble(of: node) else {
+            return own + replica.warnings
+        }
+        // Its own pauses look like a long way to the peers.
+        return own + [throttled] + replica.warnings.filter { $0.code != .farLeader || $0.member != node }
     }
 
     /// Logs this node's own troubles at once, and the others when they have lasted.

@@ -42,6 +42,21 @@ extension CLI {
             }
         }
 
+        @Test("a backup that does not fit into memory is refused by its header")
+        func tooLarge() throws {
+            let shell = try ShellSession()
+            try write(shell.folder.path + "/backup.gz", revision: 5)
+            // The checksum covers the rest of the header's line.
+            let enlarge = """
+                import gzip, zlib
+                line = gzip.open("backup.gz").readline().replace(b'"bytes":0', b'"bytes":%d' % 2**50)
+                line = line[:20] + b"%08x" % zlib.crc32(line[29:-1]) + line[28:]
+                open("large.gz", "wb").write(gzip.compress(line))
+                """
+            try shell.run("python3 <<'END'\n\(enlarge)\nEND")
+            try shell.run("rast restore large.gz --data d", 1, "of memory", "Nothing was restored")
+        }
+
         @Test("each restore of a backup has other revisions, in their order")
         func restoredTwice() throws {
             let folder = try TemporaryFolder()

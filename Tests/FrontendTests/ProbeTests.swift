@@ -16,6 +16,20 @@ struct ProbeTests {
         return node
     }
 
+    @Test("a node warns while a CPU quota throttles it in most periods")
+    func throttling() throws {
+        let node = try LocalNode.leader()
+        let samples: [(UInt64, UInt64, Bool)] = [(500, 500, false), (550, 540, true), (600, 545, false)]
+        for (elapsed, throttled, warns) in samples {
+            var usage = DiskUsage()
+            usage.quotaPeriods = QuotaPeriods(elapsed: elapsed, throttled: throttled)
+            node.service.take(.usage(usage))
+            let codes = node.service.troubles.map(\.code)
+            #expect(codes == (warns ? [.cpuThrottled] : []))
+            node.wait(for: .milliseconds(5_000))
+        }
+    }
+
     @Test("without a leader, only the probes that need one fail")
     func withoutLeader() throws {
         let client = LocalClient(try lastNode())

@@ -4,6 +4,7 @@ import RaftCore
 import RastFrontend
 import RastKeyValue
 import RastServer
+import RastService
 import RastSystem
 import Testing
 
@@ -53,6 +54,18 @@ private final class Root {
         ]
         #expect(try count(with: "/cpu/cpu.cfs_quota_us", "-1\n") == 32)
         #expect(try count(with: "/cpu/cpu.cfs_quota_us", "5000\n") == 1)
+    }
+
+    @Test("throttling is read from the cgroup whose quota causes it")
+    func throttling() throws {
+        let root = try Root([
+            "/proc/self/cgroup": "0::/a/b\n", "/proc/self/mountinfo": Self.version2,
+            "/sys/fs/cgroup/a/b/cpu.stat": "usage_usec 7\nnr_periods 90\nnr_throttled 1\n",
+            "/sys/fs/cgroup/a/cpu.stat": "nr_periods 80\nnr_throttled 60\nthrottled_usec 5\n",
+            "/sys/fs/cgroup/cpu.stat": "usage_usec 9\nnr_throttled",
+        ])
+        let periods = withExtendedLifetime(root) { QuotaCounters(root: $0.path).read() }
+        #expect(periods == QuotaPeriods(elapsed: 80, throttled: 60))
     }
 
     @Test("without cgroups, the machine's memory is the limit")

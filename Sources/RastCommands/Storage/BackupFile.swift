@@ -5,7 +5,7 @@ internal import RastJSON
 internal import RastKeyValue
 package import RastSnapshot
 internal import RastStartup
-internal import RastWire
+package import RastWire
 
 /// A backup that is verified up to its last byte.
 package struct BackupFile {
@@ -21,8 +21,10 @@ package struct BackupFile {
     }
 
     /// Reads a file, or standard input for `-`. `consequence` ends the message about an invalid one.
+    /// `check` gets the header before the keys take memory.
     package static func read(
-        _ path: String, keepsRecords: Bool, consequence: String = ""
+        _ path: String, keepsRecords: Bool, consequence: String = "",
+        check: (SnapshotHead) throws -> Void = { _ in }
     ) throws -> BackupFile {
         let raw = path == "-" ? 0 : open(path, O_RDONLY | O_CLOEXEC)
         guard raw >= 0 else { throw failed("\(path): \(String(cString: strerror(errno))).") }
@@ -33,18 +35,21 @@ package struct BackupFile {
         defer { bar.clear() }
         var decoder = BackupDecoder(keepsRecords: keepsRecords, digest: SHA256Digest())
         var chunk = [UInt8](repeating: 0, count: 1 << 20)
-        do throws(BackupError) {
+        do {
             while true {
-                let count = Glibc.read(raw, &chunk, chunk.count)
+                // A full chunk can inflate to a gigabyte.
+                let lacksHead = decoder.head == nil
+                let count = Glibc.read(raw, &chunk, lacksHead ? 512 : chunk.count)
                 if count == 0 { return try BackupFile(decoder) }
                 if count < 0 {
                     if errno == EINTR { continue }
                     break
                 }
                 try decoder.feed(chunk.span.extracting(0..<count))
+                if lacksHead, let head = decoder.head { try check(head) }
                 bar.show(isSized ? Double(decoder.bytes) / Double(status.st_size) : nil, bytes: decoder.bytes)
             }
-        } catch {
+        } catch let error as BackupError {
             bar.clear()
             throw failed("\(path) is not a complete backup: it is \(error).\(consequence)")
         }

@@ -1,11 +1,14 @@
 // Records the protection of each member, and warns about differences between them (rule 39).
 internal import RaftCore
+public import RastKeyValue
 public import RastWire
 
 /// Decides whether a node must refuse clients without a token, though it may know no token itself.
 public struct OwnProtection: Sendable {
     /// The host keeps it current.
     public var report = ProtectionReport()
+    /// The content of `--tokens`. The host keeps it current.
+    public var fileTokens: TokenSet?
     public private(set) var requiresTokens = false
     /// This node came with an empty disk to members that require tokens, and its record does not say so yet.
     private var hasJoinedClosed = false

@@ -28,7 +28,8 @@ extension Replica {
             return .linkDown(from: settings.node, to: id, at: contacts[id]?.peerURL)
         }
         let missing = [leaderlessTrouble].compactMap { $0 } + absent
-        return missing + survey.troubles(of: members) + survey.protectionWarnings(about: members) + stuck
+        let access = survey.protectionWarnings(about: members) + accessWarnings
+        return missing + survey.troubles(of: members) + access + stuck
             + vitalSurvey.troubles + past.warnings
     }
 }

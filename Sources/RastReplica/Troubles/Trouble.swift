@@ -29,6 +29,7 @@ public struct Trouble: Hashable, Sendable {
         case linkDown = "link_down"
         case handshakeRefused = "handshake_refused"
         case slowDisk = "slow_disk"
+        case cpuThrottled = "cpu_throttled"
         case farLeader = "far_leader"
         case clockSkew = "clock_skew"
         case storeNearLimit = "store_near_limit"
@@ -36,6 +37,7 @@ public struct Trouble: Hashable, Sendable {
         case idempotencyNearLimit = "idempotency_near_limit"
         case certificateExpires = "certificate_expires"
         case lessProtected = "less_protected"
+        case noAuthentication = "no_authentication"
         case tokensDiffer = "tokens_differ"
         case tokensReloadFailed = "tokens_reload_failed"
         case pastShortened = "past_shortened"
@@ -43,6 +45,7 @@ public struct Trouble: Hashable, Sendable {
 
         case evenVoters = "even_voters"
         case memberNotStarted = "member_not_started"
+        case noAdminToken = "no_admin_token"
         case formatHeldBack = "format_held_back"
         case pastLimitsDiffer = "past_limits_differ"
         case versionsDropped = "versions_dropped"
@@ -78,6 +81,8 @@ public struct Trouble: Hashable, Sendable {
         case .writesStalled, .noLeader, .majorityLost, .statesDiffer, .otherCluster, .storeFull, .diskFull,
             .diskFailed:
             .critical
+        case .noAuthentication, .cpuThrottled: .warning
+        case .noAdminToken: .notice
         case .memberDown, .memberStuck, .memberOutdated, .learnerBehind, .behind, .removed, .notAdmitted,
             .duplicateNode, .outdatedDisk, .lostData, .corrupted, .divergedState, .leaderUnreachable,
             .linkDown,

@@ -1,5 +1,6 @@
 // Finds the cgroups of this process, and the number of cores that it may use (cgroups(7)).
 internal import Glibc
+package import RastService
 
 /// The cgroups that limit this process: its own and all above it, in either version.
 struct ControlGroups {
@@ -87,6 +88,29 @@ struct ControlGroups {
             }
             return String(decoding: bytes, as: UTF8.self)
         }
+    }
+}
+
+/// Reads how often the CPU quotas of this process's cgroups have suspended it.
+package struct QuotaCounters: Sendable {
+    private let groups: ControlGroups
+    private let paths: [String]
+
+    package init(root: String = "") {
+        groups = ControlGroups(root: root)
+        paths = groups.folders(of: "cpu").map { "\($0.path)/cpu.stat" }
+    }
+
+    /// The counters of the cgroup that was throttled most often.
+    package func read() -> QuotaPeriods? {
+        let all = paths.compactMap { path -> QuotaPeriods? in
+            let words = groups.words(at: path)
+            let counts = ["nr_periods", "nr_throttled"].compactMap { (name: Substring) in
+                words.drop { $0 != name }.dropFirst().first.flatMap { UInt64($0) }
+            }
+            return counts.count == 2 ? QuotaPeriods(elapsed: counts[0], throttled: counts[1]) : nil
+        }
+        return all.max { ($0.throttled, $0.elapsed) < ($1.throttled, $1.elapsed) }
     }
 }
 

@@ -36,15 +36,32 @@ public struct MemoryLimit: Hashable, Sendable, CustomStringConvertible {
 
     /// The limit of mapped memory, in use or not: `ulimit -v` or `ulimit -d`; nil: there is none.
     public static func ofAddresses() -> MemoryLimit? {
-        let limits = [(RLIMIT_AS, "ulimit -v allows"), (RLIMIT_DATA, "ulimit -d allows")]
-            .compactMap { resource, reason -> MemoryLimit? in
-                var limit = rlimit()
-                guard getrlimit(__rlimit_resource_t(resource.rawValue), &limit) == 0,
-                    limit.rlim_cur < UInt(1) << 60
-                else { return nil }
-                return MemoryLimit(bytes: UInt64(limit.rlim_cur), reason: reason)
+        [ofAddressSpace, ofData].compactMap { $0 }.min { $0.bytes < $1.bytes }
+    }
+
+    /// The memory that this process can still allocate under its tightest limit.
+    package static func remaining() -> MemoryLimit? {
+        let status = text(at: "/proc/self/status").split { $0.isWhitespace }
+        let limits: [(MemoryLimit?, Substring)] = [
+            (ofMemory(), "RssAnon:"), (ofAddressSpace, "VmSize:"), (ofData, "VmData:"),
+        ]
+        return limits.compactMap { limit, field -> MemoryLimit? in
+            let kilobytes = status.drop { $0 != field }.dropFirst().first.flatMap { UInt64($0) } ?? 0
+            return limit.map {
+                MemoryLimit(bytes: $0.bytes - min($0.bytes, kilobytes << 10), reason: $0.reason)
             }
-        return limits.min { $0.bytes < $1.bytes }
+        }.min { $0.bytes < $1.bytes }
+    }
+
+    private static var ofAddressSpace: MemoryLimit? { of(RLIMIT_AS.rawValue, "ulimit -v allows") }
+    private static var ofData: MemoryLimit? { of(RLIMIT_DATA.rawValue, "ulimit -d allows") }
+
+    private static func of(_ resource: UInt32, _ reason: String) -> MemoryLimit? {
+        var limit = rlimit()
+        guard getrlimit(__rlimit_resource_t(resource), &limit) == 0, limit.rlim_cur < UInt(1) << 60 else {
+            return nil
+        }
+        return MemoryLimit(bytes: UInt64(limit.rlim_cur), reason: reason)
     }
 
     /// `MemTotal:       24683984 kB`

@@ -64,6 +64,8 @@ final class ReaderThread: Sendable {
         }
     }
 
+    private static let quotaCounters = QuotaCounters()
+
     private static func measure(_ directory: DataDirectory) -> DiskUsage {
         var usage = directory.usage()
         // A new snapshot has its name a moment before the old one is removed.
@@ -71,6 +73,7 @@ final class ReaderThread: Sendable {
         let newest = (try? Journal.snapshots(in: directory))?.first.map(File.snapshot)
         usage.draftBytes += snapshots.reduce(0) { $0 + ($1.file == newest ? 0 : $1.bytes) }
         usage.openDescriptors = ProcessNumbers.openDescriptors()
+        usage.quotaPeriods = quotaCounters.read()
         return usage
     }
 }

@@ -63,6 +63,7 @@ struct ServiceHost: ~Copyable {
             settings: configuration.replicaSettings, recovered: recovered.origin,
             seed: .random(in: 0 ... .max))
         replica.protection.report = configuration.protection(with: credentials.current)
+        replica.protection.fileTokens = credentials.current.tokens
         replica.gauges.certificatePaths = credentials.current.certificateTerms
         replica.progress.stopwatch = { monotonicNanoseconds() }
         let now = monotonicNanoseconds()
@@ -92,6 +93,7 @@ struct ServiceHost: ~Copyable {
 
     mutating func reload(_ credentials: NodeCredentials) {
         service.replica.protection.report = configuration.protection(with: credentials)
+        service.replica.protection.fileTokens = credentials.tokens
         service.replica.gauges.certificatePaths = credentials.certificateTerms
         exchanges.disconnect(unlessSecuredBy: credentials.secrets?.all ?? [])
         peers.probe.isDue = true

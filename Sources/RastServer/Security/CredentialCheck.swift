@@ -4,14 +4,15 @@ internal import RastTLS
 
 /// Reads certificates, secrets and tokens as a start does, and changes nothing.
 ///
+/// - Returns: warnings about probable mistakes.
 /// - Throws: ``UsageError`` or ``StartFailure`` for the first file that a node would refuse.
-public func checkCredentials(of configuration: NodeConfiguration) throws {
+public func checkCredentials(of configuration: NodeConfiguration) throws -> [String] {
     // systemd hides the files of LoadCredential= from ExecReload=. They cannot have changed since the start.
     func isHidden(_ path: String) -> Bool { path.hasPrefix("/run/credentials/") && access(path, F_OK) != 0 }
     let groups = NodeCredentials.FileGroup.allCases.filter {
         !$0.paths(configuration.security).contains(where: isHidden)
     }
-    _ = try NodeCredentials(configuration, groups: groups)
+    return configuration.mistakes(try NodeCredentials(configuration, groups: groups))
 }
 
 extension NodeCredentials.FileGroup {

@@ -101,7 +101,7 @@ struct ServeCommand: ParsableCommand {
     var logFormat = "text"
     @Option(help: .file("A JSON file with options."))
     var config: String?
-    @Flag(help: "Only check the options, certificates, secrets and tokens, and exit.")
+    @Flag(help: "Check the options, certificates, secrets and tokens, warn of likely mistakes, and exit.")
     var check = false
     @Option(help: .hidden)
     var parent: Int32?
@@ -115,7 +115,11 @@ struct ServeCommand: ParsableCommand {
         guard let form = LogFormat(rawValue: logFormat) else {
             throw UsageError("--log-format expects text or json, not \"\(logFormat)\".")
         }
-        if check { return try checkCredentials(of: configuration) }
+        try configuration.checkListenName()
+        if check {
+            for warning in try checkCredentials(of: configuration) { printError("warning: \(warning)") }
+            return
+        }
         try serve(configuration, logFormat: form, reloadingFrom: Self.reread)
     }
 

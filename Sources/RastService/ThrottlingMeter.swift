@@ -1,0 +1,36 @@
+// Warns when a CPU quota keeps suspending this process (rule 46).
+internal import RaftCore
+internal import RastReplica
+
+/// `nr_periods` and `nr_throttled` in a cgroup's `cpu.stat`.
+public struct QuotaPeriods: Equatable, Sendable {
+    public let elapsed: UInt64
+    public let throttled: UInt64
+
+    public init(elapsed: UInt64, throttled: UInt64) { (self.elapsed, self.throttled) = (elapsed, throttled) }
+}
+
+struct ThrottlingMeter {
+    private var last: (periods: QuotaPeriods, at: Instant)?
+    private var percent: UInt64 = 0
+
+    /// Snapshots and other bursts reach a quota in fewer periods, and need no operator.
+    private static let warningPercent: UInt64 = 50
+
+    mutating func observe(_ periods: QuotaPeriods, at now: Instant) {
+        if let last, now - last.at < ReplicaTimes.lastingTrouble { return }
+        let before = last?.periods ?? periods
+        (last, percent) = ((periods, now), 0)
+        guard periods.elapsed > before.elapsed, periods.throttled >= before.throttled else { return }
+        percent = min(100, (periods.throttled - before.throttled) &* 100 / (periods.elapsed - before.elapsed))
+    }
+
+    func trouble(of node: NodeID) -> Trouble? {
+        guard percent >= Self.warningPercent else { return nil }
+        return Trouble(
+            .cpuThrottled, node,
+            "Node \(node) hits its CPU limit in \(percent)% of scheduling periods, which delays requests.",
+            "Raise or remove the limit of its container or unit, or find the busiest client.",
+            command: "rast usage --clients")
+    }
+}

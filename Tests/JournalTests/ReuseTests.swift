@@ -37,6 +37,22 @@ extension Member {
         }
     }
 
+    /// Takes the next step after a purge. The snapshot follows at once, if its entry is committed.
+    fileprivate mutating func continueErasure() {
+        var operations: [DiskOperation] = []
+        let step = journal.continueErasure(now: now, into: &operations)
+        enqueue(operations)
+        endIteration(after: 1_000)
+        drain()
+        if case .replaceLog(let index) = step, index.rawValue <= commit {
+            compact(to: commit, keepingBytes: .max)
+        }
+    }
+
+    fileprivate var hasEntries: Bool {
+        logFiles.contains { disk.bytes(of: $0).contains(Array("\"command\"".utf8)) }
+    }
+
     /// Takes a snapshot, and stops before the disk renames the first segment.
     fileprivate mutating func beginRetiring() throws {
         writeSnapshot(commit)
@@ -73,6 +89,36 @@ struct ReuseTests {
         member.write(batches: 50)
         try #require(member.lastSegment == 5)
         return member
+    }
+
+    @Test("a purge at any step of a compaction leaves no old entry in a segment or spare", arguments: 0..<8)
+    func purge(steps: Int) throws {
+        var member = try filled()
+        try member.beginRetiring()
+        for _ in 0..<steps { member.carryOutNext() }
+        member.journal.beginErasure()
+        for _ in 0..<3 { member.continueErasure() }
+        #expect(!member.journal.isErasing)
+        #expect(!member.hasEntries)
+        member.write(batches: 20)
+        #expect(try recover(member.disk).recovery.lines.count == member.log.count)
+    }
+
+    @Test("a purge completes without further writes after a new leader has shortened the log")
+    func purgeOfShortenedLog() throws {
+        var member = try filled()
+        member.append(5)
+        member.flush()
+        member.journal.beginErasure()
+        for _ in 0..<3 { member.continueErasure() }
+        #expect(member.journal.isErasing)
+        member.store(term: member.term + 1, vote: nil)
+        member.append(1, at: member.commit + 1)
+        member.flush()
+        member.commit += 1
+        for _ in 0..<3 { member.continueErasure() }
+        #expect(!member.journal.isErasing)
+        #expect(!member.hasEntries)
     }
 
     /// A node whose last segment has four new batches, and then old ones. Also the file's earlier content.

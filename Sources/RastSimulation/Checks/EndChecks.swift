@@ -116,6 +116,10 @@ final class EndChecks {
         guard let applied, Int(applied.rawValue) >= oracle.table.committed.count else {
             return "committed entries are not applied"
         }
+        for node in expected {
+            guard let file = node.disk.file(olderThan: oracle.model.lastPurge) else { continue }
+            return "node \(node.id) keeps \(file) after the purge at \(oracle.model.lastPurge)"
+        }
         return nil
     }
 

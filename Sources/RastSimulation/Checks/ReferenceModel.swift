@@ -22,6 +22,8 @@ struct ReferenceModel {
     /// By index: every command that any node ever had.
     private var commands: [[LoggedCommand]] = []
     private var applied = 0
+    /// The entry of the last purge.
+    private(set) var lastPurge = LogIndex.zero
     /// The number of events that watchers have received.
     private(set) var receivedEventCount = 0
     private var store = Store()
@@ -85,6 +87,7 @@ struct ReferenceModel {
         let reply = store.apply(logged.span, index: UInt64(index))
         let command = WriteOrigin.read(logged.span).map { Array(logged[$0.command]) } ?? logged
         replies.append((reply, store.revision))
+        if Command.isPurge(logged.span) { lastPurge = entry.index }
         leases.follow(reply, at: index, in: store)
         versions.follow(command, of: entry, reply, from: before, to: store)
         problem = problem ?? versions.problem

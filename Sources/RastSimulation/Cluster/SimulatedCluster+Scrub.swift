@@ -18,6 +18,7 @@ extension SimulatedCluster {
     var scrubSettings: Scrubber.ScrubSettings {
         var settings = Scrubber.ScrubSettings(interval: plan.seed % 7 < 3 ? .milliseconds(1_500) : nil)
         settings.readBytes = 16 << 10
+        settings.presenceInterval = settings.interval.map { _ in .milliseconds(200) }
         return settings
     }
 

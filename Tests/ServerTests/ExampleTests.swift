@@ -21,8 +21,7 @@ import Testing
 
     @Test("every example is sent and answered as openapi.yaml says, and no example is missing")
     func examples() throws {
-        // The connections to the followers stay silent until the last examples.
-        let cluster = try TestCluster(["--head-time", "10m", "--idle-time", "10m"], electionTimeout: 3_000)
+        let cluster = try TestCluster(electionTimeout: 3_000)
         let callers = try cluster.nodes.map { try TestClient($0.port) }
         let contract = try APIContract(try callers[0].ask("GET", "/openapi.yaml").text)
         #expect(try contract.lacking.isEmpty)

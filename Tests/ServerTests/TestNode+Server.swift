@@ -49,6 +49,8 @@ extension TestNode {
         [
             "--election-timeout", "\(electionTimeout)ms", "--heartbeat", "10ms", "--segment-size", "1048576",
             "--io-threads", "\(ioThreads)",
+            // A test serves its connections in turn, so on a busy machine they wait beyond the defaults.
+            "--head-time", "1h", "--idle-time", "1h",
         ]
     }
 

@@ -233,7 +233,7 @@ struct WatchTests {
     @Test("a watcher that does not read is cut off with an event, at little cost", .timeLimit(.minutes(10)))
     func lagging() throws {
         let node = try TestNode([
-            "--history-events", "200", "--max-connection-memory", "16777216", "--idle-time", "600s",
+            "--history-events", "200", "--max-connection-memory", "16777216",
         ])
         let slow = try (0..<20).map { _ in try TestClient(node.port, receiveBufferBytes: 4_096) }
         for watch in slow { _ = try watch.open("/watch?prefix=k", lines) }

@@ -73,10 +73,11 @@ public struct RecoveredNode {
         replay applied: inout Replay
     ) throws(RecoveryError) {
         var hasMissedHistory = false
+        let isPurge: (Span<UInt8>) -> Bool = { Command.isPurge($0) }
         (journal, log) = try Journal.recover(
             node: options.node, settings: options.settings, snapshot: file?.head.last,
             corrupted: corrupted.map(\.id), incarnationStep: options.incarnationStep, from: storage,
-            isPurge: { Command.isPurge($0) }
+            isPurge: isPurge
         ) { bytes, line throws(RecoveryError) in
             if applied.missesHistory(applying: bytes, line) { hasMissedHistory = true }
         }

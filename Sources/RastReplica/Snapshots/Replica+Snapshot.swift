@@ -75,6 +75,8 @@ public struct SnapshotSchedule: Sendable {
     /// The log is compacted as soon as a snapshot covers `index`, and that snapshot is taken (rule 33).
     public mutating func replaceLog(through index: LogIndex) {
         mustCover = max(index, LogIndex(1))
+        // The pause after a failed routine snapshot is too long for this one.
+        notBefore = Instant(nanoseconds: 0)
         allowsCompaction = true
     }
 

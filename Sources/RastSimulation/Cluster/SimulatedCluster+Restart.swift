@@ -256,9 +256,11 @@ extension SimulatedCluster {
         // A snapshot covers committed entries only.
         var log = oracle.table.records(upTo: snapshot?.id.index ?? .zero)
         let skips = plan.bug == .skipEntry
+        let isPurge: (Span<UInt8>) -> Bool = { Command.isPurge($0) }
         let (journal, recovered) = try Journal.recover(
             node: node.id, settings: settings, snapshot: snapshot?.id,
-            corrupted: newest.corrupted.map(\.id), incarnationStep: Incarnation(incarnationStep), from: disk
+            corrupted: newest.corrupted.map(\.id), incarnationStep: Incarnation(incarnationStep), from: disk,
+            isPurge: isPurge
         ) { (bytes: Span<UInt8>, entry: EntryLine) throws(RecoveryError) in
             log.append(.after(log.last, bytes, entry))
             guard applies else { return }

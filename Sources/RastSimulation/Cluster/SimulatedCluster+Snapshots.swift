@@ -34,6 +34,7 @@ extension SimulatedCluster {
             world.counts.count(.diskFull)
             node.snapshotTask = nil
             interrupt(action, node, isPower: false)
+            node.disk.remove(.snapshotDraft(snapshotTask.id))
             return try complete(.snapshotFailed(snapshotTask.id, reason: "a fault"), node)
         }
         world.trace.begin(world.now)
@@ -70,6 +71,7 @@ extension SimulatedCluster {
             }
         }
         node.snapshotTask = nil
+        node.disk.remove(.snapshotDraft(snapshotTask.id))
         try complete(.snapshotFailed(snapshotTask.id, reason: "a fault"), node)
         return false
     }

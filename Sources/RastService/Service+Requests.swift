@@ -101,7 +101,7 @@ extension Service {
         case .revert(let range, let point, let key):
             let named = replica.logFormat >= .folderVersions ? point : point.withoutFraction
             revert(.revert(range, to: named, key), in: .versions, key)
-        case .undo(_, let key): revert(command, in: .undo, key)
+        case .undo(let undo, let key): if !replica.refuses(undo, ticket) { revert(command, in: .undo, key) }
         case .compact, .createToken, .revokeToken, .forget, .importKeys:
             let growth: StoreGrowth? =
                 if case .importKeys(let keys) = command { StoreGrowth(keys) } else { nil }

@@ -30,4 +30,10 @@ extension FormatVersion {
     package static var vitals: Self { Self(6) }
     /// Reports have ``NodeReport/presence``.
     package static var presence: Self { Self(6) }
+    /// Forwarded requests identify the host of their client.
+    package static var forwardedClients: Self { Self(7) }
+    /// The commands that set and remove quotas.
+    package static var quotas: Self { Self(7) }
+    /// The command that changes the rights of a token.
+    package static var tokenUpdates: Self { Self(7) }
 }

@@ -6,7 +6,7 @@ extension ResponseWriter {
     /// The response to a dry run: that of the undo, with the keys that it would change.
     public func parts(dryRunOf undo: Undo, in store: Store) -> HTTPParts {
         do throws(UndoRefusal) {
-            let plan = try RevertPlan(undo, in: store.afterEviction)
+            let plan = try RevertPlan(dryRunOf: undo, in: store)
             return HTTPParts { append(plan.reply, plan: plan, to: &$0) }
         } catch {
             return HTTPParts { append(error, storeRevision: store.revision, to: &$0) }
@@ -52,11 +52,11 @@ extension Refusal {
                 422, .tooManyKeys,
                 "Revision \(revision) is older than the watch history, and the store has too many keys to "
                     + "search for it. Nothing was changed. \(revert)")
-        case .tooManyKeys(let count):
+        case .tooManyKeys:
             self.init(
                 422, .tooManyKeys,
-                "An undo changes at most \(Transaction.rangeChangesMax) keys, and this one would change "
-                    + "\(count). Undo fewer revisions at a time. Nothing was changed.")
+                "An undo changes at most \(Transaction.rangeChangesMax) keys, and these revisions changed "
+                    + "more. Undo fewer revisions at a time. Nothing was changed.")
         }
     }
 }

@@ -68,14 +68,21 @@ struct Leases: Sendable {
         return keys
     }
 
-    /// Whether all keys of a lease lie in these ranges, which do not overlap. It reads no key.
-    func hasKeys(of id: UInt64, onlyIn ranges: [KeyRange]) -> Bool {
-        let (prefix, all) = (Leases.bytes(id), KeyRange(prefix: Leases.bytes(id)))
-        let counts = ranges.map { range in
-            keysByLease.count(
-                in: KeyRange(start: prefix + range.start, end: range.end.map { prefix + $0 } ?? all.end))
+    /// Whether all keys of a lease are covered. It reads one key for each range that contains any.
+    func hasKeys(of id: UInt64, onlyIn coverage: KeyCoverage) -> Bool {
+        let prefix = Leases.bytes(id)
+        var rest = KeyRange(prefix: prefix)
+        while true {
+            var next: [UInt8]?
+            keysByLease.forEach(in: rest) {
+                next = [UInt8]($0.key.dropFirst(prefix.count))
+                return false
+            }
+            guard let next else { return true }
+            guard let range = coverage.range(around: next) else { return false }
+            guard let end = range.end else { return true }
+            rest.start = prefix + end
         }
-        return counts.reduce(0, +) == keysByLease.count(in: all)
     }
 
     /// The keys with a TTL that have expired at `now`, earliest first, at most `limit`.

@@ -283,6 +283,7 @@ extension Restoration {
 
     /// Sets the format of the snapshot's last entry.
     public mutating func setFormat(_ format: UInt64) {
+        store.format = format
         store.versions.isPerFolder = format >= Versions.perFolderFormat
         store.versions.isIncremental = format >= Versions.incrementalFormat
         mayHaveCreators = format >= Lease.creatorFormat

@@ -89,6 +89,7 @@ extension Store {
             advance(to: at)
             return finish(.none, .none)
         case .members(let format):
+            self.format = format
             if format >= Command.pastRevisionsFormat, history.previousFloor == nil {
                 history.previousFloor = revision
             }

@@ -32,9 +32,7 @@ extension Store {
         guard revision < .largest else { return malformed() }
         advance(to: at)
         guard leases.lease(id) != nil else { return finish(.refused, .leaseNotFound(at: nil)) }
-        if let prefixes,
-            !leases.keys(of: id).allSatisfy({ key in prefixes.contains { key.starts(with: $0) } })
-        {
+        if let prefixes, !leases.hasKeys(of: id, onlyIn: KeyCoverage(prefixes.map { KeyRange(prefix: $0) })) {
             return finish(.refused, .leaseForbidden)
         }
         var changeSet = makeChangeSet(now: clusterTime)

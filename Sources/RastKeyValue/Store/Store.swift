@@ -15,6 +15,9 @@ public struct Store: Sendable {
     /// The bytes of all keys and values.
     public internal(set) var bytes = 0
 
+    /// The format of the last applied entry.
+    public internal(set) var format: UInt64 = 1
+
     /// The effort of all transactions, range deletes and expiries that this copy has applied, where a put has
     /// the effort 1. It does not belong to the state.
     public internal(set) var effort = 0

@@ -35,7 +35,7 @@ package struct KeyCoverage: Sendable {
         return KeyCoverage(parts)
     }
 
-    private func range(around key: [UInt8]) -> KeyRange? {
+    func range(around key: [UInt8]) -> KeyRange? {
         var (low, high) = (0, ranges.count)
         while low < high {
             let middle = (low + high) / 2

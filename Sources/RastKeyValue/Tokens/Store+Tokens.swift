@@ -40,7 +40,7 @@ extension Store {
         guard let author, !author.leases.isEmpty else { return nil }
         let writable = KeyCoverage(
             author.prefixes.map { KeyRange(prefix: $0) } + author.keys.map { KeyRange(key: $0) })
-        let isOwner = author.leases.allSatisfy { leases.hasKeys(of: $0, onlyIn: writable.ranges) }
+        let isOwner = author.leases.allSatisfy { leases.hasKeys(of: $0, onlyIn: writable) }
         return isOwner ? nil : finish(.refused, .leaseForbidden)
     }
 

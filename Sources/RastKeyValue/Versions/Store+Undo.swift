@@ -8,6 +8,32 @@ private struct KeyChange {
     let after: PastState
 
     var isBetweenKeptStates: Bool { before.isKept && after.isKept }
+    /// Only the events know a change in which the key has a TTL or lease whenever it exists.
+    var leavesNoVersion: Bool { before.isUnversioned && after.isUnversioned }
+}
+
+extension KeyChange {
+    init(_ event: Event) {
+        self.init(
+            name: event.record, before: PastState(event.previous),
+            after: PastState(event.kind == .put ? event.record : nil))
+    }
+}
+
+/// Ends the search for an undo's changes at the first forbidden key, and at the limit of keys.
+private struct UndoGuard {
+    private let allowed: KeyCoverage?
+    private var keys = Tree()
+
+    init(_ undo: Undo) { allowed = undo.allowed }
+
+    var keyCount: Int { keys.count }
+
+    mutating func check(_ name: Record) throws(UndoRefusal) {
+        guard keys.put(name) == nil else { return }
+        guard allowed?.contains(name.key) != false else { throw .forbidden }
+        guard keys.count <= Transaction.rangeChangesMax else { throw .tooManyKeys }
+    }
 }
 
 extension PastState {
@@ -21,20 +47,32 @@ extension PastState {
     }
 
     fileprivate var isKept: Bool { if case .record = self { true } else { isAbsent } }
+    fileprivate var isUnversioned: Bool { if case .expiring = self { true } else { isAbsent } }
 }
 
 extension RevertPlan {
     private static let namedWritesMax = 10
 
+    /// The plan that an undo would have now, unless its leader refuses it.
+    public init(dryRunOf undo: Undo, in store: Store) throws(UndoRefusal) {
+        var effort = 0
+        if !store.hasBoundedUndo, let refusal = store.earlyRefusal(of: undo, effort: &effort) {
+            throw refusal
+        }
+        try self.init(undo, in: store.afterEviction)
+    }
+
     /// The writes that give the keys of some revisions their states before these.
     public init(_ undo: Undo, in store: Store) throws(UndoRefusal) {
         guard undo.revisions.last ?? .empty <= store.revision else { throw .futureRevision }
-        let found = try store.changes(at: undo.revisions)
+        let found = try store.changes(for: undo)
         var keys: [(key: [UInt8], first: KeyChange, last: KeyChange)] = []
         var positions: [[UInt8]: Int] = [:]
         for change in found.joined() {
             let key = change.name.key
             if let position = positions[key] {
+                if store.ignores(change) { continue }
+                if store.ignores(keys[position].first) { keys[position].first = change }
                 keys[position].last = change
             } else {
                 positions[key] = keys.count
@@ -44,12 +82,15 @@ extension RevertPlan {
         keys.sort { $0.first.name.precedes($1.first.name) }
         guard keys.allSatisfy({ undo.allowed?.contains($0.key) != false }) else { throw .forbidden }
         self.init(at: store.revision)
+        let undone = Set(undo.revisions)
+        var lost: Revision?
         var since: [(key: [UInt8], revision: Revision)] = []
         for (key, first, last) in keys {
-            if store.isLock(first.before) || store.isLock(last.after) {
+            if store.isLock(first.before) || store.isLock(last.after) || store.expires(key, by: undone) {
                 skip(first.name)
                 continue
             }
+            if case .unknown = first.before { lost = first.name.revision }
             since.append((key, first.name.revision))
             give(store.record(key.span), first.before)
         }
@@ -63,7 +104,8 @@ extension RevertPlan {
         for (revision, changes) in zip(undo.revisions, found) where !store.areAll(changes, of: revision) {
             throw .unknown(revision)
         }
-        guard count <= Transaction.rangeChangesMax else { throw .tooManyKeys(count) }
+        if let lost, store.hasBoundedUndo { throw .unknown(lost) }
+        guard count <= Transaction.rangeChangesMax else { throw .tooManyKeys }
         reply.undone = found.prefix(RevertReply.undoneMax).map {
             ChangeStamp($0[0].name.moment, store.writers)
         }
@@ -77,13 +119,43 @@ extension Store {
     mutating func undo(_ undo: Undo, _ at: ClusterTime) -> Reply {
         guard revision < .largest else { return malformed() }
         advance(to: at)
-        let isBeyondEvents = undo.revisions.first ?? revision <= oldestReadable
-        effort += (history.count + (isBeyondEvents ? tree.count + versions.slots.count : 0)) / 8
+        effort += history.count / 8 + searchEffort(for: undo)
         do throws(UndoRefusal) {
             return carryOut(try RevertPlan(undo, in: self))
         } catch {
             return finish(.refused, .undoRefused(error))
         }
+    }
+
+    /// The refusal of an undo that is forbidden or too large. Later entries cannot change that, so a leader
+    /// need not propose it. The work is added to `effort`; see ``effort``.
+    public func earlyRefusal(of undo: Undo, effort: inout Int) -> UndoRefusal? {
+        var limits = UndoGuard(undo)
+        defer { effort += limits.keyCount + searchEffort(for: undo) }
+        do throws(UndoRefusal) {
+            try forEachChange(at: undo.revisions.filter { $0 <= revision }) { _, change throws(UndoRefusal) in
+                try limits.check(change.name)
+            }
+            return nil
+        } catch {
+            // A repeated undo must still get its stored reply once its versions are gone.
+            return error == .forbidden || error == .tooManyKeys ? error : nil
+        }
+    }
+
+    private func searchEffort(for undo: Undo) -> Int {
+        undo.revisions.first ?? revision <= oldestReadable ? (tree.count + versions.slots.count) / 8 : 0
+    }
+
+    fileprivate var hasBoundedUndo: Bool { format >= Undo.boundedFormat }
+
+    /// The result of an undo must not depend on whether the events still reach its revisions.
+    fileprivate func ignores(_ change: KeyChange) -> Bool { hasBoundedUndo && change.leavesNoVersion }
+
+    /// Whether one of the revisions gave the key its present TTL or lease.
+    fileprivate func expires(_ key: [UInt8], by revisions: Set<Revision>) -> Bool {
+        guard hasBoundedUndo, let current = record(key.span) else { return false }
+        return current.expiry != .none && revisions.contains(current.revision)
     }
 
     fileprivate func isLock(_ state: PastState) -> Bool {
@@ -94,24 +166,37 @@ extension Store {
         }
     }
 
-    /// The known changes of each of these ascending revisions.
-    fileprivate func changes(at revisions: [Revision]) throws(UndoRefusal) -> [[KeyChange]] {
-        var found = [[KeyChange]](repeating: [], count: revisions.count)
-        let older = revisions.prefix { $0 <= oldestReadable }
-        if !older.isEmpty { found[older.indices] = try keptChanges(at: Array(older))[...] }
-        for index in older.count..<revisions.count {
-            history.forEach(after: .end(of: Revision(revisions[index].rawValue - 1))) { event in
-                guard event.revision == revisions[index] else { return false }
-                let after = PastState(event.kind == .put ? event.record : nil)
-                found[index].append(
-                    KeyChange(name: event.record, before: PastState(event.previous), after: after))
-                return true
-            }
+    /// The known changes of each of the undo's revisions.
+    fileprivate func changes(for undo: Undo) throws(UndoRefusal) -> [[KeyChange]] {
+        var found = [[KeyChange]](repeating: [], count: undo.revisions.count)
+        var limits = UndoGuard(undo)
+        try forEachChange(at: undo.revisions) { place, change throws(UndoRefusal) in
+            if hasBoundedUndo { try limits.check(change.name) }
+            found[place].append(change)
         }
         return found
     }
 
-    private func keptChanges(at revisions: [Revision]) throws(UndoRefusal) -> [[KeyChange]] {
+    /// Calls `body` with each known change of these ascending revisions, and the index of its revision.
+    private func forEachChange(
+        at revisions: [Revision], _ body: (Int, KeyChange) throws(UndoRefusal) -> Void
+    ) throws(UndoRefusal) {
+        let older = revisions.prefix { $0 <= oldestReadable }
+        if !older.isEmpty { try forEachKeptChange(at: Array(older), body) }
+        for index in older.count..<revisions.count {
+            var refusal: UndoRefusal?
+            history.forEach(after: .end(of: Revision(revisions[index].rawValue - 1))) { event in
+                guard event.revision == revisions[index] else { return false }
+                do throws(UndoRefusal) { try body(index, KeyChange(event)) } catch { refusal = error }
+                return refusal == nil
+            }
+            if let refusal { throw refusal }
+        }
+    }
+
+    private func forEachKeptChange(
+        at revisions: [Revision], _ body: (Int, KeyChange) throws(UndoRefusal) -> Void
+    ) throws(UndoRefusal) {
         let (first, last) = (revisions[0], revisions[revisions.count - 1])
         // Imported keys have the revisions of their source, which mean other changes here.
         guard versions.isIncremental, let start = versions.summary?.start.revision,
@@ -119,32 +204,30 @@ extension Store {
         else { throw .unknown(first) }
         guard tree.count + versions.slots.count <= Self.undoScansMax else { throw .tooManyScans(first) }
         let places = Dictionary(uniqueKeysWithValues: zip(revisions, revisions.indices))
-        var found = [[KeyChange]](repeating: [], count: revisions.count)
         func place(of record: Record) -> Int? {
             record.revision < first || record.revision > last ? nil : places[record.revision]
         }
-        func add(_ record: Record, after previous: Record?, at place: Int) {
+        func add(_ record: Record, after previous: Record?, at place: Int) throws(UndoRefusal) {
             // The mark of a key that has got a TTL stands for the same write.
             guard record.mark != .lost, previous?.mark != .expiring || previous?.revision != record.revision
             else { return }
             let known = previous.map(PastState.init).flatMap { $0.isAbsent ? nil : $0 }
             let before = record.version == 1 ? .absent : known ?? .unknown
-            found[place].append(KeyChange(name: record, before: before, after: PastState(record)))
+            try body(place, KeyChange(name: record, before: before, after: PastState(record)))
         }
-        versions.forEachList(in: .all) { list in
+        try versions.forEachList(in: .all) { list throws(UndoRefusal) in
             for (index, entry) in list.entries.enumerated() {
                 guard let place = place(of: entry) else { continue }
-                add(entry, after: index > 0 ? list.entries[index - 1] : nil, at: place)
+                try add(entry, after: index > 0 ? list.entries[index - 1] : nil, at: place)
             }
             return true
         }
-        tree.forEach(in: .all) { record in
+        try tree.forEach(in: .all) { record throws(UndoRefusal) in
             if let place = place(of: record) {
-                add(record, after: record.withKey { versions.list(of: $0) }.entries.last, at: place)
+                try add(record, after: record.withKey { versions.list(of: $0) }.entries.last, at: place)
             }
             return true
         }
-        return found
     }
 
     /// Whether these are all changes of a revision that an undo needs, with the states before them.
@@ -176,13 +259,19 @@ extension Store {
         }
         // A key loses its oldest versions first, so a list that has a revision has all later ones.
         for (key, revision) in since where revision < history.floor {
+            var before = PastState.unknown
             for entry in versions.list(of: key.span).entries where entry.mark != .lost {
-                note(entry, of: key)
+                let change = KeyChange(name: entry, before: before, after: PastState(entry))
+                if !ignores(change) { note(entry, of: key) }
+                before = change.after
             }
             if let current = record(key.span) { note(current, of: key) }
         }
         history.forEach(after: .end(of: first), in: KeyRange(start: lowest, end: highest + [0])) { event in
-            note(event.record, of: event.record.key)
+            let key = event.record.key
+            if !ignores(KeyChange(event)) || record(key.span)?.revision == event.revision {
+                note(event.record, of: key)
+            }
             return true
         }
         return writes

@@ -9,6 +9,8 @@ public struct Undo: Sendable {
     let allowed: KeyCoverage?
 
     public static let revisionsMax = 1_000
+    /// From this format on, an undo checks grants and size first, and ignores changes without a kept version.
+    public static let boundedFormat: UInt64 = 7
 
     /// A dry run shows the names of keys, so its token must be able to read them too.
     public init(_ revisions: [Revision], by token: AccessToken? = nil, isDryRun: Bool = false) {
@@ -54,7 +56,7 @@ public enum UndoRefusal: Error, Equatable, Sendable {
     case unknown(Revision)
     /// The revision lies beyond the events, and the store has too many keys to search them.
     case tooManyScans(Revision)
-    case tooManyKeys(Int)
+    case tooManyKeys
 }
 
 extension Command {

@@ -2,7 +2,7 @@
 internal import RastKeyValue
 
 extension VersionModel {
-    /// The last revisions of format 6 that have changed these keys, oldest first. They change no others.
+    /// The last revisions of format 7 that have changed these keys, oldest first. They change no others.
     func undoableRevisions(through latest: Revision) -> [Revision] {
         let revisions = Self.keys.flatMap { key in
             // An expiry can end the keys of other workloads too.
@@ -13,10 +13,21 @@ extension VersionModel {
         return Set(revisions.map(\.revision)).filter { $0 > undoableSince && $0 <= latest }.sorted()
     }
 
+    /// The revisions at which the key had a value without a TTL, before or after its change.
+    private func versionedChanges(of key: String) -> [Revision] {
+        changes(of: key).map(\.revision).filter { revision in
+            [Revision(revision.rawValue - 1), revision].contains {
+                record(of: key, at: $0)?.hasExpiry == false
+            }
+        }
+    }
+
     /// The key's state before the revisions, and the first of them. Nil if an undo leaves the key alone.
     private func past(of key: String, before revisions: [Revision]) -> (record: Record?, first: Revision)? {
-        let own = changes(of: key).filter { revisions.contains($0.revision) }
-        guard let first = own.first?.revision, own.last?.record?.hasExpiry != true else { return nil }
+        let own = versionedChanges(of: key).filter(revisions.contains)
+        guard let first = own.first, let last = own.last, record(of: key, at: last)?.hasExpiry != true else {
+            return nil
+        }
         let old = record(of: key, at: Revision(first.rawValue - 1))
         return old?.hasExpiry == true ? nil : (old, first)
     }
@@ -31,18 +42,15 @@ extension VersionModel {
                 Violation("undo: \(revisions) are taken back after revision \(before), and \(key) \(text)")
             }
             let (current, new) = (record(of: key, at: before), record(of: key, at: after))
-            guard let (old, first) = past(of: key, before: revisions) else {
+            let isLock = current.map { $0.hasExpiry && revisions.contains($0.revision) } ?? false
+            guard !isLock, let (old, first) = past(of: key, before: revisions) else {
                 if new?.revision != current?.revision { throw wrong("changes without cause") }
                 continue
             }
-            let later = changes(of: key).filter {
-                $0.revision > first && $0.revision <= before && !revisions.contains($0.revision)
+            let later = (versionedChanges(of: key) + [current?.revision ?? first]).filter {
+                $0 > first && $0 <= before && !revisions.contains($0)
             }
-            // Beyond the events, a key that came and went with a TTL leaves no trace.
-            let isTraceless = current == nil && later.allSatisfy { $0.record?.hasExpiry != false }
-            guard later.isEmpty || key == Self.expiringKey && isTraceless else {
-                throw wrong("had changed at \(later.map(\.revision))")
-            }
+            guard later.isEmpty else { throw wrong("had changed at \(later)") }
             let isNamed = (body["restoredKeys"].texts + body["deletedKeys"].texts).contains(key)
             guard isDryRun ? isNamed == (old?.value != current?.value) : new?.value == old?.value else {
                 throw wrong("does not get its earlier value")

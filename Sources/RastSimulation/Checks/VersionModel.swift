@@ -24,7 +24,7 @@ struct VersionModel {
     private var timesKeptSince = Revision.empty
     /// The last revision before format 5.
     private var perFolderSince = Revision.largest
-    /// The same for format 6.
+    /// The same for format 7.
     private(set) var undoableSince = Revision.largest
     /// The revision of the last import.
     private(set) var importedAt = Revision.empty
@@ -53,7 +53,7 @@ struct VersionModel {
             epoch = clock.number("epoch")
         }
         if store.versions.isPerFolder, !before.versions.isPerFolder { perFolderSince = before.revision }
-        if store.versions.isIncremental, !before.versions.isIncremental { undoableSince = before.revision }
+        if store.format >= Undo.boundedFormat { undoableSince = min(undoableSince, before.revision) }
         if store.versions.isPerFolder { eventsAfter[store.revision] = store.oldestReadable }
         problem = times.follow(entry, newEpoch: epoch, from: before, to: store) ?? problem
         if store.versions.displacedCount > before.versions.displacedCount {

@@ -14,7 +14,7 @@ public import RastService
 public struct Frontend: ~Copyable {
     var connections = SlotMap<HTTP1Connection>()
     var calls: CallTable
-    /// The calls of connections beyond the limit, oldest first. Some may be closed.
+    /// The calls of connections without a share, oldest first. Some may be closed.
     var reserved: [CallID] = []
     /// The frontend that got the last connection.
     var lastFrontend = 0

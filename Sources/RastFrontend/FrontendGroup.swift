@@ -1,5 +1,6 @@
 // The limits and counts that hold for all frontends of a node together.
 internal import RastAPI
+internal import RastCollections
 internal import RastService
 internal import Synchronization
 
@@ -42,6 +43,9 @@ public final class FrontendGroup: Sendable {
     let http2Connections = Atomic(0)
     /// The calls of HTTP/2 streams.
     let streams = Atomic(0)
+    let connectionShare = FairShare()
+    let streamShare = FairShare()
+    let lastingShare = FairShare()
     /// The number of pins that the service has revoked so far.
     let revocations = Atomic(0)
     /// The memory that old copies of the store hold, and the part of it that is in ``bytesHeld``.

@@ -48,7 +48,7 @@ extension Replica {
         /// A slow disk leaves an append of each of the leader's batches unanswered.
         public var appendsInFlightMax = 2_048
         public var cacheBytesMax = defaultCacheBytesMax
-        public var proposalsMax = 10_000
+        public var proposalsMax = 12_000
         public var proposalBytesMax = defaultCacheBytesMax
         /// The store's memory limit while this node leads; see ``Store/memoryBytes``.
         public var storeBytesMax = Int.max
@@ -60,7 +60,7 @@ extension Replica {
         public var leasesPerIteration = 4_000
         /// Entries that change more keys than this can delay heartbeats (rule 48).
         public var longEntryKeys = Transaction.changesMax
-        public var readsMax = 20_000
+        public var readsMax = 24_000
         /// A snapshot is taken when the log has grown by this many bytes or entries since the last one.
         public var snapshotBytes = defaultSnapshotBytes
         public var snapshotEntries = UInt64(defaultSnapshotEntries)

@@ -17,11 +17,13 @@ struct WaitingRead: Sendable {
     let isLocal: Bool
     /// A local read for which the state was too old.
     var wasStale = false
+    var claim: ShareClaim?
 }
 
 extension Service {
     mutating func read(
-        _ query: ReadQuery, _ guarantee: ReadGuarantee, for ticket: SlotToken, until deadline: Instant
+        _ query: ReadQuery, _ guarantee: ReadGuarantee, of client: ClientID, for ticket: SlotToken,
+        until deadline: Instant
     ) {
         if query.isWatch, let reason = state.endOfStreams {
             return reply(.failed(.noLeader(reason)), to: ticket)
@@ -30,16 +32,16 @@ extension Service {
         case .confirmed(let isLocal): readAgain(query, isLocal: isLocal, for: ticket)
         case .afterOwnWrites:
             let guarantee = hasOwnWrites() ? ReadGuarantee.local(atLeast: Revision(0)) : .current
-            read(query, guarantee, for: ticket, until: deadline)
+            read(query, guarantee, of: client, for: ticket, until: deadline)
         case .afterKnownWrites:
             let isSettled = replica.applied == replica.raft.log.lastIndex
-            read(query, isSettled ? .afterOwnWrites : .current, for: ticket, until: deadline)
+            read(query, isSettled ? .afterOwnWrites : .current, of: client, for: ticket, until: deadline)
         case .bounded(let revision, let age) where !replica.isFresh(within: age):
             let read = WaitingRead(
                 ticket: ticket, deadline: deadline, query: query, revisionMin: revision, isLocal: true,
                 wasStale: true)
-            replica.read(
-                for: Ticket(waitingRead: waitingReads.insert(read)), until: deadline, onFollower: true)
+            guard let waiting = admit(read, of: client) else { return }
+            replica.read(for: waiting, until: deadline, onFollower: true)
         case .local(let revision), .bounded(let revision, _):
             replica.noteLocalRead()
             // A backup lets the operator compare the clusters.
@@ -52,26 +54,25 @@ extension Service {
             }
             let read = WaitingRead(
                 ticket: ticket, deadline: deadline, query: query, revisionMin: revision, isLocal: true)
-            replica.read(
-                atLeast: revision, for: Ticket(waitingRead: waitingReads.insert(read)), until: deadline)
+            guard let waiting = admit(read, of: client) else { return }
+            replica.read(atLeast: revision, for: waiting, until: deadline)
         case .linearizable(let revision, let requestsReadIndex):
             let read = WaitingRead(
                 ticket: ticket, deadline: deadline, query: query, revisionMin: revision, isLocal: false)
-            replica.read(
-                for: Ticket(waitingRead: waitingReads.insert(read)), until: deadline,
-                onFollower: requestsReadIndex)
+            guard let waiting = admit(read, of: client) else { return }
+            replica.read(for: waiting, until: deadline, onFollower: requestsReadIndex)
         }
     }
 
     /// Starts a transaction that cannot write. Its frontend evaluates it on the store.
     mutating func query(
-        _ transaction: Transaction, onFollower: Bool, for ticket: SlotToken, until deadline: Instant
+        _ transaction: Transaction, onFollower: Bool, of client: ClientID, for ticket: SlotToken,
+        until deadline: Instant
     ) {
         let read = WaitingRead(
             ticket: ticket, deadline: deadline, query: .store, revisionMin: Revision(0), isLocal: false)
-        replica.transact(
-            transaction, for: Ticket(waitingRead: waitingReads.insert(read)), until: deadline,
-            onFollower: onFollower)
+        guard let waiting = admit(read, of: client) else { return }
+        replica.transact(transaction, for: waiting, until: deadline, onFollower: onFollower)
     }
 
     /// Replies with a result whose response may keep the present records for long.
@@ -317,7 +318,7 @@ extension Ticket {
     /// Set in tickets of waiting reads. No connection has so high a slot.
     private static let readBit: UInt64 = 1 << 31
 
-    fileprivate init(waitingRead token: SlotToken) { self.init(token.rawValue | Self.readBit) }
+    init(waitingRead token: SlotToken) { self.init(token.rawValue | Self.readBit) }
 
     /// The token in ``Service/waitingReads``; nil: the ticket is a connection's token.
     fileprivate var waitingRead: SlotToken? {

@@ -14,6 +14,13 @@ extension Service {
     }
 
     public mutating func execute(_ request: consuming ServiceRequest) {
+        if isCrowded(forWriteOf: Int(request.bodyBytes)), request.operation.isProposal, state.isLeader {
+            return executeFromReserve(consume request)
+        }
+        execute(admitted: consume request)
+    }
+
+    mutating func execute(admitted request: consuming ServiceRequest) {
         guard let token = request.token, replica.logFormat >= .tokens else { return perform(consume request) }
         let leases: [UInt64] =
             switch request.operation {
@@ -53,9 +60,10 @@ extension Service {
         case .administer(let command): administer(command, for: ticket, until: deadline)
         case .requireFormat(let format): require(format, for: call)
         case .offer(let key, let valueBytes): offer(valueBytes, for: key, call)
-        case .read(let query, let guarantee): read(query, guarantee, for: call, until: deadline)
+        case .read(let query, let guarantee):
+            read(query, guarantee, of: request.client, for: call, until: deadline)
         case .query(let transaction, let requestsReadIndex):
-            query(transaction, onFollower: requestsReadIndex, for: call, until: deadline)
+            query(transaction, onFollower: requestsReadIndex, of: request.client, for: call, until: deadline)
         case .status:
             measureDisk()
             reply(.status(status), to: call)
@@ -67,10 +75,11 @@ extension Service {
         case .takeSnapshot: replica.takeSnapshot(for: ticket)
         case .transferLeadership(let member):
             transferLeadership(to: member, for: call, until: deadline)
-        case .forward(let order): forward(order, for: call)
+        case .forward(let order): forward(order, of: request.client, for: call)
         case .forwardedWrite(let write, let origin):
             let inner = ServiceRequest(
-                ticket: call, deadline: deadline, operation: write, token: request.token)
+                ticket: call, deadline: deadline, operation: write, token: request.token,
+                client: request.client, bodyBytes: request.bodyBytes)
             execute(inner, from: origin)
         case .changeMembers(let change, let isForced):
             changeMembers(change, isForced: isForced, for: ticket, until: deadline)

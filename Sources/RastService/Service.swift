@@ -41,6 +41,7 @@ public struct Service: ~Copyable {
 
     /// Reads whose state is not current enough yet.
     var waitingReads = SlotMap<WaitingRead>()
+    var shares = WaitingShares()
     var transfer: RequestedTransfer?
     var health = HealthRecord()
     var troubleRecord = TroubleRecord()

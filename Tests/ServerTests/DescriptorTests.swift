@@ -14,7 +14,7 @@ import Testing
             print("skipped: connections beyond \(count), of 10,000: `ulimit -Hn` is \(descriptorLimit)")
         }
         try #require(count > 1_000, "ulimit -Hn allows too little to see anything")
-        let node = try TestNode(["--max-connections", "\(count + 50)"])
+        let node = try TestNode(["--max-connections", "\(count / 7 * 8 + 50)"])
         #expect(try TestClient(node.port).ask("PUT", "/kv/a", [1]).status == 201)
         let before = node.residentBytes
         var resting: [TestClient] = []

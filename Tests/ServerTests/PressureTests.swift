@@ -21,11 +21,11 @@ import Testing
 
     @Test("beyond the limit of connections, clients get 503 and probes are served; the node recovers")
     func connections() throws {
-        let node = try TestNode(["--max-connections", "20"])
+        let node = try TestNode(["--max-connections", "21"])
         var held: [TestClient] = []
         for _ in 0..<20 {
             let caller = try TestClient(node.port)
-            #expect(try caller.ask("GET", "/livez").status == 200)
+            #expect(try caller.ask("GET", "/kv/a").status == 404)
             held.append(caller)
         }
         let extra = try TestClient(node.port)

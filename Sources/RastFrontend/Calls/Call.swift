@@ -20,10 +20,14 @@ struct Call: ~Copyable {
     struct Sender {
         /// It has sent a request of a peer, so it may be idle for longer.
         var isPeer = false
-        /// It is beyond the limit of connections: only peers and probes are served.
+        /// It arrived in the reserve of connections, or beyond their limit, and has no ``claim`` yet.
         var isReserved = false
         /// It sends no more; its earlier bytes may still be unread.
         var isEnding = false
+        var host = ClientID.node
+        var claim: ShareClaim?
+
+        var needsShare: Bool { isReserved || claim != nil }
     }
 
     /// Nil for a request that a peer has forwarded, and for a stream.
@@ -85,6 +89,7 @@ struct Call: ~Copyable {
 
     // State -----------------------------------------------------------------------------------------------
 
+    var clientID: ClientID { sender.host.with(token: caller?.token?.fingerprint) }
     /// Whether a peer has checked and forwarded it.
     var isFromPeer: Bool { origin != nil }
     /// Whether it has sent the head of a stream that has no end of its own.

@@ -14,6 +14,7 @@ struct CallMemory {
     var bytesCounted = 0
     /// The part of them that belongs to a request which waits for changes.
     var lastingBytes = 0
+    var lastingClaim: ShareClaim?
     /// It is in ``ConnectionMemory/starved``, and waits for this much memory; nil: it does not.
     var bytesAwaited: Int?
     /// It has been in ``ConnectionMemory/starved`` since it last got memory.
@@ -106,6 +107,7 @@ extension CallTable {
         memory.add(held - exchange(&calls[id].memory.bytesCounted, with: held))
         if calls[id].memory.lastingBytes > 0, !calls[id].hasRequest {
             memory.add(lasting: -exchange(&calls[id].memory.lastingBytes, with: 0))
+            calls[id].memory.lastingClaim = nil
         }
     }
 
@@ -119,16 +121,28 @@ extension CallTable {
         let growth = parsed - calls[id].memory.parsedBytes
         let lasting = isLasting ? calls[id].memory.inputBytes + parsed - calls[id].memory.lastingBytes : 0
         if growth == 0, lasting == 0 { return true }
-        guard lasting <= 0 || memory.lastingBytes + lasting <= shares.lastingBytesMax else {
+        var claim = calls[id].memory.lastingClaim
+        guard lasting <= 0 || admits(lasting: lasting, of: calls[id].clientID, &claim) else {
             logLimit("watches and waiting requests hold a quarter of --max-connection-memory", refusing: id)
             return false
         }
-        guard growth <= 0 || reserve(shares.required(for: growth), for: id) else { return false }
+        guard growth <= 0 || reserve(shares.required(for: growth), for: id) else {
+            claim?.release(max(0, lasting))
+            return false
+        }
+        if lasting < 0 { claim?.release(-lasting) }
+        calls[id].memory.lastingClaim = claim
         calls[id].memory.parsedBytes = parsed
         calls[id].memory.lastingBytes += lasting
         memory.add(lasting: lasting)
         updateMemory(id)
         return true
+    }
+
+    private func admits(lasting bytes: Int, of client: ClientID, _ claim: inout ShareClaim?) -> Bool {
+        let (used, limit) = (memory.lastingBytes, shares.lastingBytesMax)
+        return used + bytes <= limit
+            && identity.group.lastingShare.admits(bytes, used: used, of: limit, for: client, &claim)
     }
 
     /// Tells the operator which limit has refused a client.
@@ -293,7 +307,9 @@ extension CallTable {
             let free = shares.streamsMax - identity.group.streams.load(ordering: .relaxed)
             return max(free, 1) - connection.callCount
         }
-        guard room <= 0, now >= memory.streamsCheckedAt + FrontendTimes.slowWatcher else {
+        let isCrowded =
+            identity.group.streams.load(ordering: .relaxed) >= FairShare.openPart(of: shares.streamsMax)
+        guard room <= 0 || isCrowded, now >= memory.streamsCheckedAt + FrontendTimes.slowWatcher else {
             return room
         }
         memory.streamsCheckedAt = now

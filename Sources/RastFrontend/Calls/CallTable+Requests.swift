@@ -30,9 +30,7 @@ extension CallTable {
             (isParsed, calls[id].hasRequest) = (true, true)
             if isChecked, unknownToken == nil { try authorize(id) }
             if isChecked, calls[id].message.head.framing == .chunked { limitChunks(id) }
-            if calls[id].sender.isReserved || calls[id].stream?.isBeyondShare == true {
-                try admitBeyondLimit(id)
-            }
+            if calls[id].sender.needsShare || calls[id].stream?.needsShare == true { try checkShares(id) }
             if unknownToken != nil { return askForTokens(id) }
             if calls[id].message.awaitsContinue { checkExpectation(id) }
         } catch {
@@ -51,24 +49,6 @@ extension CallTable {
         }
         calls[id].request.bodyBytesMax = min(
             calls[id].request.bodyBytesMax, AccessControl.visitorBodyBytesMax)
-    }
-
-    /// Only peers and probes are served beyond the limits of connections and streams.
-    private mutating func admitBeyondLimit(_ id: CallID) throws(Refusal) {
-        // A client's next connection can be accepted before an I/O thread has closed its last one.
-        if excessConnections <= 0 { calls[id].sender.isReserved = false }
-        let request = calls[id].request
-        if request.action.traits.contains(.servedBeyondLimit) || request.route == .health { return }
-        if calls[id].sender.isReserved {
-            let limit = "this node has \(connectionsMax) connections (--max-connections)"
-            let largest = largestClientText()
-            logLimit(limit, refusing: id, cause: largest)
-            throw .tooManyConnections
-        }
-        guard calls[id].stream?.isBeyondShare == true else { return }
-        let limit = "a connection has its share of the \(shares.streamsMax) streams (--max-connection-memory)"
-        logLimit(limit, refusing: id)
-        throw .tooManyStreams
     }
 
     /// The client waits for `100 Continue` before it sends its body (RFC 9110 §10.1.1). It may be refused

@@ -160,7 +160,11 @@ struct CallTable: ~Copyable {
         _ operation: consuming ServiceOperation, as token: AccessToken? = nil, for id: CallID
     ) {
         let deadline = Instant(nanoseconds: now) + .milliseconds(calls[id].remainingMilliseconds(at: now))
-        requests.append(ServiceRequest(ticket: id, deadline: deadline, operation: operation, token: token))
+        requests.append(
+            ServiceRequest(
+                ticket: id, deadline: deadline, operation: operation, token: token,
+                client: calls[id].clientID,
+                bodyBytes: UInt32(truncatingIfNeeded: calls[id].message.body?.count ?? 0)))
         if calls[id].stream != nil { budget.noteStreamRequest() }
     }
 

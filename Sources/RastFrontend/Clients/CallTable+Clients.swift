@@ -15,7 +15,9 @@ struct ClientSampling {
 extension CallTable {
     /// Counts a new connection. It has no token before its first request.
     mutating func beginAccounting(_ id: CallID, from address: String) {
-        let client = connection(of: .init(token: nil, address: ClientConnection.host(of: address)))
+        let host = ClientConnection.host(of: address)
+        calls[id].sender.host = ClientID(host: host)
+        let client = connection(of: .init(token: nil, address: host))
         calls[id].client = consume client
     }
 

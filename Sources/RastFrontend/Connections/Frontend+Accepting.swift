@@ -35,21 +35,22 @@ extension Frontend {
     public mutating func admit(_ transport: any Transport, _ caller: Caller?) -> Connection? {
         let excess = calls.excessConnections
         if excess >= FrontendSettings.reservedConnections, !closeSilent() { return nil }
+        let isReserved = calls.connectionsInReserve >= 0
         var call = Call(
-            sender: Call.Sender(isReserved: excess >= 0), caller: caller, sink: ResponseSink(transport))
-        let deadline = now + calls.headTime(isReserved: excess >= 0).nanoseconds
+            sender: Call.Sender(isReserved: isReserved), caller: caller, sink: ResponseSink(transport))
+        let deadline = now + calls.headTime(isReserved: isReserved).nanoseconds
         call.deadline = Deadline(deadline)
         // Reserved connections stay here, so that a silent one can be closed for the next.
-        lastFrontend = excess >= 0 ? 0 : identity.group.leastLoaded(after: lastFrontend)
+        lastFrontend = isReserved ? 0 : identity.group.leastLoaded(after: lastFrontend)
         identity.group.shares[lastFrontend].connections.add(1, ordering: .relaxed)
         return Connection(frontend: lastFrontend, http: HTTP1Connection(transport), call: call)
     }
 
-    /// Closes the oldest reserved connection that has sent nothing. Returns whether there is one.
+    /// Closes the oldest reserved connection that is silent or refused. Returns whether there is one.
     private mutating func closeSilent() -> Bool {
         for id in reserved where calls.isOpen(id) && calls[id].phase.isIdle && calls[id].sink.isEmpty {
             guard calls[id].sender.isReserved, !calls[id].sender.isPeer, let token = calls[id].connection,
-                connections[token].isSilent
+                connections[token].isSilent || calls[id].sink.closesWhenSent
             else { continue }
             calls.close(id)
             removeClosed()

@@ -5,6 +5,7 @@ internal import RastAPI
 internal import RastAccess
 internal import RastCollections
 internal import RastHTTP
+internal import RastJSON
 internal import RastService
 internal import RastWire
 
@@ -117,6 +118,10 @@ extension Frontend {
                 calls[id].message.begin(parser.head, ByteSlice(bytes, 0..<parser.head.count))
                 calls[id].message.body = parser.head.completeBody(in: bytes.span).map { ByteSlice(bytes, $0) }
                 calls[id].message.isGRPC = calls[id].message.isForwardedGRPC
+                if let field = parser.head.fields.next(named: "rast-client", after: 0, in: bytes.span) {
+                    let number = unsignedInteger(field, in: bytes.span) ?? 0
+                    calls[id].sender.host = ClientID(rawValue: UInt32(truncatingIfNeeded: number))
+                }
                 calls.begin(id)
                 process(id)
             }

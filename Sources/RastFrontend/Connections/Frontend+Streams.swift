@@ -120,13 +120,15 @@ extension Frontend {
     private mutating func addCall(to connection: HTTP2Connection, in slot: Int) -> CallID? {
         let room = calls.reserveStreams(on: connection)
         guard room > -HTTP2Connection.reservedStreams else { return nil }
-        identity.group.streams.add(1, ordering: .relaxed)
+        let count = identity.group.streams.add(1, ordering: .relaxed).newValue
         connection.callCount += 1
         let stream = HTTP2Stream(of: connection, slot: slot)
         stream.isBeyondShare = room <= 0
+        stream.needsShare = room <= 0 || count > FairShare.openPart(of: calls.shares.streamsMax)
         var call = Call(
             stream: stream, caller: connection.caller?.forStream(),
             sink: ResponseSink(stream, framing: .frames))
+        call.sender.host = connection.sender.host
         call.deadline = Deadline(now + calls.settings.headTime.nanoseconds)
         stream.call = calls.insert(call)
         while connection.streams.count <= slot { connection.streams.append(nil) }
@@ -140,7 +142,7 @@ extension Frontend {
         let heads = connection.session.heads
         stream.head.append(bytes: heads.span.extracting(start.head))
         (stream.hasEnded, stream.end, stream.needsLeader) = (false, nil, start.grpc?.requiresLeader == true)
-        calls[id].sender.isReserved = connection.sender.isReserved
+        calls[id].sender.isReserved = connection.sender.needsShare
         calls[id].message.isGRPC = start.grpc != nil
         let head = stream.head
         do throws(MessageError) {
@@ -239,7 +241,7 @@ extension Frontend {
     private mutating func closeStream(_ id: CallID, in slot: Int) {
         guard calls[id].phase.isIdle, calls[id].stream?.framer.isComplete == true, calls[id].sink.isEmpty,
             !calls[id].sink.closesWhenSent, slot < HTTP2Connection.keptCallsMax,
-            calls[id].stream?.isBeyondShare == false
+            calls[id].stream?.needsShare == false
         else { return calls.dismiss(id) }
         calls.setDeadline(id, after: calls.settings.headTime)
     }

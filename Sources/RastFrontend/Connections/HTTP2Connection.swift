@@ -104,7 +104,9 @@ final class HTTP2Connection {
         owner.all.append(self)
         calls.identity.group.http2Connections.add(1, ordering: .relaxed)
         // A burst of connections is admitted before any of them shows its protocol.
-        if calls.settings.connectionOverhead != nil, calls.excessConnections > 0 { sender.isReserved = true }
+        if calls.settings.connectionOverhead != nil, calls.connectionsInReserve > 0 {
+            sender.isReserved = true
+        }
         if calls.refusesClients { liveness = .mute }
         setDeadline(liveness == .mute ? calls.now + FrontendTimes.farewell : calls[id].deadline.at, &calls)
         makeRunnable(&calls)
@@ -191,7 +193,7 @@ final class HTTP2Connection {
         if awaitsFarewell || liveness == .mute { return }
         var moment = deadline.at
         if sender.isReserved, session.frameCount > 0 {
-            sender.isReserved = calls.excessConnections > 0
+            sender.isReserved = calls.connectionsInReserve > 0
         }
         if exchange(&frameCount, with: session.frameCount) != frameCount, !sender.isReserved {
             moment = calls.now + calls.settings.idleTime.nanoseconds
@@ -239,8 +241,9 @@ final class HTTP2Connection {
     /// Whether a stream is refused in the way that gRPC repeats elsewhere. A client that has waited for the
     /// settings takes a connection beyond the limit for a usable one.
     func turnsAway(_ start: StreamStart, _ calls: borrowing CallTable) -> Bool {
+        var claim: ShareClaim?
         guard sender.isReserved, frameCount > 0, start.grpc != nil,
-            calls.excessConnections > 0
+            !calls.admitsConnection(of: sender.host, &claim)
         else { return false }
         return !session.heads[start.head].starts(with: "POST /grpc.health.v1.Health/".utf8)
     }
@@ -281,6 +284,7 @@ final class HTTP2Connection {
         if exchange(&liveness, with: .closed) == .closed { return }
         closeStreams(&calls)
         client = nil
+        sender.claim = nil
         sink.discard()
         calls.memory.add(-exchange(&bytesCounted, with: 0))
         calls.identity.group.http2Connections.subtract(1, ordering: .relaxed)

@@ -34,8 +34,11 @@ final class HTTP2Stream: Transport {
     var owesHead = false
     /// It follows the bytes in the call's sink.
     var end: End?
-    /// Its connection had its share of streams already. So it serves only a probe, and only one.
+    /// Its connection or its client had its share of streams already. So it serves only a probe or an admin.
     var isBeyondShare = false
+    /// It is beyond its connection's share, or in the node's reserve. Its call serves no further stream.
+    var needsShare = false
+    var claim: ShareClaim?
     /// It is in ``HTTP2Connection/blocked``.
     var isBlocked = false
 

@@ -33,7 +33,7 @@ final class LeaderForwarder {
         let isLarge = body.count > BufferPool.bufferBytes
         var start = Self.head(
             calls[id].message, line, bodyBytes: body.count, calls[id].request, calls[id].caller?.token,
-            calls.service.format,
+            calls[id].sender.host, calls.service.format,
             timeout: isExtended && calls.service.format >= .forwardedDeadlines ? milliseconds : nil)
         // A reference to a small body would have its connection copy the whole buffer.
         if !isLarge { body.withSpan { start.append(bytes: $0) } }
@@ -47,13 +47,12 @@ final class LeaderForwarder {
     /// The head as the leader gets it: without the fields that concern the client's connection only.
     private static func head(
         _ message: RequestMessage, _ line: [UInt8]?, bodyBytes: Int, _ request: Request,
-        _ token: AccessToken?,
-        _ format: FormatVersion, timeout: UInt64?
+        _ token: AccessToken?, _ host: ClientID, _ format: FormatVersion, timeout: UInt64?
     ) -> [UInt8] {
         let (head, bytes) = (message.head, message.bytes)
         var out: [UInt8] = []
         // Only a token's fields are longer than those that are left out.
-        out.reserveCapacity(head.count + (bodyBytes > BufferPool.bufferBytes ? 0 : bodyBytes) + 48)
+        out.reserveCapacity(head.count + (bodyBytes > BufferPool.bufferBytes ? 0 : bodyBytes) + 80)
         if let line {
             out += line
         } else {
@@ -81,6 +80,9 @@ final class LeaderForwarder {
             let isPlainWrite =
                 [.put, .delete, .deleteRange].contains(request.action) && request.lifetime.leases.isEmpty
             token.appendForwardedFields(withGrants: !isPlainWrite, in: format.rawValue, to: &out)
+        }
+        if format >= .forwardedClients {
+            MessageWriter.appendField("Rast-Client", Int(host.rawValue), to: &out)
         }
         if let timeout { MessageWriter.appendField("Rast-Timeout", Int(timeout), to: &out) }
         if head.framing != .none { MessageWriter.appendField("Content-Length", bodyBytes, to: &out) }

@@ -218,8 +218,9 @@ public struct PeerExchanges: ~Copyable {
         if case .disconnected = links[link].state {
             return service.notForwarded(request.number, wasSent: false)
         }
-        guard links[link].hasCapacity else { return service.overloaded(forwarding: request.number) }
-        links[link].enqueue(request, at: now)
+        guard links[link].enqueue(request, at: now) else {
+            return service.overloaded(forwarding: request.number)
+        }
         touch(link)
     }
 

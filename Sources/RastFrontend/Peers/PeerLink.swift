@@ -53,6 +53,8 @@ struct PeerLink: ~Copyable {
         var body: [ByteSlice]
         /// The number of bytes that were queued on the connection before it. `.max` until it is written.
         var start = Int.max
+        var countClaim: ShareClaim?
+        var bytesClaim: ShareClaim?
 
         var unwrittenBytes: Int { body.reduce(0) { $0 + $1.count } }
     }
@@ -84,6 +86,8 @@ struct PeerLink: ~Copyable {
     private var flights: Deque<Flight> = []
     private var written = 0
     private var unwrittenBytes = 0
+    private let flightShare = FairShare()
+    private let byteShare = FairShare()
     var mayRead = false
     var isEnding = false
     /// Whether there may be something to send at the end of the iteration.
@@ -109,12 +113,14 @@ struct PeerLink: ~Copyable {
     private static let backOffMin: UInt64 = 50_000_000
     private static let strangerBackOff: UInt64 = 1_000_000_000
     /// The most bytes that may wait for a connection or a slow peer. Beyond it the replica's requests are
-    /// lost, and clients get an error.
+    /// lost.
     private var unsentBytesMax: Int {
         // The replica's own window must fill first.
         purpose == .replica(.appends) ? 2 * Replica.Options.defaultUnsyncedBytesMax : 8 << 20
     }
     private static let flightsMax = PeerRequestQueue.countMax
+    /// The same limits for clients, with a reserve. The leader reads further requests as it answers others.
+    private static let forwardingLimits = (flights: flightsMax / 4 * 5, unsentBytes: 10 << 20)
     /// A kernel takes this many bytes for a process that does not read.
     private static let receiveWindowMin = 16 << 10
     /// Requests are written until this many bytes are ready to be sent together.
@@ -127,7 +133,7 @@ struct PeerLink: ~Copyable {
         self.attempt = attempt
     }
 
-    /// Whether one more request may be queued.
+    /// Whether one more request of the replica may be queued.
     var hasCapacity: Bool {
         switch state {
         // A vote request that is a moment late still counts; a heartbeat does not.
@@ -153,11 +159,18 @@ struct PeerLink: ~Copyable {
         unwrittenBytes += request.count
     }
 
-    mutating func enqueue(_ request: ForwardedRequest, at now: UInt64) {
-        let flight = Flight(
+    /// Returns false, and queues nothing, if the request's client has its share of the link.
+    mutating func enqueue(_ request: ForwardedRequest, at now: UInt64) -> Bool {
+        var flight = Flight(
             owner: .client(request.number), sentAt: now, dueAt: now + request.timeout, body: request.body)
-        unwrittenBytes += flight.unwrittenBytes
+        let (limits, client, bytes) = (Self.forwardingLimits, request.client, flight.unwrittenBytes)
+        let unsent = outbound.count + unwrittenBytes
+        guard flightShare.admits(1, used: flights.count, of: limits.flights, for: client, &flight.countClaim),
+            byteShare.admits(bytes, used: unsent, of: limits.unsentBytes, for: client, &flight.bytesClaim)
+        else { return false }
+        unwrittenBytes += bytes
         flights.append(flight)
+        return true
     }
 
     /// Writes as many requests as are sent together: one that is not written can be withdrawn.

@@ -167,6 +167,11 @@ extension Replica {
         }
     }
 
+    /// The use of the limits for waiting requests.
+    public var backlog: (writes: Int, writeBytes: Int, reads: Int) {
+        (waiting.writesCount, proposalBytes, waiting.readsCount)
+    }
+
     /// Proposes the command that `append` encodes, if this node may propose. Otherwise the request fails.
     @discardableResult
     private mutating func propose(

@@ -31,7 +31,8 @@ extension NodeConfiguration {
         settings.storeBytesMax = storeBytesMax ?? .max
         settings.replyBytes = replyBytes
         settings.cacheBytesMax = logCacheBytes
-        settings.proposalBytesMax = logCacheBytes
+        // One client can fill the cache. The rest is the reserve for the others.
+        settings.proposalBytesMax = logCacheBytes / 8 * 9
         return settings
     }
 

@@ -56,10 +56,15 @@ struct ReadGroups {
         }
         guard reads.count > 1, writes <= UInt64(reads.count) / Self.readsPerWriteMin else { return }
         waiting[ticket] = reads
+        // The reads of several clients must not fail because the first one has its share.
+        let first = requests[index].client
+        let isMixed = requests.contains { $0.client != first && key(ofMember: $0) != nil }
         requests.removeAll(keepingCapacity: true)
         requests += others
         requests.insert(
-            ServiceRequest(ticket: ticket, deadline: deadline, operation: .read(.records, guarantee)),
+            ServiceRequest(
+                ticket: ticket, deadline: deadline, operation: .read(.records, guarantee),
+                client: isMixed ? .node : first),
             at: index)
     }
 

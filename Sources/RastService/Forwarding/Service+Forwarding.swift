@@ -8,7 +8,7 @@ internal import RastReplica
 public import RastWire
 
 extension Service {
-    mutating func forward(_ order: Forwarding, for ticket: SlotToken) {
+    mutating func forward(_ order: Forwarding, of client: ClientID, for ticket: SlotToken) {
         // This node's watches may have ended, and would lack the write (rule 43).
         if replica.isClosing { return fail(ticket, .noLeader(.closing)) }
         guard let cluster = replica.cluster, order.leader == replica.raft.leader else {
@@ -25,7 +25,8 @@ extension Service {
         var body = [ByteSlice(line), ByteSlice(order.start)]
         if let rest = order.rest { body.append(rest) }
         let request = ForwardedRequest(
-            number: forwards.lastNumber, leader: order.leader, body: body, timeout: order.timeout)
+            number: forwards.lastNumber, leader: order.leader, body: body, timeout: order.timeout,
+            client: client)
         var pending = PendingForward(
             number: request.number, ticket: ticket, leader: order.leader, term: header.term,
             kind: header.number != nil || order.kind == .repeatable ? order.kind : .untraceable,

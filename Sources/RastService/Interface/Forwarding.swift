@@ -1,5 +1,6 @@
 // A client's request on its way to the leader (rule 18).
 public import RaftCore
+public import RastCollections
 internal import RastKeyValue
 public import RastWire
 
@@ -44,6 +45,7 @@ public struct ForwardedRequest: Sendable {
     /// The parts of the body of `/raft/propose`.
     public let body: [ByteSlice]
     public let timeout: Interval
+    public let client: ClientID
 }
 
 /// On the leader: the source of a forwarded request. A class, so that it adds little to each call.

@@ -18,10 +18,17 @@ public struct ServiceRequest: Sendable {
     public var operation: ServiceOperation
     /// A write is checked against the cluster's tokens again when it is applied (rule 38).
     public let token: AccessToken?
+    /// The request counts toward this client's shares, a write also with the size of its body.
+    public let client: ClientID
+    public let bodyBytes: UInt32
 
     @inlinable
-    public init(ticket: SlotToken, deadline: Instant, operation: ServiceOperation, token: AccessToken? = nil)
-    {
+    public init(
+        ticket: SlotToken, deadline: Instant, operation: ServiceOperation, token: AccessToken? = nil,
+        client: ClientID = .node, bodyBytes: UInt32 = 0
+    ) {
+        self.client = client
+        self.bodyBytes = bodyBytes
         self.token = token
         self.ticket = ticket
         self.deadline = deadline

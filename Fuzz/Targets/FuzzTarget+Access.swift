@@ -14,6 +14,9 @@ extension FuzzTarget {
             try expect(
                 (try? AccessToken.read(stored, as: .stored))?.encoded(as: .stored) == stored, "another token")
         }
+        if let update = try? TokenUpdate(bytes) {
+            try expect((try? TokenUpdate(update.encoded)) == update, "another update")
+        }
         if let secret = presentedSecret(in: bytes.span) { try expect(!secret.isEmpty, "an empty token") }
         if let time = Timestamp(String(decoding: bytes, as: UTF8.self)) {
             try expect(Timestamp(time.description) == time, "\(time) is read as another time")

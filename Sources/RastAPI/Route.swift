@@ -25,7 +25,7 @@ public enum Route: Sendable, Equatable {
 
     /// The methods that a route has besides OPTIONS. `get` includes HEAD.
     private enum MethodSet {
-        case get, post, delete, getDelete, getPost, getPutDelete, locking, all
+        case get, post, delete, getDelete, getPost, getPutDelete, patchDelete, locking, all
     }
 
     /// One row for each route. The number orders the metrics; 0 is for requests without a route.
@@ -61,7 +61,7 @@ public enum Route: Sendable, Equatable {
         case .version: ("/version", .get, 27)
         case .health: ("/health", .get, 28)
         case .tokens: ("/cluster/tokens", .getPost, 29)
-        case .namedToken: ("/cluster/tokens/{name}", .delete, 30)
+        case .namedToken: ("/cluster/tokens/{name}", .patchDelete, 30)
         case .revert: ("/revert", .post, 31)
         case .importKeys: ("/import", .post, 32)
         case .terraform: ("/terraform/{key}", .locking, 33)
@@ -94,6 +94,7 @@ public enum Route: Sendable, Equatable {
         case .getDelete: "GET, HEAD, DELETE, OPTIONS"
         case .getPost: "GET, HEAD, POST, OPTIONS"
         case .getPutDelete: "GET, HEAD, PUT, DELETE, OPTIONS"
+        case .patchDelete: "PATCH, DELETE, OPTIONS"
         case .locking: "GET, HEAD, PUT, POST, DELETE, LOCK, UNLOCK, OPTIONS"
         case .all: "GET, HEAD, PUT, POST, DELETE, OPTIONS"
         }
@@ -105,8 +106,10 @@ public enum Route: Sendable, Equatable {
         case (.options, _), (.put, .getPutDelete), (.post, .post), (.post, .getPost): true
         case (.delete, .delete), (.delete, .getDelete), (.delete, .getPutDelete): true
         case (.put, .locking), (.post, .locking), (.delete, .locking): true
+        case (.patch, .patchDelete), (.delete, .patchDelete): true
         case (.lock, .locking), (.unlock, .locking): true
-        case (.get, let set), (.head, let set): set != .post && set != .delete && set != .all
+        case (.get, let set), (.head, let set):
+            set != .post && set != .delete && set != .patchDelete && set != .all
         default: false
         }
     }

@@ -5,13 +5,14 @@ internal import RastJSON
 /// A request that ``ClusterClient`` sends to whichever node can serve it.
 public struct ClientRequest: Sendable {
     public enum RequestMethod: Sendable {
-        case get, put, post, delete
+        case get, put, post, patch, delete
 
         var name: StaticString {
             switch self {
             case .get: "GET"
             case .put: "PUT"
             case .post: "POST"
+            case .patch: "PATCH"
             case .delete: "DELETE"
             }
         }

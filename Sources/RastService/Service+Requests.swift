@@ -111,7 +111,7 @@ extension Service {
             let named = replica.logFormat >= .folderVersions ? point : point.withoutFraction
             revert(.revert(range, to: named, key), in: .versions, key)
         case .undo(let undo, let key): if !replica.refuses(undo, ticket) { revert(command, in: .undo, key) }
-        case .compact, .createToken, .revokeToken, .forget, .importKeys:
+        case .compact, .createToken, .updateToken, .revokeToken, .forget, .importKeys:
             let growth: StoreGrowth? =
                 if case .importKeys(let keys) = command { StoreGrowth(keys) } else { nil }
             replica.administer(

@@ -87,7 +87,9 @@ public struct SnapshotEncoder: Sendable {
     private mutating func appendTokens(from index: Int, to chunk: inout ChunkBuilder) {
         var rest = (store.tokens?.tokens ?? [])[index...]
         while !chunk.isFull, let token = rest.popFirst() {
-            chunk.append { $0 += "{\"token\":".utf8 + token.encoded(as: .stored) + "}\n".utf8 }
+            // A new cluster has no writes with older rights. Without the count, older releases read a backup.
+            let stored = hasBlocks ? token : token.with(hash: token.hash, origin: token.origin)
+            chunk.append { $0 += "{\"token\":".utf8 + stored.encoded(as: .stored) + "}\n".utf8 }
         }
         phase = chunk.isFull ? .tokens(from: rest.startIndex) : .writers(from: 0)
     }

@@ -87,6 +87,10 @@ struct CommandGenerator: RandomNumberGenerator {
                 grants: [Grant(prefix: [0x0A], mayRead: true, mayWrite: false, isExact: happens(50))],
                 origin: origin)
             Command.appendCreate(token, at: at, to: &out)
+        case .updateToken:
+            var update = TokenUpdate()
+            (update.name, update.mayBackUp) = ("t\"\(below(9))", happens(50))
+            Command.append(update, at: at, to: &out)
         case .revokeToken: Command.appendRevoke(token: Array("t\"\(below(9))".utf8), at: at, to: &out)
         case .revert, .forget:
             let past = Revision(UInt64(1 + below(Int(store.revision.rawValue))))
@@ -120,7 +124,7 @@ struct CommandGenerator: RandomNumberGenerator {
         case .put, .delete, .deleteRange, .transaction, .grant, .revoke, .revokeWithin, .revert, .undo:
             if idempotencyKey != nil { named.append(out) }
         case .none, .members, .expire, .settings, .compact, .expireReplies, .createToken, .revokeToken,
-            .forget, .importKeys:
+            .forget, .importKeys, .updateToken:
             break
         }
         return out

@@ -18,7 +18,7 @@ import Testing
                 path.map { paths[$0] = [] }
             } else if let here = path, line.hasPrefix("    "), !line.hasPrefix("     ") {
                 let name = String(line.dropFirst(4).prefix { $0 != ":" })
-                if ["get", "head", "put", "post", "delete"].contains(name) {
+                if ["get", "head", "put", "post", "patch", "delete"].contains(name) {
                     paths[here]?.append(name.uppercased())
                 }
             }
@@ -27,7 +27,8 @@ import Testing
     }
 
     private static let methods: [(String, Method)] = [
-        ("GET", .get), ("HEAD", .head), ("PUT", .put), ("POST", .post), ("DELETE", .delete),
+        ("GET", .get), ("HEAD", .head), ("PUT", .put), ("POST", .post), ("PATCH", .patch),
+        ("DELETE", .delete),
     ]
 
     private static let routes: [Route] = [

@@ -33,7 +33,10 @@ extension Refusal {
         self =
             switch refusal {
             case .unauthorized: .unknownToken
-            case .nameTaken: exists("A token has this name: choose another one, or remove that token.")
+            case .nameTaken(let name):
+                exists("Token \"\(name)\" already exists: choose another name, or use `rast token update`.")
+            case .otherCertificate:
+                .badRequest("The certificate of a token cannot change: create another token.")
             case .hashTaken: exists("The cluster has this token already, with another name or other rights.")
             case .certificateTaken:
                 exists("Another token has the grants of this certificate: remove it first.")

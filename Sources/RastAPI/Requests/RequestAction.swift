@@ -35,7 +35,7 @@ public enum RequestAction: Sendable, Equatable {
     case status, metrics, openapi, dashboard
     /// `/token`: the name and the rights of the caller's token.
     case token
-    /// `/cluster/tokens`: lists the cluster's tokens, or creates or revokes one.
+    /// `/cluster/tokens`: lists the cluster's tokens, or creates, updates or revokes one.
     case tokens, changeTokens
     /// `/cluster/members`
     case members

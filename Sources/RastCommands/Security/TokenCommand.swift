@@ -1,4 +1,4 @@
-// `rast token`: creates, lists, removes and imports the tokens of a cluster, or those in a file.
+// `rast token`: creates, updates, lists, removes and imports the tokens of a cluster, or those in a file.
 internal import ArgumentParser
 internal import Glibc
 internal import RaftCore
@@ -11,7 +11,7 @@ internal import RastSystem
 struct TokenCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "token",
-        abstract: "Create, list, remove and import access tokens.",
+        abstract: "Create, update, list, remove and import access tokens.",
         discussion: """
             The cluster stores only hashes. Its first token must be an admin. From then on, every node \
             requires a token, and these commands need an admin's.
@@ -21,12 +21,15 @@ struct TokenCommand: ParsableCommand {
             EXAMPLES:
               rast token create root --admin --to root.token
               export RAST_TOKEN_FILE=root.token
-              rast token create ci --grant app/:rw --lock deploy --expires 90d
+              rast token create ci --grant app/:rw --lock app/ --expires 90d
               rast token create api --certificate api.example.com --grant app/:r
+              rast token update ci --grant app/:rw --grant shared/:r --lock app/
               rast token remove ci
               rast token import tokens.json
             """,
-        subcommands: [CreateToken.self, ListTokens.self, RemoveToken.self, ImportTokens.self])
+        subcommands: [
+            CreateToken.self, UpdateToken.self, ListTokens.self, RemoveToken.self, ImportTokens.self,
+        ])
 }
 
 private struct TokenOptions: ParsableArguments {
@@ -41,22 +44,14 @@ private struct CreateToken: ParsableCommand {
 
     @Argument(help: "The token's name in errors and in the audit log.")
     var name: String
-    @Option(
-        help: .value(
-            "prefix:r|w|rw",
-            "Allow reading (r) or writing (w) the keys with a prefix; \":r\" reads all. May be repeated."))
-    var grant: [String] = []
-    @Option(help: .value("name", "Allow `rast lock` with this name. May be repeated."))
-    var lock: [String] = []
-    @Flag(help: "Allow backups, which have all keys.")
+    @OptionGroup var rights: GrantOptions
+    @Flag(help: "Allow backups, which contain all keys.")
     var backup = false
-    @Flag(help: "Allow all keys, and tokens, members, backups, snapshots and leadership.")
+    @Flag(help: "Allow all keys, and the administration of the cluster.")
     var admin = false
     @Option(
         help: .value("name", "No secret: the rights belong to client certificates with this common name."))
     var certificate: String?
-    @Option(help: .time("The end of its validity: 12h, 90d, 2027-01-01 or 2027-01-01T00:00:00Z."))
-    var expires: String?
     @Option(help: .file("Write the secret to this new file, which only you can read."), completion: .file())
     var to: String?
     @Option(help: "text: the secret; json: an object with the name, and the secret in \"token\".")
@@ -68,16 +63,9 @@ private struct CreateToken: ParsableCommand {
         if to == "" || to == "-" || to != nil && to == options.file {
             throw UsageError("--to expects the name of a new file.")
         }
-        if lock.contains("") { throw UsageError("--lock expects a name of at least one byte.") }
-        let locks = lock.map(LockCommand.keys(of:)).flatMap {
-            [
-                Grant(prefix: $0.key, mayRead: true, mayWrite: true, isExact: true),
-                Grant(prefix: $0.queue, mayRead: true, mayWrite: true),
-            ]
-        }
         let token = AccessToken(
-            name: name, hash: [], certificate: certificate, grants: try grant.map(Self.grant) + locks,
-            isAdmin: admin, mayBackUp: backup, expires: try expires.map(Self.expiry))
+            name: name, hash: [], certificate: certificate, grants: try rights.grants(),
+            isAdmin: admin, mayBackUp: backup, expires: try rights.expiry())
         do throws(TokenFileError) {
             _ = try AccessToken.read(token.encoded(as: .file), as: .file)
         } catch {
@@ -101,6 +89,9 @@ private struct CreateToken: ParsableCommand {
         if token.grants.isEmpty, !admin, !backup {
             printError("\"\(name)\" has no --grant: it reads only /status and /metrics.")
         }
+        if isatty(STDERR_FILENO) == 1, let folder = token.folderWithoutLocks {
+            printError("to allow `rast lock` too, a token needs --lock \(shellWord(folder)).")
+        }
         if secret != nil, isatty(STDOUT_FILENO) == 1 {
             printError("keep this token: only its hash is stored.")
         }
@@ -112,29 +103,56 @@ private struct CreateToken: ParsableCommand {
         var client = try TokensClient(options.cluster)
         return try client.create(token)
     }
+}
 
-    private static func grant(_ text: String) throws(UsageError) -> Grant {
-        // A prefix may have colons itself.
-        let bytes = Array(text.utf8)
-        guard let colon = bytes.lastIndex(of: UInt8(ascii: ":")),
-            case let rights = String(decoding: bytes[(colon + 1)...], as: UTF8.self),
-            ["r", "w", "rw", "wr"].contains(rights)
-        else { throw UsageError("--grant expects PREFIX:r, PREFIX:w or PREFIX:rw, not \"\(text)\".") }
-        if bytes[..<colon].last == UInt8(ascii: "*") {
-            printError("\"*\" in --grant \(text) is not a wildcard.")
-        }
-        return Grant(prefix: Array(bytes[..<colon]), mayRead: rights != "w", mayWrite: rights != "r")
-    }
+private struct UpdateToken: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "update",
+        abstract: "Change the grants or the expiry of a token. Its secret stays the same.",
+        discussion: """
+            --grant and --lock together replace all grants and locks of the token, and end its admin rights. \
+            Everything else stays unless you name it. Nodes end the streams that have lost their grant.
+            """)
 
-    private static func expiry(_ text: String) throws(UsageError) -> Timestamp {
-        let now = Int(wallClockSeconds())
-        let seconds = Notation.nanoseconds(text).map { Int($0 / 1_000_000_000) }
-        let time =
-            seconds.map { Timestamp(seconds: now + $0) } ?? Timestamp(text) ?? Timestamp("\(text)T00:00:00Z")
-        guard let time, time.seconds > now else {
-            throw UsageError("--expires expects a future time such as 90d or 2030-01-01, not \"\(text)\".")
+    @Argument(help: "The token's name.")
+    var name: String
+    @OptionGroup var rights: GrantOptions
+    @Flag(inversion: .prefixedNo, help: "Allow backups, which contain all keys.")
+    var backup: Bool?
+    @Flag(inversion: .prefixedNo, help: "Allow all keys, and the administration of the cluster.")
+    var admin: Bool?
+    @Option(help: .value("name", "Fail unless the token belongs to certificates with this common name."))
+    var certificate: String?
+    @Flag(help: "Also if it ends your own admin rights, and the cluster has no other admin.")
+    var force = false
+    @Option(help: "text: a table; json: an object.")
+    var output = OutputFormat.text
+    @OptionGroup var options: TokenOptions
+
+    func run() throws {
+        var update = TokenUpdate()
+        (update.certificate, update.isAdmin, update.mayBackUp) = (certificate, admin, backup)
+        let grants = try rights.grants()
+        if !grants.isEmpty { (update.grants, update.isAdmin) = (grants, admin ?? false) }
+        if rights.expires != nil { update.expires = .some(try rights.expiry()) }
+        if update.isEmpty {
+            throw UsageError("Name a change: --grant, --lock, --expires, --admin or --backup.")
         }
-        return time
+        do throws(TokenFileError) {
+            _ = try TokenUpdate(update.encoded)
+        } catch {
+            throw UsageError("The token is not valid: \(error.problem).")
+        }
+        if let file = options.file {
+            try writeTokens([try TokenFileEditor(path: file).update(name: name, update)], as: output)
+            return printError(
+                "If it was imported, the cluster's copy decides: update it also without --file.")
+        }
+        var client = try TokensClient(options.cluster)
+        if update.isAdmin == false, !force, try client.isOnlyAdmin(name) {
+            throw failed("This is the last admin token: create another one first, or add --force.")
+        }
+        try writeTokens([try client.update(name, update)], as: output)
     }
 }
 
@@ -147,7 +165,6 @@ private struct ListTokens: ParsableCommand {
     @OptionGroup var options: TokenOptions
 
     func run() throws {
-        let now = Timestamp(seconds: Int(wallClockSeconds()))
         let tokens: [AccessToken]
         if let file = options.file {
             tokens = try TokenFileEditor(path: file).read()
@@ -155,16 +172,30 @@ private struct ListTokens: ParsableCommand {
             var client = try TokensClient(options.cluster)
             tokens = try client.list()
         }
-        if output == .json { return try writeOutput(tokens.flatMap { $0.encoded(as: .visible) + [0x0A] }) }
-        let rows = tokens.map { token in
-            let expiry = token.isExpired(at: now) ? "expired" : token.expires?.description ?? "never"
-            return [token.name, expiry, token.rightsText]
-        }
-        try writeTable([["NAME", "EXPIRES", "GRANTS"]] + rows)
+        try writeTokens(tokens, as: output)
     }
 }
 
+private func writeTokens(_ tokens: [AccessToken], as output: OutputFormat) throws {
+    let now = Timestamp(seconds: Int(wallClockSeconds()))
+    if output == .json { return try writeOutput(tokens.flatMap { $0.encoded(as: .visible) + [0x0A] }) }
+    let rows = tokens.map { token in
+        let expiry = token.isExpired(at: now) ? "expired" : token.expires?.description ?? "never"
+        return [token.name, expiry, token.rightsText]
+    }
+    try writeTable([["NAME", "EXPIRES", "GRANTS"]] + rows)
+}
+
 extension AccessToken {
+    /// A folder that it may write, if it may take no lock. Locks are keys outside of that folder.
+    fileprivate var folderWithoutLocks: String? {
+        guard let prefixes = writablePrefixes, !prefixes.contains(where: { $0.starts(with: "lock".utf8) })
+        else {
+            return nil
+        }
+        return prefixes.first { $0.last == UInt8(ascii: "/") }.map { String(decoding: $0, as: UTF8.self) }
+    }
+
     /// Its rights on one line, such as `app/:rw backup`.
     var rightsText: String {
         var rights = grants.map { grant in
@@ -180,7 +211,8 @@ extension AccessToken {
 
 private struct RemoveToken: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Revoke a token. Nodes end its streams and waiting requests.")
+        commandName: "remove", abstract: "Revoke a token. Nodes end its streams and waiting requests.",
+        aliases: ["revoke"])
 
     @Argument(help: "The token's name.")
     var name: String

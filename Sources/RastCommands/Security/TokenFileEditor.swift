@@ -16,7 +16,7 @@ struct TokenFileEditor {
             if tokens.contains(where: { $0.name == rights.name }) {
                 throw StartFailure(
                     "\(path) has a token \"\(rights.name)\" already: choose a new name, "
-                        + "or use `rast token remove`."
+                        + "or use `rast token update`."
                 )
             }
             tokens.append(rights.with(hash: secret.map { Crypto.sha256($0) } ?? [], origin: .file))
@@ -24,14 +24,28 @@ struct TokenFileEditor {
         return secret.map { String(decoding: $0, as: UTF8.self) }
     }
 
-    func remove(name: String) throws {
+    /// Returns the changed token.
+    func update(name: String, _ update: TokenUpdate) throws -> AccessToken {
         try change { tokens in
-            guard let index = tokens.firstIndex(where: { $0.name == name }) else {
-                // The argument is not repeated, because it may be the token itself.
-                throw StartFailure("\(path) has no token of this name: `rast token list` shows the names.")
+            let index = try index(of: name, in: tokens)
+            guard let token = update.applied(to: tokens[index]) else {
+                throw StartFailure("The certificate of a token cannot change: create another token.")
             }
-            tokens.remove(at: index)
+            tokens[index] = token
+            return token
         }
+    }
+
+    func remove(name: String) throws {
+        _ = try change { tokens in tokens.remove(at: try index(of: name, in: tokens)) }
+    }
+
+    private func index(of name: String, in tokens: [AccessToken]) throws -> Int {
+        guard let index = tokens.firstIndex(where: { $0.name == name }) else {
+            // The argument is not repeated, because it may be the token itself.
+            throw StartFailure("\(path) has no token of this name: `rast token list` shows the names.")
+        }
+        return index
     }
 
     func read() throws -> [AccessToken] { try readWithHash().tokens }
@@ -51,12 +65,12 @@ struct TokenFileEditor {
         }
     }
 
-    private func change(_ edit: (inout [AccessToken]) throws -> Void) throws {
+    private func change<Value>(_ edit: (inout [AccessToken]) throws -> Value) throws -> Value {
         // The draft is locked before the file is read, so that no concurrent change is lost.
         let draft = try AtomicFile(path, waitsForLock: true)
         do {
             var tokens = access(path, F_OK) != 0 && errno == ENOENT ? [] : try read()
-            try edit(&tokens)
+            let result = try edit(&tokens)
             let text = TokenSet.text(of: tokens)
             if text.count > TokenSet.bytesMax {
                 throw StartFailure("\(path) is full: remove unused tokens.")
@@ -65,6 +79,7 @@ struct TokenFileEditor {
             try draft.keepOwnerAndMode()
             try draft.write(text[...])
             try draft.commit()
+            return result
         } catch {
             draft.discard()
             throw (error as? TokenFileError).map { UsageError("The token is not valid: \($0.problem).") }

@@ -94,9 +94,25 @@ struct TokensClient {
         return JSONValue(own.body)?["name"]?.string == name
     }
 
+    private static func path(of name: String) throws -> [UInt8] {
+        "/cluster/tokens".utf8 + Array(keyPath(try argumentBytes(name, "NAME")).dropFirst("/kv".count))
+    }
+
+    /// Returns the changed token.
+    mutating func update(_ name: String, _ update: TokenUpdate) throws -> AccessToken {
+        var request = ClientRequest(.patch, path: try Self.path(of: name))
+        request.isRepeatable = true
+        request.attach(json: update.encoded)
+        let response = try send(request)
+        if response.problem?.code == "method_not_allowed" {
+            throw failed("\(response.endpoint) cannot update tokens: upgrade all nodes first.")
+        }
+        guard response.isSuccess else { throw refused(response) }
+        return try AccessToken.read(response.body, as: .visible)
+    }
+
     mutating func remove(_ name: String) throws {
-        let escaped = keyPath(try argumentBytes(name, "NAME")).dropFirst("/kv".count)
-        var request = ClientRequest(.delete, path: "/cluster/tokens".utf8 + Array(escaped))
+        var request = ClientRequest(.delete, path: try Self.path(of: name))
         request.isRepeatable = true
         let response = try send(request)
         let isGone = response.problem?.code == "token_not_found" && client.hasRepeatedWrite

@@ -20,6 +20,8 @@ struct TokenCheck {
     /// The ``AccessControl/generation`` with which the call has passed.
     var generation: Int?
     var confirmation = Confirmation.none
+    /// The fingerprint of the token that the cluster has last refused for this request.
+    var refusedFingerprint: UInt64 = 0
 }
 
 extension CallTable {
@@ -156,7 +158,8 @@ extension CallTable {
 
     /// Has the request begin again when this node has all tokens that the leader has.
     mutating func askForTokens(_ id: CallID) {
-        calls[id].tokenCheck = TokenCheck(generation: nil, confirmation: .awaited)
+        calls[id].tokenCheck.generation = nil
+        calls[id].tokenCheck.confirmation = .awaited
         ask(.read(.tokens, .current), isWrite: false, for: id)
     }
 
@@ -174,7 +177,12 @@ extension CallTable {
 
     /// The cluster has refused a request by its tokens. This node may not have known that it has any.
     mutating func refusedByTokens(_ id: CallID) {
-        if calls[id].caller?.token != nil { return refuse(id, .unknownToken) }
+        if let token = calls[id].caller?.token {
+            // After an update, the client's own node checks the request against the new rights, and repeats it.
+            let last = exchange(&calls[id].tokenCheck.refusedFingerprint, with: token.fingerprint)
+            let mayBeUpdated = !calls[id].isFromPeer && last != token.fingerprint
+            return mayBeUpdated ? askForTokens(id) : refuse(id, .unknownToken)
+        }
         if calls[id].tokenCheck.confirmation == .none { askForTokens(id) } else { refuse(id, .missingToken) }
     }
 }

@@ -9,9 +9,7 @@ extension RestAPI {
     /// Takes the result that a call waits for.
     static func receive(_ result: ServiceResult, _ call: borrowing CallContext) {
         switch result {
-        case .written(.none, _) where call.request.action == .changeTokens:
-            let name = call.key.copied
-            call.respond { $0.append(revokedToken: name, to: &$1) }
+        case .written(.none, _) where call.request.action == .changeTokens: respondTokenChange(call)
         case .written(.transacted(let reply), _) where call.request.action == .terraform:
             respondTerraform(reply, call)
         case .written(let reply, let revision): respond(to: reply, revision, call)

@@ -1,6 +1,7 @@
-// Creates and revokes the cluster's tokens (http-api.md §11).
+// Creates, updates and revokes the cluster's tokens (http-api.md §11).
 internal import RastAPI
 internal import RastAccess
+internal import RastHTTP
 internal import RastKeyValue
 internal import RastService
 internal import RastWire
@@ -20,6 +21,7 @@ private final class TokenCreation: RestHandler {
 
 extension RestAPI {
     static func changeTokens(_ call: borrowing CallContext) throws(Refusal) {
+        if isTokenUpdate(call) { return try updateToken(call) }
         guard call.request.route == .tokens else {
             return call.write(.administer(.revokeToken(name: call.key.copied)))
         }
@@ -41,6 +43,36 @@ extension RestAPI {
             origin: isImported ? .imported : .created)
         call.handler = TokenCreation(token, secret: isImported || token.certificate != nil ? nil : secret)
         call.write(.administer(.createToken(token)))
+    }
+
+    static func isTokenUpdate(_ call: borrowing CallContext) -> Bool {
+        call.request.route == .namedToken && call.message.head.method == .patch
+    }
+
+    private static func updateToken(_ call: borrowing CallContext) throws(Refusal) {
+        var update = try TokenUpdate.wanted(in: call.body)
+        let name = call.key.copied
+        guard update.name?.utf8.elementsEqual(name) != false else {
+            throw .badRequest("The name of a token cannot change: create another token.")
+        }
+        if update.isEmpty { throw .badRequest("Give \"grants\", \"admin\", \"backup\" or \"expires\".") }
+        if let end = update.expires ?? nil, end.seconds <= call.host.clocks.wallClockMilliseconds / 1_000 {
+            throw .badRequest("\"expires\" lies in the past.")
+        }
+        update.name = String(decoding: name, as: UTF8.self)
+        // The path may be too long for a name, or contain control characters.
+        guard (try? TokenUpdate(update.encoded)) != nil else { throw Refusal(TokenRefusal.notFound) }
+        call.write(.administer(.updateToken(update)))
+    }
+
+    /// Answers an update or a revocation that is applied.
+    static func respondTokenChange(_ call: borrowing CallContext) {
+        let name = call.key.copied
+        guard isTokenUpdate(call) else { return call.respond { $0.append(revokedToken: name, to: &$1) } }
+        guard let token = call.service.tokens?.token(named: name) else {
+            return call.refuse(Refusal(TokenRefusal.notFound))
+        }
+        call.respond { $0.append(token: token, to: &$1) }
     }
 
     /// Why this token would lock everyone out, if it were the only one.

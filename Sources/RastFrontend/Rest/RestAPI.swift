@@ -36,6 +36,9 @@ enum RestAPI {
             return call.ask(.requireFormat(format))
         }
         if call.service.format < .undo, call.request.route == .undo { return call.ask(.requireFormat(.undo)) }
+        if call.service.format < .tokenUpdates, isTokenUpdate(call) {
+            return call.ask(.requireFormat(.tokenUpdates))
+        }
         if call.service.format < .tokens,
             action == .changeTokens || action == .revert || action == .importKeys || action == .terraform
                 || call.request.isHistory && action.traits.contains(.forLeader)

@@ -18,6 +18,7 @@ internal import RastJSON
 /// {"at":123456,"compact":7}
 /// {"at":123456,"expireReplies":true}
 /// {"at":123456,"createToken":{"name":"ci","sha256":"…",…}}
+/// {"at":123456,"updateToken":{"name":"ci","admin":false}}
 /// {"at":123456,"revokeToken":"ci"}
 /// {"at":123456,"revert":{"range":{"start":"a/","end":"a0"},"to":7}}
 /// {"at":123456,"undo":{"revisions":[7,9]}}
@@ -35,7 +36,8 @@ public enum Command {
     /// each new kind there too.
     public enum Kind: CaseIterable, Sendable {
         case none, members, put, delete, deleteRange, transaction, grant, revoke, revokeWithin, expire,
-            settings, compact, expireReplies, createToken, revokeToken, revert, undo, forget, importKeys
+            settings, compact, expireReplies, createToken, revokeToken, revert, undo, forget, importKeys,
+            updateToken
     }
 
     /// From the first membership of this format on, events keep the records that they replace. It also brings

@@ -22,6 +22,7 @@ enum ParsedOperation {
     case compact(before: Revision)
     case expireReplies
     case createToken(AccessToken)
+    indirect case updateToken(TokenUpdate)
     case revokeToken([UInt8])
     indirect case revert(KeyRange, PastPoint)
     indirect case undo(Undo)
@@ -32,7 +33,7 @@ enum ParsedOperation {
     var needsAuthor: Bool {
         switch self {
         case .put, .delete, .deleteRange, .transaction, .grant, .revoke, .compact, .createToken, .revokeToken,
-            .revert, .undo, .forget, .importKeys:
+            .revert, .undo, .forget, .importKeys, .updateToken:
             true
         case .none, .expire, .settings, .members, .expireReplies: false
         }
@@ -141,6 +142,7 @@ struct CommandReader {
         if name.equals("compact", in: bytes) { return .compact }
         if name.equals("expireReplies", in: bytes) { return .expireReplies }
         if name.equals("createToken", in: bytes) { return .createToken }
+        if name.equals("updateToken", in: bytes) { return .updateToken }
         if name.equals("revokeToken", in: bytes) { return .revokeToken }
         if name.equals("revert", in: bytes) { return .revert }
         if name.equals("undo", in: bytes) { return .undo }
@@ -176,13 +178,23 @@ struct CommandReader {
             let (range, point) = try readPastRange(bytes)
             return kind == .revert ? .revert(range, point) : .forget(range, point)
         case .createToken:
-            let start = position
-            guard (try? scanner.skipValue(in: bytes)) != nil else { throw MalformedCommand() }
-            var text: [UInt8] = []
-            text.append(bytes: bytes.extracting(start..<position))
-            guard let token = try? AccessToken.read(text, as: .stored) else { throw MalformedCommand() }
+            guard let token = try? AccessToken.read(nextValue(bytes), as: .stored) else {
+                throw MalformedCommand()
+            }
             return .createToken(token)
+        case .updateToken:
+            guard let update = try? TokenUpdate(nextValue(bytes)) else { throw MalformedCommand() }
+            return .updateToken(update)
         }
+    }
+
+    /// The text of the next value.
+    private mutating func nextValue(_ bytes: Span<UInt8>) throws(JSONSyntaxError) -> [UInt8] {
+        let start = position
+        try scanner.skipValue(in: bytes)
+        var text: [UInt8] = []
+        text.append(bytes: bytes.extracting(start..<position))
+        return text
     }
 
     mutating func readPut(_ bytes: Span<UInt8>) throws(MalformedCommand) -> ParsedPut {

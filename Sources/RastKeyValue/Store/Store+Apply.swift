@@ -103,6 +103,7 @@ extension Store {
         case .compact(let first): return compact(before: first, at)
         case .expireReplies: return expireReplies(at)
         case .createToken(let token): return create(token, at)
+        case .updateToken(let update): return apply(update, at)
         case .revokeToken(let name): return revoke(token: name, at)
         case .revert(let range, let point): return revert(range, to: point, at)
         case .undo(let request): return undo(request, at)

@@ -21,8 +21,7 @@ extension Store {
             }
             return count > keysMax
         case .none?, .put, .delete, .grant, .revoke, .expire, .settings, .members, .expireReplies,
-            .createToken,
-            .revokeToken, .importKeys, nil:
+            .createToken, .updateToken, .revokeToken, .importKeys, nil:
             return false
         }
     }

@@ -18,6 +18,13 @@ public struct Grant: Equatable, Sendable {
     }
 
     fileprivate var keys: KeyRange { isExact ? KeyRange(key: prefix) : KeyRange(prefix: prefix) }
+
+    func write(to json: inout JSONWriter) {
+        json.field("prefix", utf8: prefix)
+        if isExact { json.field("exact", true) }
+        json.field("read", mayRead)
+        json.field("write", mayWrite)
+    }
 }
 
 /// A token of a file or of the cluster. It is immutable, so connections and threads share it.
@@ -52,7 +59,10 @@ public final class AccessToken: Sendable {
     /// The first second in which the token is not valid; nil if it does not expire.
     public let expires: Timestamp?
     public let origin: Origin
-    /// Identifies the hash in log entries, and does not reveal it.
+    /// How often its rights were changed, from format 7 on.
+    public let updateCount: UInt64
+    /// Identifies the hash in log entries, and does not reveal it. Each update changes it, so the store
+    /// refuses a write that a node has checked against older rights.
     public let fingerprint: UInt64
     package let readable: KeyCoverage
     package let writable: KeyCoverage
@@ -64,7 +74,8 @@ public final class AccessToken: Sendable {
 
     public init(
         name: String, hash: [UInt8], certificate: String? = nil, grants: [Grant] = [], isAdmin: Bool = false,
-        mayBackUp: Bool = false, expires: Timestamp? = nil, origin: Origin = .file, fingerprint: UInt64? = nil
+        mayBackUp: Bool = false, expires: Timestamp? = nil, origin: Origin = .file,
+        fingerprint: UInt64? = nil, updateCount: UInt64 = 0
     ) {
         self.name = name
         self.hash = hash
@@ -74,7 +85,8 @@ public final class AccessToken: Sendable {
         self.isAdmin = isAdmin
         self.mayBackUp = mayBackUp
         self.expires = expires
-        self.fingerprint = fingerprint ?? Self.fingerprint(of: hash)
+        self.updateCount = updateCount
+        self.fingerprint = fingerprint ?? (Self.fingerprint(of: hash) &+ updateCount)
         readable = KeyCoverage(isAdmin ? [.all] : grants.filter(\.mayRead).map(\.keys))
         writable = KeyCoverage(isAdmin ? [.all] : grants.filter(\.mayWrite).map(\.keys))
     }
@@ -135,15 +147,11 @@ public final class AccessToken: Sendable {
             json.field("sha256", utf8: Hexadecimal.digits(of: hash))
         }
         json.field("certificate", certificate)
-        json.objects("grants", grants) {
-            $0.field("prefix", utf8: $1.prefix)
-            if $1.isExact { $0.field("exact", true) }
-            $0.field("read", $1.mayRead)
-            $0.field("write", $1.mayWrite)
-        }
+        json.objects("grants", grants) { $1.write(to: &$0) }
         json.field("admin", isAdmin)
         if mayBackUp { json.field("backup", true) }
         json.field("expires", expires?.description)
         if form == .stored { json.field("origin", origin.rawValue) }
+        if form == .stored, updateCount > 0 { json.field("updates", updateCount) }
     }
 }

@@ -1,11 +1,12 @@
-// Creates and revokes the cluster's tokens, and checks each write against them (rule 38).
+// Creates, updates and revokes the cluster's tokens, and checks each write against them (rule 38).
 internal import RastJSON
 
 /// Why the cluster's tokens refuse a command. Nothing has changed.
 public enum TokenRefusal: Equatable, Sendable {
-    /// The command has no token, or a revoked one.
+    /// The command has no token, a revoked one, or one that was updated since.
     case unauthorized
-    case nameTaken, hashTaken, certificateTaken, wasRevoked, tooMany, notFound
+    indirect case nameTaken(String)
+    case hashTaken, certificateTaken, otherCertificate, wasRevoked, tooMany, notFound
 
     /// The limits of all tokens of a cluster, including imported ones that were revoked.
     public static let countMax = 10_000
@@ -20,6 +21,12 @@ extension Command {
     public static func appendCreate(_ token: AccessToken, at: ClusterTime, to out: inout [UInt8]) {
         append(at: at, to: &out)
         out += ",\"createToken\":".utf8 + token.encoded(as: .stored) + "}".utf8
+    }
+
+    /// Appends a command of format 7: `{"at":123456,"updateToken":{"name":"ci","admin":false}}`.
+    public static func append(_ update: TokenUpdate, at: ClusterTime, to out: inout [UInt8]) {
+        append(at: at, to: &out)
+        out += ",\"updateToken\":".utf8 + update.encoded + "}".utf8
     }
 
     /// Appends `{"at":123456,"revokeToken":"ci"}`.
@@ -52,6 +59,24 @@ extension Store {
         if tokens?.token(withHash: token.hash)?.encoded(as: .stored) == text { return finish(.none, .none) }
         if let refusal = tokens?.conflict(with: token) { return finish(.refused, .tokenRefused(refusal)) }
         return replaceTokens(with: (tokens?.tokens ?? []) + [token], changing: text)
+    }
+
+    mutating func apply(_ update: TokenUpdate, _ at: ClusterTime) -> Reply {
+        guard let name = update.name else { return malformed() }
+        advance(to: at)
+        var all = tokens?.tokens ?? []
+        guard let index = all.firstIndex(where: { $0.isNamed(name.utf8) }) else {
+            return finish(.refused, .tokenRefused(.notFound))
+        }
+        guard let new = update.applied(to: all[index]) else {
+            return finish(.refused, .tokenRefused(.otherCertificate))
+        }
+        if new.encoded(as: .visible) == all[index].encoded(as: .visible) { return finish(.none, .none) }
+        all[index] = new
+        guard all.reduce(0, { $0 + $1.byteCount }) <= TokenRefusal.bytesMax else {
+            return finish(.refused, .tokenRefused(.tooMany))
+        }
+        return replaceTokens(with: all, changing: new.encoded(as: .stored))
     }
 
     mutating func revoke(token name: [UInt8], _ at: ClusterTime) -> Reply {

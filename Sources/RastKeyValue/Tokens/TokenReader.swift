@@ -51,35 +51,55 @@ struct TokenReader {
         return token
     }
 
+    mutating func update() throws(TokenFileError) -> TokenUpdate {
+        let expected = "one object such as {\"grants\":[…]} was expected"
+        guard try next() == .objectStart else { throw error(expected) }
+        var (update, seen) = (TokenUpdate(), [String]())
+        while let member = try nextName(of: Self.visibleMembers, &seen) { try read(member, into: &update) }
+        guard try next() == .end else { throw error(expected) }
+        return update
+    }
+
+    private static let visibleMembers = ["name", "grants", "admin", "backup", "certificate", "expires"]
+
+    private mutating func read(_ member: String, into found: inout TokenUpdate) throws(TokenFileError) {
+        switch member {
+        case "name": found.name = try name(member)
+        case "certificate": found.certificate = try name(member)
+        case "grants": found.grants = try grants()
+        case "admin": found.isAdmin = try boolean(member)
+        case "backup": found.mayBackUp = try boolean(member)
+        default: found.expires = .some(try expiry())
+        }
+    }
+
     private mutating func token(as form: AccessToken.Form) throws(TokenFileError) -> AccessToken {
-        var name = ""
-        var hash: [UInt8] = []
-        var grants: [Grant] = []
-        var isAdmin = false
-        var mayBackUp = false
-        var (certificate, expires, origin) = (String?.none, Timestamp?.none, AccessToken.Origin.file)
-        var (known, seen) = (["name", "grants", "admin", "backup", "certificate", "expires"], [String]())
-        if form != .visible { known += form == .stored ? ["sha256", "origin"] : ["sha256"] }
+        var found = TokenUpdate()
+        var (hash, origin, updateCount) = ([UInt8](), AccessToken.Origin.file, UInt64(0))
+        var (known, seen) = (Self.visibleMembers, [String]())
+        if form != .visible { known += form == .stored ? ["sha256", "origin", "updates"] : ["sha256"] }
         while let member = try nextName(of: known, &seen) {
             switch member {
-            case "name": name = try self.name(member)
-            case "certificate": certificate = try self.name(member)
             case "sha256":
                 guard let bytes = Hexadecimal.bytes(try string(member)[...], count: 32) else {
                     throw error("\"sha256\" expects the token's hash in 64 hexadecimal digits, not the token")
                 }
                 hash = bytes
-            case "grants": grants = try self.grants()
-            case "admin": isAdmin = try boolean(member)
-            case "backup": mayBackUp = try boolean(member)
-            case "origin": origin = AccessToken.Origin(rawValue: try self.name(member)) ?? .file
-            default: expires = try expiry()
+            case "origin": origin = AccessToken.Origin(rawValue: try name(member)) ?? .file
+            case "updates":
+                guard case .number(let digits) = try next(),
+                    let count = unsignedInteger(digits, in: text.span)
+                else { throw error("\"updates\" expects a number") }
+                updateCount = count
+            default: try read(member, into: &found)
             }
         }
-        if name.isEmpty { throw error("add a \"name\" to the token") }
+        guard let tokenName = found.name else { throw error("add a \"name\" to the token") }
         return AccessToken(
-            name: name, hash: hash, certificate: certificate, grants: grants, isAdmin: isAdmin,
-            mayBackUp: mayBackUp, expires: expires, origin: origin)
+            name: tokenName, hash: hash, certificate: found.certificate, grants: found.grants ?? [],
+            isAdmin: found.isAdmin ?? false, mayBackUp: found.mayBackUp ?? false,
+            expires: found.expires ?? nil,
+            origin: origin, updateCount: updateCount)
     }
 
     private mutating func name(_ member: String) throws(TokenFileError) -> String {

@@ -15,6 +15,7 @@ public struct TokenFileError: Error, Equatable, Sendable, CustomStringConvertibl
 public final class TokenSet: Sendable {
     /// In the order of the file, or of their creation.
     public let tokens: [AccessToken]
+    /// An updated token is also found by its first fingerprint, which follows from its hash.
     private let byFingerprint: [UInt64: AccessToken]
     private let byCertificate: [[UInt8]: AccessToken]
 
@@ -22,7 +23,8 @@ public final class TokenSet: Sendable {
 
     public init(tokens: [AccessToken]) {
         self.tokens = tokens
-        byFingerprint = Dictionary(tokens.map { ($0.fingerprint, $0) }) { first, _ in first }
+        let updated = tokens.filter { $0.updateCount > 0 }.map { (AccessToken.fingerprint(of: $0.hash), $0) }
+        byFingerprint = Dictionary(tokens.map { ($0.fingerprint, $0) } + updated) { first, _ in first }
         let named = tokens.compactMap { token in token.certificate.map { (Array($0.utf8), token) } }
         byCertificate = Dictionary(named) { first, _ in first }
     }
@@ -45,19 +47,22 @@ public final class TokenSet: Sendable {
 
     public func token(forCertificate name: String) -> AccessToken? { byCertificate[Array(name.utf8)] }
 
+    public func token(named name: [UInt8]) -> AccessToken? { tokens.first { $0.isNamed(name) } }
+
     func token(of author: Author) -> AccessToken? { byFingerprint[author.fingerprint] }
 
     /// Whether the cluster's tokens permit a request of this author. A file's token needs no entry here.
     public func admits(_ author: Author?) -> Bool {
         guard let author else { return false }
-        return byFingerprint[author.fingerprint].map { $0.origin != .revoked } ?? author.isFromFile
+        guard let token = byFingerprint[author.fingerprint] else { return author.isFromFile }
+        return token.origin != .revoked && token.fingerprint == author.fingerprint
     }
 
     func conflict(with new: AccessToken) -> TokenRefusal? {
         if let old = byFingerprint[new.fingerprint] {
             return old.origin == .revoked ? .wasRevoked : .hashTaken
         }
-        if tokens.contains(where: { $0.isNamed(new.name.utf8) }) { return .nameTaken }
+        if tokens.contains(where: { $0.isNamed(new.name.utf8) }) { return .nameTaken(new.name) }
         if new.certificate.flatMap(token(forCertificate:)) != nil { return .certificateTaken }
         let bytes = tokens.reduce(new.byteCount) { $0 + $1.byteCount }
         return tokens.count < TokenRefusal.countMax && bytes <= TokenRefusal.bytesMax ? nil : .tooMany

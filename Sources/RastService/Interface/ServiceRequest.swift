@@ -89,18 +89,27 @@ public enum ServiceOperation: Sendable {
 public enum AdminCommand: Sendable {
     case compact(before: Revision)
     case createToken(AccessToken)
+    indirect case updateToken(TokenUpdate)
     case revokeToken(name: [UInt8])
     indirect case revert(KeyRange, to: PastPoint, IdempotencyKey?)
     indirect case undo(Undo, IdempotencyKey?)
     indirect case forget(KeyRange)
     indirect case importKeys(KeyImport)
 
-    var format: FormatVersion { if case .compact = self { .pastRevisions } else { .tokens } }
+    var format: FormatVersion {
+        switch self {
+        case .compact: .pastRevisions
+        case .createToken, .revokeToken, .revert, .forget, .importKeys: .tokens
+        case .undo: .undo
+        case .updateToken: .tokenUpdates
+        }
+    }
 
     func append(at time: ClusterTime, to out: inout [UInt8]) {
         switch self {
         case .compact(let revision): Command.appendCompact(before: revision, at: time, to: &out)
         case .createToken(let token): Command.appendCreate(token, at: time, to: &out)
+        case .updateToken(let update): Command.append(update, at: time, to: &out)
         case .revokeToken(let name): Command.appendRevoke(token: name, at: time, to: &out)
         case .revert(let range, let point, let key):
             Command.appendRevert(range, to: point, idempotencyKey: key, at: time, to: &out)

@@ -1,0 +1,81 @@
+// The options that give a token its grants and its expiry, and warnings about their likely mistakes.
+internal import ArgumentParser
+internal import RastBlockingClient
+internal import RastJSON
+internal import RastKeyValue
+internal import RastStartup
+internal import RastSystem
+
+struct GrantOptions: ParsableArguments {
+    @Option(
+        help: .value(
+            "prefix:r|w|rw",
+            "Allow reading (r) or writing (w) the keys with a prefix; \":r\" reads all. May be repeated."))
+    var grant: [String] = []
+    @Option(
+        help: .value(
+            "name",
+            "Allow `rast lock` with this name; \"shop/\" allows all locks in that folder. May be repeated."))
+    var lock: [String] = []
+    @Option(help: .time("When it expires: 12h, 90d, 2027-01-01, 2027-01-01T00:00:00Z or never."))
+    var expires: String?
+
+    /// Also prints a warning for each grant that probably allows more or less than intended.
+    func grants() throws(UsageError) -> [Grant] {
+        if lock.contains("") { throw UsageError("--lock expects a name of at least one byte.") }
+        var grants: [Grant] = []
+        for text in grant { grants.append(try Self.parse(text)) }
+        for (text, grant) in zip(grant, grants) {
+            if let warning = Self.warning(about: grant, text) { printError("warning: \(warning)") }
+        }
+        return grants + lock.flatMap(Self.grants(forLock:))
+    }
+
+    /// Nil if the token does not expire.
+    func expiry() throws(UsageError) -> Timestamp? {
+        guard let text = expires, text != "never" else { return nil }
+        let now = Int(wallClockSeconds())
+        let seconds = Notation.nanoseconds(text).map { Int($0 / 1_000_000_000) }
+        let time =
+            seconds.map { Timestamp(seconds: now + $0) } ?? Timestamp(text) ?? Timestamp("\(text)T00:00:00Z")
+        guard let time, time.seconds > now else {
+            throw UsageError("--expires expects a future time such as 90d or 2030-01-01, not \"\(text)\".")
+        }
+        return time
+    }
+
+    private static func parse(_ text: String) throws(UsageError) -> Grant {
+        // A prefix may have colons itself.
+        let bytes = Array(text.utf8)
+        guard let colon = bytes.lastIndex(of: UInt8(ascii: ":")),
+            case let rights = String(decoding: bytes[(colon + 1)...], as: UTF8.self),
+            ["r", "w", "rw", "wr"].contains(rights)
+        else { throw UsageError("--grant expects PREFIX:r, PREFIX:w or PREFIX:rw, not \"\(text)\".") }
+        return Grant(prefix: Array(bytes[..<colon]), mayRead: rights != "w", mayWrite: rights != "r")
+    }
+
+    private static func warning(about grant: Grant, _ text: String) -> String? {
+        switch grant.prefix.last {
+        case UInt8(ascii: "/"): nil
+        case UInt8(ascii: "*"): "\"*\" in --grant \(text) is not a wildcard."
+        case nil: "--grant \(text) has an empty prefix, so it covers all keys."
+        default: "--grant \(text) \(folderAdvice(for: grant.prefix))"
+        }
+    }
+
+    private static func grants(forLock name: String) -> [Grant] {
+        let (key, queue) = LockCommand.keys(of: name)
+        let isFolder = key.last == UInt8(ascii: "/")
+        return [
+            Grant(prefix: key, mayRead: true, mayWrite: true, isExact: !isFolder),
+            Grant(prefix: isFolder ? Array(queue.dropLast()) : queue, mayRead: true, mayWrite: true),
+        ]
+    }
+}
+
+/// The end of a warning about a prefix without a final slash.
+func folderAdvice(for prefix: [UInt8]) -> String {
+    let (neighbor, folder) = (prefix + Array("-old/".utf8), prefix + Array("/".utf8))
+    return "covers every key that begins with \(quoted(prefix)), also \(quoted(neighbor)). "
+        + "For the folder alone, use \(quoted(folder))."
+}

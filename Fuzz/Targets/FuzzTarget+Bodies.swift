@@ -33,6 +33,11 @@ extension FuzzTarget {
                 Command.append(Undo(request.revisions), at: .zero, to: &command)
                 try expect(store.apply(command.span, index: index + 1) != .malformed, "a malformed undo")
             }
+            if let request = try? QuotaRequest(prefix: Array(body.prefix(9)), body: body) {
+                var command: [UInt8] = []
+                Command.appendQuota(request.prefix, bytes: request.bytes, at: .zero, to: &command)
+                try expect(Command.quota(setBy: command.span)?.bytes == request.bytes, "another quota")
+            }
             let lock = try Self.checkedLock(body)
             guard let request = (try? Transaction(reading: body.span, valueBytesMax: 1_024)) ?? lock else {
                 continue

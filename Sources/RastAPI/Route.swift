@@ -16,7 +16,7 @@ public enum Route: Sendable, Equatable {
     case key, list, transaction, watch, leases, lease, keepalive, revert, undo, importKeys, terraform
     case livez, healthz, readyz, status, metrics, openapi, dashboard, token
     case members, member, promote, demote, replace, leader, snapshot, backup, tokens, namedToken
-    case usage, clientUsage
+    case usage, clientUsage, quotas
     /// The paths of etcd's API. Its clients call those of `etcdLogin` before they have a token.
     case etcd, etcdLogin, version, health
     case peer(PeerCall)
@@ -68,6 +68,7 @@ public enum Route: Sendable, Equatable {
         case .undo: ("/undo", .post, 34)
         case .usage: ("/usage", .get, 35)
         case .clientUsage: ("/usage/clients", .get, 36)
+        case .quotas: ("/quotas", .getPutDelete, 37)
         }
     }
 
@@ -75,7 +76,7 @@ public enum Route: Sendable, Equatable {
     public var name: StaticString { definition.name }
     var number: Int { definition.number }
     /// Above the numbers of all routes.
-    static let numberLimit = 37
+    static let numberLimit = 38
 
     /// Whether its errors have etcd's form.
     public var isEtcd: Bool {
@@ -142,6 +143,7 @@ extension Route {
         if path.equals("/import") { return .importKeys }
         if path.equals("/usage") { return .usage }
         if path.equals("/usage/clients") { return .clientUsage }
+        if path.equals("/quotas") { return .quotas }
         if path.equals("/backup") { return .backup }
         if path.equals("/version") { return .version }
         if path.equals("/health") { return .health }

@@ -39,10 +39,10 @@ public enum Permission: Equatable, Sendable {
         case .grant, .lease, .keepAlive, .revoke: self = .leases
         case .backup: self = .backup
         case .leases, .tokens, .changeTokens, .members, .changeMembers, .transfer, .snapshot, .peer,
-            .importKeys, .clientUsage:
+            .importKeys, .clientUsage, .changeQuota:
             self = .admin
         case .transaction, .status, .metrics, .token, .live, .ready, .openapi, .dashboard, .options, .etcd,
-            .revert:
+            .revert, .quotas:
             self = .anyToken
         }
     }

@@ -11,7 +11,7 @@ package enum ClientCommands {
     ]
     package static let programs: Group = [ExecCommand.self, RegisterCommand.self, LockCommand.self]
     package static let cluster: Group = [
-        ContextCommand.self, StatusCommand.self, HealthCommand.self, UsageCommand.self,
+        ContextCommand.self, StatusCommand.self, HealthCommand.self, UsageCommand.self, QuotaCommand.self,
         MembersCommand.self, TransferLeaderCommand.self,
     ]
     package static let security: Group = [CertCommand.self, TokenCommand.self, WhoamiCommand.self]

@@ -85,6 +85,8 @@ public enum RequestFailure: Error, Hashable, Sendable {
     case diskFull
     /// The store would exceed its memory limit.
     case storeFull(bytes: Int, bytesMax: Int)
+    /// The keys with a prefix would exceed their quota.
+    indirect case quotaExceeded(QuotaUse)
     /// The store is full, and so is the memory for idempotency keys.
     case idempotencyFull
     /// The snapshot could not be written.

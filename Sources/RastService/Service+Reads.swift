@@ -197,7 +197,7 @@ extension Service {
                 until: min(deadline, now + replica.settings.electionTimeout))
         case .timedOut: replica.read(for: ticket, until: deadline, onFollower: true)
         case .noLeader, .overloaded, .diskFull, .storeFull, .idempotencyFull, .snapshotFailed,
-            .formatNotActive:
+            .formatNotActive, .quotaExceeded:
             return false
         }
         return true

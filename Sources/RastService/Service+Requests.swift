@@ -111,6 +111,8 @@ extension Service {
             let named = replica.logFormat >= .folderVersions ? point : point.withoutFraction
             revert(.revert(range, to: named, key), in: .versions, key)
         case .undo(let undo, let key): if !replica.refuses(undo, ticket) { revert(command, in: .undo, key) }
+        case .setQuota(let prefix, let bytes):
+            replica.setQuota(prefix, bytes: bytes, for: ticket, until: deadline)
         case .compact, .createToken, .updateToken, .revokeToken, .forget, .importKeys:
             let growth: StoreGrowth? =
                 if case .importKeys(let keys) = command { StoreGrowth(keys) } else { nil }
@@ -187,6 +189,7 @@ extension Service {
         case .overloaded: return .refused(.overloaded)
         case .diskFull: return .refused(.diskFull)
         case .storeFull(let bytes, let bytesMax): return .storeFull(bytes: bytes, bytesMax: bytesMax)
+        case .quotaExceeded(let use): return .refused(.quotaExceeded(use))
         case .idempotencyFull: return .refused(.keysFull)
         case .formatNotActive(let format):
             return .refused(Refusal(409, .formatNotActive, replica.survey.explanation(ofInactive: format)))

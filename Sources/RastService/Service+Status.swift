@@ -131,6 +131,7 @@ extension Service {
         metrics.bytes = UInt64(replica.store.bytes)
         metrics.memoryBytes = UInt64(replica.store.memoryBytes)
         metrics.memoryBytesMax = UInt64(replica.settings.storeBytesMax)
+        metrics.quotas = replica.store.quotaUses()
         metrics.replyBytes = UInt64(replica.replyMemory.bytes)
         metrics.replyBytesMax = UInt64(replica.replyMemory.bytesMax)
         metrics.versionsMemoryBytes = UInt64(replica.store.versions.bytes)

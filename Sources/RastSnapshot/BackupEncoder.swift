@@ -3,7 +3,7 @@ internal import RaftCore
 public import RastKeyValue
 public import RastWire
 
-/// Writes a copy of a store as compressed lines: header, tokens, leases, keys, last line.
+/// Writes a copy of a store as compressed lines: header, quotas, tokens, leases, keys, last line.
 ///
 /// A backup contains no events, and no responses for idempotency keys. Each chunk is a separate gzip member,
 /// so a decoder can tell which part of a file is corrupted. The encoder keeps one chunk in memory, and may

@@ -219,7 +219,9 @@ extension SnapshotDecoder {
     private mutating func decodeRow(_ bytes: Span<UInt8>) throws(WireError) {
         guard let head else { return }
         if hasBlocks, try rows.nextWriter(bytes, into: &restoration) { return }
-        if let count = head.tokens, UInt64(restoration.tokens?.count ?? 0) < count {
+        if UInt64(restoration.quotas.count) < head.quotas {
+            try rows.nextQuota(bytes, into: &restoration)
+        } else if let count = head.tokens, UInt64(restoration.tokens?.count ?? 0) < count {
             try rows.nextToken(bytes, into: &restoration)
         } else if UInt64(restoration.leaseCount) < head.leases {
             try rows.nextLease(bytes, into: &restoration)
@@ -234,7 +236,7 @@ extension SnapshotDecoder {
 
     /// Decodes all complete rows, or the last line, of a backup.
     private mutating func decodeRows(_ bytes: Span<UInt8>) throws(SnapshotError) -> Int? {
-        // The line begins with {"end, {"token, {"lease or {"key.
+        // The line begins with {"end, {"quota, {"token, {"lease or {"key.
         if bytes.count > 2, bytes[2] == UInt8(ascii: "e") {
             guard let end = try lineEnd(in: bytes, bytesMax: SnapshotEnd.lineBytesMax) else { return nil }
             try decodeEnd(bytes, upTo: end)
@@ -270,7 +272,7 @@ extension SnapshotDecoder {
         guard end.file == sum else { throw error(.line(.checksum), at: 0) }
         guard end.bytes == self.bytes, end.blocks == blocks, end.keys == UInt64(restoration.count),
             let head, head.keys == end.keys, head.bytes == UInt64(restoration.bytes),
-            head.leases == UInt64(restoration.leaseCount),
+            head.leases == UInt64(restoration.leaseCount), head.quotas == UInt64(restoration.quotas.count),
             head.tokens == restoration.tokens.map({ UInt64($0.count) }),
             head.answers == UInt64(restoration.storedReplyCount),
             head.history.events == UInt64(restoration.eventsCount), restoration.isHistoryComplete

@@ -61,6 +61,7 @@ public struct SnapshotEncoder: Sendable {
         var chunk = ChunkBuilder(sum: sum, hasBlocks: hasBlocks)
         if case .head = phase {
             chunk.append(head)
+            for quota in store.quotas.all { chunk.append { SnapshotRow.append(quota, to: &$0) } }
             phase = .tokens(from: 0)
         }
         if case .tokens(let index) = phase { appendTokens(from: index, to: &chunk) }

@@ -15,6 +15,7 @@ extension SnapshotHead {
             revision: store.revision.rawValue, clusterTime: store.clusterTime.milliseconds, hash: store.hash,
             keys: UInt64(store.count), bytes: UInt64(store.bytes), leases: UInt64(store.leaseCount),
             answers: UInt64(store.storedReplyCount), tokens: store.tokens.map { UInt64($0.tokens.count) },
+            quotas: UInt64(store.quotas.all.count),
             history: HistorySummary(
                 events: UInt64(store.history.count), after: store.history.floor.rawValue,
                 eventsMax: UInt64(store.settings.historyEvents),

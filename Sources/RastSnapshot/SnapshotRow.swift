@@ -4,13 +4,14 @@ internal import RastKeyValue
 
 /// A row of a snapshot, which is one line in one of these exact forms:
 /// ```
+/// {"quota":"a/","bytes":1024}
 /// {"token":{"name":"ci","sha256":"…",…}}
 /// {"writer":1,"name":"ci"}
 /// {"lease":"9","ttl":30000}
 /// {"key":"a","value":"x","type":"text/plain","revision":7,"createdRevision":5,"version":2,"lease":"9"}
 /// {"answer":"K","index":12,"at":1234,"request":"32 hex","revision":9,"reply":{…}}
 /// ```
-/// The rows of tokens come first, then writers, leases, keys and responses, each in order. From format 6 on,
+/// Quotas come first, then tokens, writers, leases, keys and responses, each in order. From format 6 on,
 /// a lease may end with `"by":"ci"`, the name of its creator.
 ///
 /// A key has `base64` instead of `value` if that is shorter, or if the value is not UTF-8. Without `type`,
@@ -55,6 +56,13 @@ enum SnapshotRow {
         out.append("{\"writer\":", UInt64(number))
         out.append(literal: ",\"name\":")
         out.append(jsonString: name.span)
+        out.append(literal: "}\n")
+    }
+
+    static func append(_ quota: Quota, to out: inout [UInt8]) {
+        out.append(literal: "{\"quota\":")
+        out.append(jsonString: quota.prefix.span)
+        out.append(",\"bytes\":", UInt64(quota.bytes))
         out.append(literal: "}\n")
     }
 

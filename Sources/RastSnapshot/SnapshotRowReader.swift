@@ -145,6 +145,17 @@ struct SnapshotRowReader {
         return .none
     }
 
+    /// Reads the next row as a quota. Throws as ``nextKey(_:into:)``.
+    mutating func nextQuota(_ bytes: Span<UInt8>, into restoration: inout Restoration) throws(WireError) {
+        let start = offset
+        try expect("{\"quota\":", bytes)
+        let prefix = try string(bytes).unescaped(in: bytes)
+        let limit = try number(",\"bytes\":", bytes)
+        try expect("}\n", bytes)
+        let isAdded = restoration.add(Quota(prefix: prefix, bytes: Int(limit)))
+        guard isAdded else { throw WireError(offset: start, problem: .order) }
+    }
+
     /// Reads the next row as a token. Throws as ``nextKey(_:into:)``.
     mutating func nextToken(_ bytes: Span<UInt8>, into restoration: inout Restoration) throws(WireError) {
         try expect("{\"token\":", bytes)

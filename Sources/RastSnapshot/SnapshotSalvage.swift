@@ -45,8 +45,9 @@ public struct SnapshotSalvage {
                 if head == nil { revision = max(revision, Self.highestRevision(in: block)) }
             }
         }
+        let hasAllQuotas = head?.quotas == UInt64(restoration.quotas.count)
         isComplete =
-            !gaps.isEmpty && head?.leases == UInt64(restoration.leaseCount)
+            !gaps.isEmpty && hasAllQuotas && head?.leases == UInt64(restoration.leaseCount)
             && head?.keys == UInt64(restoration.count) && head?.bytes == UInt64(restoration.bytes)
             && head?.answers == UInt64(restoration.storedReplyCount)
             && head?.tokens == restoration.tokens.map { UInt64($0.count) }
@@ -66,6 +67,7 @@ public struct SnapshotSalvage {
             rows.start(at: offset)
             do throws(WireError) {
                 switch block[offset + 2] {
+                case UInt8(ascii: "q"): try rows.nextQuota(block.span, into: &restoration)
                 case UInt8(ascii: "t"): try rows.nextToken(block.span, into: &restoration)
                 case UInt8(ascii: "w"):
                     guard try rows.nextWriter(block.span, into: &restoration) else { return }

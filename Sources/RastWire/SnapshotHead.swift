@@ -32,6 +32,8 @@ public struct SnapshotHead: Hashable, Sendable {
     public let answers: UInt64
     /// From format 4 on: the number of tokens; nil if the cluster has never had one.
     public let tokens: UInt64?
+    /// From format 7 on: the number of quotas. The line omits 0.
+    public let quotas: UInt64
     /// The events in the snapshot.
     public let history: HistorySummary
 
@@ -69,9 +71,10 @@ public struct SnapshotHead: Hashable, Sendable {
     public init(
         cluster: ClusterID, last: EntryID, configuration: ClusterConfiguration, revision: UInt64,
         clusterTime: UInt64, hash: UInt64, keys: UInt64, bytes: UInt64, leases: UInt64, answers: UInt64,
-        tokens: UInt64? = nil, history: HistorySummary
+        tokens: UInt64? = nil, quotas: UInt64 = 0, history: HistorySummary
     ) {
         self.tokens = tokens
+        self.quotas = quotas
         self.cluster = cluster
         self.last = last
         self.configuration = configuration
@@ -104,6 +107,7 @@ public struct SnapshotHead: Hashable, Sendable {
         out.append(",\"leases\":", leases)
         out.append(",\"answers\":", answers)
         if let tokens { out.append(",\"tokens\":", tokens) }
+        if quotas > 0 { out.append(",\"quotas\":", quotas) }
         out.append(",\"history\":{\"events\":", history.events)
         out.append(",\"after\":", history.after)
         out.append(",\"eventsMax\":", history.eventsMax)
@@ -140,6 +144,7 @@ public struct SnapshotHead: Hashable, Sendable {
         leases = try reader.number(",\"leases\":", in: line)
         answers = try reader.number(",\"answers\":", in: line)
         tokens = reader.accept(",\"tokens\":", in: line) ? try reader.number(from: 0, in: line) : nil
+        quotas = reader.accept(",\"quotas\":", in: line) ? try reader.number(from: 1, in: line) : 0
         let events = try reader.number(",\"history\":{\"events\":", in: line)
         let after = try reader.number(",\"after\":", from: 1, in: line)
         guard after <= revision else { throw reader.error(.order) }

@@ -87,6 +87,7 @@ struct CommandGenerator: RandomNumberGenerator {
                 grants: [Grant(prefix: [0x0A], mayRead: true, mayWrite: false, isExact: happens(50))],
                 origin: origin)
             Command.appendCreate(token, at: at, to: &out)
+        case .quota: Command.appendQuota(key(), bytes: happens(70) ? below(9_999) : nil, at: at, to: &out)
         case .updateToken:
             var update = TokenUpdate()
             (update.name, update.mayBackUp) = ("t\"\(below(9))", happens(50))
@@ -124,7 +125,7 @@ struct CommandGenerator: RandomNumberGenerator {
         case .put, .delete, .deleteRange, .transaction, .grant, .revoke, .revokeWithin, .revert, .undo:
             if idempotencyKey != nil { named.append(out) }
         case .none, .members, .expire, .settings, .compact, .expireReplies, .createToken, .revokeToken,
-            .forget, .importKeys, .updateToken:
+            .forget, .importKeys, .updateToken, .quota:
             break
         }
         return out

@@ -35,7 +35,7 @@ import Testing
         .key, .list, .transaction, .watch, .leases, .lease, .keepalive, .livez, .healthz, .readyz, .status,
         .metrics, .openapi, .dashboard, .members, .member, .promote, .demote, .replace, .leader, .snapshot,
         .backup, .revert, .undo, .importKeys, .terraform, .tokens, .namedToken,
-        .token, .peer(.propose), .etcd, .version, .health, .usage, .clientUsage,
+        .token, .peer(.propose), .etcd, .version, .health, .usage, .clientUsage, .quotas,
     ]
 
     @Test("every route is documented with its methods, and every documented path is a route")

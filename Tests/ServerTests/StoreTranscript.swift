@@ -24,6 +24,7 @@ struct StoreTranscript {
         ]
         counters +=
             store.tokens?.tokens.map { String(decoding: $0.encoded(as: .stored), as: UTF8.self) } ?? ["open"]
+        counters += store.quotaUses().map { "\($0)" }
         store.forEach(in: .all) { record in
             keys.append(Self.text(record, now))
             return true

@@ -61,6 +61,7 @@ public enum ErrorCode: String, Sendable, CaseIterable {
     case badVersion = "bad_version"
     case diskFull = "disk_full"
     case storeFull = "store_full"
+    case quotaExceeded = "quota_exceeded"
 }
 
 /// An error that is sent as a problem object.

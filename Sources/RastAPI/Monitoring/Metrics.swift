@@ -1,5 +1,6 @@
 // The node's metrics, and their text in Prometheus's format 0.0.4 (http-api.md §7).
 internal import RastJSON
+public import RastKeyValue
 
 /// The metrics of `GET /metrics`. Values that are nil are omitted.
 public struct Metrics: Sendable {
@@ -77,6 +78,7 @@ public struct Metrics: Sendable {
     public var versionsMemoryBytes: UInt64 = 0
     public var replyBytes: UInt64 = 0
     public var replyBytesMax: UInt64 = 0
+    public var quotas: [QuotaUse] = []
     public var leases: UInt64 = 0
     public var watchers: UInt64 = 0
     public var freeBytes: UInt64 = 0
@@ -120,6 +122,7 @@ public struct Metrics: Sendable {
         appendPeers(to: &text)
         appendCondition(to: &text)
         appendNumbers(to: &text)
+        appendQuotas(to: &text)
         access.append(to: &text, warnings: warnings.map(\.code))
         append(process, to: &text)
         swap(&text.bytes, &out)
@@ -224,6 +227,14 @@ public struct Metrics: Sendable {
             connectionBytes)
     }
 
+    private func appendQuotas(to text: inout MetricsText) {
+        let labels = quotas.map { MetricsText.label("prefix", $0.quota.prefix) }
+        text.family("rast_quota_used_bytes", "Memory of the keys with the prefix of a quota.", "gauge")
+        for (label, use) in zip(labels, quotas) { text.sample(label, use.usedBytes) }
+        text.family("rast_quota_max_bytes", "The quota of a prefix; writes beyond it are refused.", "gauge")
+        for (label, use) in zip(labels, quotas) { text.sample(label, use.quota.bytes) }
+    }
+
     private func append(_ process: ProcessMetrics, to text: inout MetricsText) {
         text.family("process_cpu_seconds_total", "CPU time of the process.", "counter")
         text.sample("", MetricsText.seconds(process.cpuNanoseconds))
@@ -255,6 +266,16 @@ struct MetricsText {
     private static let bounds = (0..<Histogram.boundsCount).map { seconds(Histogram.bound($0)) } + ["+Inf"]
 
     static func seconds(_ nanoseconds: UInt64) -> String { shortestDecimal(nanoseconds, per: 1_000_000_000) }
+
+    /// The format has escapes only for the backslash, the quote and the line feed.
+    static func label(_ name: String, _ value: [UInt8]) -> String {
+        var escaped: [UInt8] = []
+        for byte in value {
+            if "\\\"\n".utf8.contains(byte) { escaped.append(UInt8(ascii: "\\")) }
+            escaped.append(byte == UInt8(ascii: "\n") ? UInt8(ascii: "n") : byte)
+        }
+        return "\(name)=\"\(String(decoding: escaped, as: UTF8.self))\""
+    }
 
     mutating func family(_ name: String, _ help: String, _ type: String) {
         self.name = name

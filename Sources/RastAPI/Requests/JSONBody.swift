@@ -1,4 +1,4 @@
-// Where the JSON text of a request's body begins: it may have a byte order mark (RFC 8259 §8.1).
+// Scans the JSON text of a request's body, which may have a byte order mark (RFC 8259 §8.1).
 internal import RastJSON
 
 extension JSONScanner {
@@ -21,6 +21,32 @@ extension JSONScanner {
             }
         }
         self.init()
+    }
+
+    /// Reads a body that is an object with at most this one member. `meaning` and `example` are for errors.
+    mutating func onlyNumber(
+        named member: StaticString, in body: Span<UInt8>, from least: UInt64, _ meaning: String, example: Int
+    ) throws(Refusal) -> UInt64? {
+        let start = position
+        var found: UInt64?
+        guard try nextToken(ofBody: body) == .objectStart else {
+            throw .badJSON(at: start, "an object such as {\"\(member)\":\(example)} was expected")
+        }
+        while case .name(let name) = try nextToken(ofBody: body) {
+            let nameStart = name.range.lowerBound
+            guard name.equals(member, in: body) else {
+                throw .badJSON(at: nameStart, "the only name allowed here is \(member)")
+            }
+            guard found == nil else { throw .badJSON(at: nameStart, "the name \(member) is given twice") }
+            let offset = position
+            guard case .number(let digits) = try nextToken(ofBody: body),
+                let number = integer(digits, in: body), number >= least
+            else { throw .badJSON(at: offset, "\(meaning) was expected: an integer from \(least)") }
+            found = number
+        }
+        // The scanner throws if anything follows the object.
+        _ = try nextToken(ofBody: body)
+        return found
     }
 
     /// The next token of a request's body.

@@ -104,7 +104,7 @@ extension Request {
         case .changeMembers:
             if route != .members { try readMember(head, in: bytes) }
             fallthrough
-        case .transaction, .deleteRange, .revert, .importKeys:
+        case .transaction, .deleteRange, .revert, .importKeys, .quotas, .changeQuota:
             try readManyFields(head)
             mayRedirect = Request.isRepeatable(head) && limits.mayRedirect
             let isTransaction = action == .transaction
@@ -136,7 +136,9 @@ extension Request {
 
     @inline(__always)
     private mutating func readDetails(_ head: borrowing RequestHead, in bytes: Span<UInt8>) throws(Refusal) {
-        if action == .list || action == .deleteRange || action == .leases || action == .usage {
+        if action == .list || action == .deleteRange || action == .leases || action == .usage
+            || action == .changeQuota
+        {
             try readListing(head, in: bytes)
         } else if action == .live || action == .ready {
             details = .probe(try Probe(head, in: bytes))

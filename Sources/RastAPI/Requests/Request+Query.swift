@@ -52,13 +52,13 @@ private enum QueryParameter: UInt8, CaseIterable {
         case .timeout, .redirect: action.traits.contains(.timed)
         case .force: action == .changeMembers
         case .consistency, .minRevision, .maxStaleness:
-            action == .read || action == .list || action == .usage || action == .backup
+            action == .read || action == .list || action == .usage || action == .backup || action == .quotas
         case .format: action == .read
         case .previous: action == .put || action == .delete || action == .deleteRange || action == .watch
         case .wait, .after, .at: action == .read || action == .list
         case .history: [.read, .list, .delete, .deleteRange].contains(action)
         case .ttl, .lease, .add: action == .put
-        case .prefix where action == .watch || action == .usage: true
+        case .prefix where action == .watch || action == .usage || action == .changeQuota: true
         case .limit where action == .usage: true
         case .key, .since, .initial: action == .watch
         case .prefix, .start, .end: action == .list || action == .deleteRange

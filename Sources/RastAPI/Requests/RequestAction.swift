@@ -23,6 +23,8 @@ public enum RequestAction: Sendable, Equatable {
     case usage
     /// `/usage/clients`: this node's clients, and the leases of each token.
     case clientUsage
+    /// `/quotas`: lists the quotas, or sets or removes one.
+    case quotas, changeQuota
     /// `/leases`: lists all leases, or grants a new one.
     case leases, grant
     /// `/leases/{id}`: reads a lease, or revokes it.
@@ -72,6 +74,7 @@ extension RequestAction {
             case .terraform: method == .get || method == .head ? .read : .terraform
             case .usage: .usage
             case .clientUsage: .clientUsage
+            case .quotas: method == .put || method == .delete ? .changeQuota : .quotas
             case .metrics: .metrics
             case .openapi: .openapi
             case .dashboard: .dashboard
@@ -98,7 +101,7 @@ extension RequestAction {
         case .changeTokens, .importKeys, .terraform, .etcd, .peer: false
         case .put, .delete, .transaction, .deleteRange, .grant, .revoke, .changeMembers, .revert: false
         case .read, .list, .usage, .tokens, .clientUsage, .leases, .lease, .keepAlive, .backup, .watch,
-            .transfer,
+            .transfer, .quotas, .changeQuota,
             .members, .live, .ready, .status, .metrics, .openapi, .dashboard, .snapshot, .token, .options:
             true
         }
@@ -108,12 +111,12 @@ extension RequestAction {
         switch self {
         case .put, .delete, .transaction, .deleteRange, .grant, .revoke, .changeMembers, .revert:
             [.forLeader, .held, .timed, .keyed]
-        case .read, .list, .usage, .tokens: [.read, .held, .timed]
+        case .read, .list, .usage, .tokens, .quotas: [.read, .held, .timed]
         case .clientUsage: [.read, .servedBeyondLimit]
         case .leases, .lease, .keepAlive: [.read, .forLeader, .held, .timed]
         case .backup: [.read, .timed]
         case .watch: .read
-        case .changeTokens, .importKeys, .terraform: [.forLeader, .held, .timed]
+        case .changeTokens, .changeQuota, .importKeys, .terraform: [.forLeader, .held, .timed]
         case .transfer: [.forLeader, .timed]
         case .members: .timed
         case .etcd: .held

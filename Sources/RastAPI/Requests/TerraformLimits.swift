@@ -33,6 +33,16 @@ public struct TerraformLimits: Sendable {
         // With a small store or a high limit of values, the largest state would hardly ever fit.
         let growth = min(valueBytesMax - bytes, storeBytesMax / 16)
         let lock = StoreGrowth(request.transaction, idempotencyKey: nil)
+        var quotas: [Quota] = []
+        store.quotas.forEach(covering: request.stateKey.span) { quotas.append($0) }
+        for quota in quotas {
+            let use = store.use(of: quota)
+            if use.usedBytes + lock.bytes + min(growth, quota.bytes / 16) <= quota.bytes { continue }
+            return Refusal(
+                409, .quotaExceeded,
+                "The keys of \(use.quotedPrefix) use \(use.usedBytes) of their quota of \(quota.bytes) bytes, "
+                    + "so the run might be unable to store its state. Delete keys, or raise the quota.")
+        }
         if store.dataMemoryBytes + lock.bytes + growth <= storeBytesMax { return nil }
         return Refusal(
             409, .storeFull,
@@ -66,7 +76,7 @@ public struct TerraformLimits: Sendable {
             case 413: ": it is larger than --max-value-size"
             case 423: ": another run holds the lock"
             case 504: ": it may have been stored"
-            case 507: ": the store or the disk is full"
+            case 507: ": a quota, the store or the disk is full"
             default: ""
             }
         return "the Terraform state at \(name) was refused with \(status)\(reason). "

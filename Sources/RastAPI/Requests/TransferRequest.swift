@@ -12,30 +12,9 @@ public struct TransferRequest: Sendable, Equatable {
     public init(_ body: Span<UInt8>) throws(Refusal) {
         var scanner = try JSONScanner(body: body)
         // (It may have a byte order mark alone.)
-        id = scanner.position == body.count ? nil : try TransferRequest.read(body, &scanner)
-    }
-
-    private static func read(_ body: Span<UInt8>, _ scanner: inout JSONScanner) throws(Refusal) -> UInt64? {
-        let start = scanner.position
-        var id: UInt64?
-        guard try scanner.nextToken(ofBody: body) == .objectStart else {
-            throw .badJSON(at: start, "an object such as {\"id\":2} was expected")
-        }
-        while true {
-            guard case .name(let name) = try scanner.nextToken(ofBody: body) else {
-                // The scanner throws if anything follows the object.
-                _ = try scanner.nextToken(ofBody: body)
-                return id
-            }
-            guard name.equals("id", in: body) else {
-                throw .badJSON(at: name.range.lowerBound, "the only name allowed here is id")
-            }
-            guard id == nil else { throw .badJSON(at: name.range.lowerBound, "the name id is given twice") }
-            let offset = scanner.position
-            guard case .number(let digits) = try scanner.nextToken(ofBody: body),
-                let number = integer(digits, in: body), number > 0
-            else { throw .badJSON(at: offset, "a member's id was expected: an integer from 1") }
-            id = number
-        }
+        let isEmpty = scanner.position == body.count
+        id =
+            isEmpty
+            ? nil : try scanner.onlyNumber(named: "id", in: body, from: 1, "a member's id", example: 2)
     }
 }

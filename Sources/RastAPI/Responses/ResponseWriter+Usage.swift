@@ -25,6 +25,10 @@ extension ResponseWriter {
                 $0.field("bytes", $1.sum.bytes)
                 $0.field("memoryBytes", $1.sum.memoryBytes)
             }
+            let quotas = store.quotaUses(visibleTo: token).filter {
+                $0.quota.prefix.starts(with: listing.prefix) || listing.prefix.starts(with: $0.quota.prefix)
+            }
+            if !quotas.isEmpty { json.field(quotas: quotas) }
             guard listing.prefix.isEmpty, token?.isAdmin != false else { return }
             json.object("leases") {
                 $0.field("count", store.leaseCount)

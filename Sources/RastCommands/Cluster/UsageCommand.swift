@@ -9,8 +9,8 @@ struct UsageCommand: ParsableCommand {
         abstract: "Show the largest folders, or the busiest clients.",
         discussion: """
             Like du, it sums the keys in each folder directly below the prefix, the largest first. SIZE has \
-            the bytes of keys and values. MEMORY counts toward --max-store-bytes. Only keys that your token \
-            may read are counted.
+            the bytes of keys and values. MEMORY counts toward --max-store-bytes and quotas. Only keys that \
+            your token may read are counted. A second table shows the quotas, if there are any.
 
             With --clients, it asks every member for its connections, watches and request rates by token and \
             address, and counts the leases of each token. That needs an admin token, but no leader.
@@ -55,6 +55,10 @@ struct UsageCommand: ParsableCommand {
         }
         if output == .json { return try writeOutput(response.body) }
         try writeTable([["SIZE", "MEMORY", "KEYS", "NAME"]] + Self.rows(of: usage))
+        if case let quotas = usage.list("quotas"), !quotas.isEmpty {
+            try writeLine("")
+            try QuotaCommand.show(quotas)
+        }
         if usage["partial"]?.boolean == true {
             printError("only the keys that your token may read are counted.")
         }

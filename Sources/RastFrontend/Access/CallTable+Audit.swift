@@ -61,6 +61,7 @@ extension CallTable {
             let token = try? AccessToken.wanted(in: calls[id].message.body ?? ByteSlice([]))
             record.changedToken = token.map { Array($0.name.utf8) }
         case .changeTokens: record.changedToken = calls[id].key.copied
+        case .changeQuota: record.subject = .prefix(request.listing?.prefix ?? [], .write)
         default: return
         }
     }

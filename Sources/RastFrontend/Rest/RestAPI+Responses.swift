@@ -12,7 +12,9 @@ extension RestAPI {
         case .written(.none, _) where call.request.action == .changeTokens: respondTokenChange(call)
         case .written(.transacted(let reply), _) where call.request.action == .terraform:
             respondTerraform(reply, call)
-        case .written(let reply, let revision): respond(to: reply, revision, call)
+        case .written(let reply, let revision):
+            if case .changeQuota = call.request.action { return respondQuotaChange(reply, call) }
+            respond(to: reply, revision, call)
         case .record(let record, let revision, let staleness):
             respond(record, revision, staleness, call)
         case .leaderResponse(let response):
@@ -36,6 +38,7 @@ extension RestAPI {
             case .transaction: evaluate(in: store, call)
             case .watch: RestWatch.resume(in: store, call)
             case .usage: respondUsage(of: store, call)
+            case .quotas: respondQuotas(of: store, call)
             case .clientUsage: respondClientUsage(store, call)
             default: read(from: store, staleness, call)
             }

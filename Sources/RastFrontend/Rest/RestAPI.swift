@@ -36,6 +36,7 @@ enum RestAPI {
             return call.ask(.requireFormat(format))
         }
         if call.service.format < .undo, call.request.route == .undo { return call.ask(.requireFormat(.undo)) }
+        if call.service.format < .quotas, action == .changeQuota { return call.ask(.requireFormat(.quotas)) }
         if call.service.format < .tokenUpdates, isTokenUpdate(call) {
             return call.ask(.requireFormat(.tokenUpdates))
         }
@@ -99,7 +100,7 @@ enum RestAPI {
 
     private static func execute(_ action: RequestAction, _ call: borrowing CallContext) throws(Refusal) {
         switch action {
-        case .read, .list, .usage, .clientUsage, .backup, .tokens:
+        case .read, .list, .usage, .clientUsage, .backup, .tokens, .quotas:
             guard let wait = call.request.wait, wait.milliseconds > 0 else { return read(call) }
             LongPoll(wait).begin(call)
         case .watch: RestWatch.begin(call)
@@ -130,6 +131,7 @@ enum RestAPI {
             let change = try memberRequest(call.request, call.body, call.host)
             call.write(.changeMembers(change, isForced: call.request.isForced))
         case .changeTokens: try changeTokens(call)
+        case .changeQuota: try changeQuota(call)
         case .snapshot: call.write(.takeSnapshot)
         case .members: listMembers(call)
         case .ready: call.ask(call.request.probe.concernsRole ? .status : .readiness)

@@ -24,6 +24,7 @@ internal import RastJSON
 /// {"at":123456,"undo":{"revisions":[7,9]}}
 /// {"at":123456,"forget":{"range":{"start":"a/","end":"a0"},"to":7}}
 /// {"at":123456,"import":{"after":9,"keys":[…]}}
+/// {"at":123456,"quota":{"prefix":"a/","bytes":1024}}
 /// {"at":123456,"none":true}
 /// {"at":123456,"members":{…}}
 /// ```
@@ -37,7 +38,7 @@ public enum Command {
     public enum Kind: CaseIterable, Sendable {
         case none, members, put, delete, deleteRange, transaction, grant, revoke, revokeWithin, expire,
             settings, compact, expireReplies, createToken, revokeToken, revert, undo, forget, importKeys,
-            updateToken
+            updateToken, quota
     }
 
     /// From the first membership of this format on, events keep the records that they replace. It also brings

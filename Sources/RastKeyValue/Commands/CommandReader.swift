@@ -28,12 +28,13 @@ enum ParsedOperation {
     indirect case undo(Undo)
     indirect case forget(KeyRange, PastPoint)
     indirect case importKeys(KeyImport)
+    case quota([UInt8], bytes: Int?)
 
     /// Whether a client has asked for it. Leaders propose the others by themselves.
     var needsAuthor: Bool {
         switch self {
         case .put, .delete, .deleteRange, .transaction, .grant, .revoke, .compact, .createToken, .revokeToken,
-            .revert, .undo, .forget, .importKeys, .updateToken:
+            .revert, .undo, .forget, .importKeys, .updateToken, .quota:
             true
         case .none, .expire, .settings, .members, .expireReplies: false
         }
@@ -106,6 +107,14 @@ struct CommandReader {
         return try reader.readCommand(bytes)
     }
 
+    /// The operation within an entry's origin, clock and author; nil if it is malformed.
+    static func operation(ofEntry command: Span<UInt8>) -> ParsedOperation? {
+        var command = command.extracting(WriteOrigin.read(command)?.command ?? command.indices)
+        if let (_, inner) = try? LeaderClock.read(command) { command = command.extracting(inner) }
+        if let (_, _, inner) = try? CommandReader.readAuthor(command) { command = command.extracting(inner) }
+        return (try? CommandReader.read(command))?.operation
+    }
+
     private mutating func readCommand(_ bytes: Span<UInt8>) throws(MalformedCommand) -> ParsedCommand {
         var at: ClusterTime?
         var idempotencyKey: IdempotencyKey?
@@ -148,6 +157,7 @@ struct CommandReader {
         if name.equals("undo", in: bytes) { return .undo }
         if name.equals("forget", in: bytes) { return .forget }
         if name.equals("import", in: bytes) { return .importKeys }
+        if name.equals("quota", in: bytes) { return .quota }
         if name.equals("none", in: bytes) { return .none }
         if name.equals("members", in: bytes) { return .members }
         throw MalformedCommand()
@@ -173,6 +183,7 @@ struct CommandReader {
         case .compact: return .compact(before: Revision(try number(bytes)))
         case .revokeToken: return .revokeToken(try blob(from: try next(bytes), bytes))
         case .importKeys: return .importKeys(try readImport(bytes))
+        case .quota: return try readQuota(bytes)
         case .undo: return .undo(try readUndo(bytes))
         case .revert, .forget:
             let (range, point) = try readPastRange(bytes)

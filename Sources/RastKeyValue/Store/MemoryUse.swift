@@ -14,7 +14,7 @@ enum MemoryUse {
     /// are dropped. ``nodeBytesPerRecord`` has enough margin for the difference.
     private static let recordHeadBytes = 59
 
-    /// A record's share of its tree node. A node has 1,104 bytes, and 31 to 63 records.
+    /// A record's share of its tree node. A node has about 1,100 bytes, and 31 to 63 records.
     static let nodeBytesPerRecord = 32
 
     /// A lease's deadline, which the leader keeps outside the store.
@@ -119,6 +119,24 @@ public struct StoreGrowth: Hashable, Sendable {
         let record = MemoryUse.record(24 + (hasCreator ? AccessToken.nameBytesMax : 0))
         growth.bytes = record + MemoryUse.nodeBytesPerRecord + MemoryUse.leaseDeadlineBytes
         return growth
+    }
+
+    /// Calls `body` with each key that a transaction may write, in either branch, and its maximum growth.
+    public static func forEachKey(of transaction: Transaction, _ body: ([UInt8], _ bytes: Int) -> Void) {
+        for step in transaction.then { forEachKey(of: step, body) }
+        for step in transaction.otherwise { forEachKey(of: step, body) }
+    }
+
+    private static func forEachKey(of step: Transaction.Step, _ body: ([UInt8], Int) -> Void) {
+        switch step {
+        case .put(let key, _, _, _), .update(let key, _, _), .add(let key, _, _):
+            var growth = StoreGrowth(idempotencyKey: nil)
+            growth.add(step, isIdempotent: false)
+            body(key, growth.bytes)
+        case .withPrevious(let step), .conditional(_, _, let step): forEachKey(of: step, body)
+        case .nested(let transaction): forEachKey(of: transaction, body)
+        case .get, .list, .select, .count, .delete, .deleteAll, .deleteRange: return
+        }
     }
 
     /// The operations of one branch. `answerBytes` is the size of their results as JSON.

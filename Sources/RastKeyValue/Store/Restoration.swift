@@ -11,6 +11,7 @@ public struct Restoration: ~Copyable {
     private var last: Record?
     /// Nil if the store has never had a token.
     public var tokens: [AccessToken]?
+    public private(set) var quotas: [Quota] = []
     private var lastLease: UInt64 = 0
     /// True while the format is not known, because a salvage must not lose leases with the header.
     private var mayHaveCreators = true
@@ -55,6 +56,15 @@ public struct Restoration: ~Copyable {
 
     /// A row has content that only format 3 can store.
     public mutating func noteBinaryKey() { store.hasNewerRecords = true }
+
+    /// Adds the next quota. Prefixes must increase. Returns false if it is invalid here.
+    public mutating func add(_ quota: Quota) -> Bool {
+        guard Quota.isValid(prefix: quota.prefix), quotas.count < Quota.countMax,
+            quotas.last?.prefix.lexicographicallyPrecedes(quota.prefix) != false
+        else { return false }
+        quotas.append(quota)
+        return true
+    }
 
     /// The number of leases so far.
     public var leaseCount: Int { store.leaseCount }
@@ -154,6 +164,7 @@ public struct Restoration: ~Copyable {
         endRecords()
         store.versions.sortLists()
         store.tokens = tokens.map(TokenSet.init(tokens:))
+        store.quotas = QuotaSet(quotas)
         let areDistinct = store.storedReplies.indexKeys()
         precondition(areDistinct, "two replies have the same idempotency key")
         return store

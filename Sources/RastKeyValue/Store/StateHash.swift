@@ -16,7 +16,7 @@ struct StateHash: Equatable, Sendable {
         case grant, revoke, expire, replayed
         /// The store's limits were set.
         case settings = 32
-        case compact, expireReplies, tokens, revert, forget, importKeys
+        case compact, expireReplies, tokens, revert, forget, importKeys, quota
     }
 
     private(set) var value: UInt64 = 0

@@ -109,6 +109,7 @@ extension Store {
         case .undo(let request): return undo(request, at)
         case .forget(let range, let point): return forget(range, through: point, at)
         case .importKeys(let keyImport): return apply(keyImport, at)
+        case .quota(let prefix, let bytes): return setQuota(prefix, bytes: bytes, at)
         case .put(let put): return apply(put, command, at)
         case .delete(let delete): return apply(delete, command, at)
         case .deleteRange(let range): return apply(range, at)

@@ -8,10 +8,7 @@ extension Store {
     ///   - keysMax: a range with more keys than this takes long to delete.
     /// - Returns: false for a malformed command, too.
     public func mayTakeLong(_ command: Span<UInt8>, keysMax: Int) -> Bool {
-        var command = command.extracting(WriteOrigin.read(command)?.command ?? command.indices)
-        if let (_, inner) = try? LeaderClock.read(command) { command = command.extracting(inner) }
-        if let (_, _, inner) = try? CommandReader.readAuthor(command) { command = command.extracting(inner) }
-        switch (try? CommandReader.read(command))?.operation {
+        switch CommandReader.operation(ofEntry: command) {
         case .revert, .undo, .forget, .compact: return true
         case .deleteRange(let range): return tree.count(in: range) > keysMax
         case .transaction(let transaction):
@@ -21,7 +18,7 @@ extension Store {
             }
             return count > keysMax
         case .none?, .put, .delete, .grant, .revoke, .expire, .settings, .members, .expireReplies,
-            .createToken, .updateToken, .revokeToken, .importKeys, nil:
+            .createToken, .updateToken, .revokeToken, .importKeys, .quota, nil:
             return false
         }
     }

@@ -1,7 +1,7 @@
 // Prepares a store for a new cluster, or for a backup.
 
 extension Store {
-    /// A copy with the same keys, leases and tokens, but without events, versions and stored replies.
+    /// A copy with the same keys, leases, tokens and quotas, but without events, versions and stored replies.
     ///
     /// A new cluster has no knowledge of the old cluster's events and requests.
     ///

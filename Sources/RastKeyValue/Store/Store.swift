@@ -25,6 +25,7 @@ public struct Store: Sendable {
     /// The first format that can store all keys, leases and tokens that this copy has had; nil if all can. It
     /// does not belong to the state.
     public var requiredFormat: UInt64? {
+        if !quotas.all.isEmpty { return Quota.format }
         if hasLongKeys { return Command.longKeysFormat }
         return tokens != nil ? Command.tokensFormat : hasNewerRecords ? Command.pastRevisionsFormat : nil
     }
@@ -33,6 +34,8 @@ public struct Store: Sendable {
 
     /// Nil until the first token is created. From then on, every write of a client needs one.
     public internal(set) var tokens: TokenSet?
+
+    public internal(set) var quotas = QuotaSet()
 
     /// Set while entries behind lost data are applied: their authors' tokens may be lost too.
     public var mayLackTokens = false

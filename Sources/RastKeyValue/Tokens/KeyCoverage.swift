@@ -23,6 +23,13 @@ package struct KeyCoverage: Sendable {
         range(around: keys.start).map { Self.reaches($0.end, keys.end) } ?? false
     }
 
+    func overlaps(_ keys: KeyRange) -> Bool {
+        let next = count(startingBy: keys.start)
+        guard next < ranges.count else { return contains(keys.start) }
+        let start = ranges[next].start
+        return keys.contains(start.span) || contains(keys.start)
+    }
+
     /// The covered parts of a range, in order.
     package func parts(of keys: KeyRange) -> [KeyRange] { intersection(KeyCoverage([keys])).ranges }
 
@@ -36,13 +43,19 @@ package struct KeyCoverage: Sendable {
     }
 
     func range(around key: [UInt8]) -> KeyRange? {
+        let next = count(startingBy: key)
+        guard next > 0, ranges[next - 1].contains(key.span) else { return nil }
+        return ranges[next - 1]
+    }
+
+    /// The number of ranges that start at or before a key.
+    private func count(startingBy key: [UInt8]) -> Int {
         var (low, high) = (0, ranges.count)
         while low < high {
             let middle = (low + high) / 2
             if key.lexicographicallyPrecedes(ranges[middle].start) { high = middle } else { low = middle + 1 }
         }
-        guard low > 0, ranges[low - 1].contains(key.span) else { return nil }
-        return ranges[low - 1]
+        return low
     }
 
     /// Whether `end` is at or after `bound`. Nil is after all keys.

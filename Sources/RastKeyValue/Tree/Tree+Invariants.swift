@@ -49,6 +49,7 @@ extension TreeNode {
         precondition(isRightEdge || count >= TreeNode.countMin, "a node inside the tree is half full")
         precondition(isLeaf == (depth == 1), "all leaves are at one depth")
         precondition(isRoot || count > 0, "no node is empty")
+        let bytesBefore = total.countedBytes
         for i in 0...count {
             if !isLeaf {
                 unsafe children[i].checkInvariants(
@@ -68,7 +69,9 @@ extension TreeNode {
             last = record
             total.count += 1
             total.memoryBytes += record.memoryBytes + MemoryUse.nodeBytesPerRecord
+            total.countedBytes += record.countedBytes
         }
+        precondition(countedBytes == total.countedBytes - bytesBefore, "countedBytes is the subtree's sum")
     }
 
     fileprivate func addIdentities(to identities: inout Set<ObjectIdentifier>) {

@@ -49,6 +49,12 @@ extension Tree {
         if let end = range.end, !range.start.lexicographicallyPrecedes(end) { return 0 }
         return unsafe Bounds.of(range) { unsafe root.count(within: $0) }
     }
+
+    /// The sum of ``Record/countedBytes`` of the keys with a prefix. O(log n).
+    func countedBytes(prefix: [UInt8]) -> Int {
+        guard let root else { return 0 }
+        return unsafe Bounds.of(KeyRange(prefix: prefix)) { unsafe root.sumBytes(within: $0) }
+    }
 }
 
 /// The bounds that a subtree must check. A bound is nil if the parent has already checked it.
@@ -137,6 +143,18 @@ extension TreeNode {
             count += unsafe children[i].count(within: childBounds(bounds, i, indexes))
         }
         return count
+    }
+
+    fileprivate func sumBytes(within bounds: Bounds) -> Int {
+        if unsafe bounds.start == nil && bounds.end == nil { return countedBytes }
+        let indexes = unsafe self.indexes(bounds)
+        var bytes = 0
+        for i in indexes { bytes += unsafe records[i].countedBytes }
+        if isLeaf { return bytes }
+        for i in indexes.lowerBound...indexes.upperBound {
+            bytes += unsafe children[i].sumBytes(within: childBounds(bounds, i, indexes))
+        }
+        return bytes
     }
 
     /// The indexes of this node's own records within the bounds.

@@ -41,7 +41,7 @@ public struct TreeBuilder: ~Copyable {
         _ record: Record, between full: TreeNode, and right: TreeNode, to level: Int
     ) {
         full.rebuildHeads()
-        full.rebuildOldest()
+        full.rebuildSummary()
         guard level < rightEdge.count else {
             let root = TreeNode.make(isLeaf: false)
             root.setFirstChild(full)
@@ -74,7 +74,7 @@ extension TreeNode {
     /// Sets the heads of the nodes on the right edge, and moves a record into those that are empty.
     fileprivate func finishRightEdge() {
         rebuildHeads()
-        defer { rebuildOldest() }
+        defer { rebuildSummary() }
         guard !isLeaf else { return }
         // The left sibling is full, because the builder leaves only full nodes behind.
         if unsafe children[count].count == 0 { rotateRight(into: count) }

@@ -12,6 +12,7 @@ extension TreeNode {
     struct Growth {
         var count = 0
         var memoryBytes = 0
+        var countedBytes = 0
         /// The revision at which the record's key was created.
         var created = Revision.largest
     }
@@ -30,7 +31,10 @@ extension TreeNode {
         let (index, found) = unsafe search(key)
         if found {
             growth.memoryBytes -= unsafe records[index].memoryBytes
+            growth.countedBytes &-= unsafe records[index].countedBytes
             unsafe records[index] = make(records[index])
+            growth.countedBytes &+= unsafe records[index].countedBytes
+            countedBytes &+= growth.countedBytes
             growth.memoryBytes += unsafe records[index].memoryBytes
             growth.created = unsafe records[index].createdRevision
             lowerOldest(to: growth.created)
@@ -39,6 +43,7 @@ extension TreeNode {
         if isLeaf {
             let record = make(nil)
             growth.count += 1
+            growth.countedBytes = record.countedBytes
             growth.created = record.createdRevision
             growth.memoryBytes += record.memoryBytes + MemoryUse.nodeBytesPerRecord
             if !isFull {
@@ -58,7 +63,10 @@ extension TreeNode {
         let childSplit = unsafe uniqueChild(index).put(
             key, isRightEdge: isRightEdge && index == count, growth: &growth, make: make)
         lowerOldest(to: growth.created)
+        countedBytes &+= growth.countedBytes
         guard let childSplit else { return nil }
+        // These parts count again when they are inserted.
+        countedBytes &-= childSplit.record.countedBytes &+ childSplit.right.countedBytes
         if !isFull {
             insertSplit(childSplit, at: index)
             return nil
@@ -99,8 +107,8 @@ extension TreeNode {
         count = kept
         rebuildHeads()
         right.rebuildHeads()
-        rebuildOldest()
-        right.rebuildOldest()
+        rebuildSummary()
+        right.rebuildSummary()
         return Split(record: record, right: right)
     }
 }

@@ -8,6 +8,7 @@ extension TreeNode {
         let (index, found) = unsafe search(key)
         if isLeaf { return found ? removeRecord(at: index) : nil }
         let removed: Record?
+        let bytesBefore = countedBytes
         if found {
             // Replace it by the greatest record before it.
             removed = replaceRecord(at: index, by: uniqueChild(index).removeLast())
@@ -15,15 +16,17 @@ extension TreeNode {
             removed = unsafe uniqueChild(index).remove(key)
         }
         rebalanceChild(index)
+        countedBytes = bytesBefore &- (removed?.countedBytes ?? 0)
         return removed
     }
 
     /// Removes the greatest record below this node.
     private func removeLast() -> Record {
         if isLeaf { return removeRecord(at: count - 1) }
-        let last = count
+        let (last, bytesBefore) = (count, countedBytes)
         let record = uniqueChild(last).removeLast()
         rebalanceChild(last)
+        countedBytes = bytesBefore &- record.countedBytes
         return record
     }
 
@@ -77,6 +80,6 @@ extension TreeNode {
         }
         left.count = start + 1 + right.count
         left.rebuildHeads()
-        left.rebuildOldest()
+        left.rebuildSummary()
     }
 }

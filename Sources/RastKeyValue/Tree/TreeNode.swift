@@ -11,6 +11,8 @@ struct TreeNodeHeader {
     let isLeaf: Bool
     /// No key of the subtree was created before this revision. Removals may leave it too low.
     var oldest = Revision.largest
+    /// The sum of ``Record/countedBytes`` in the subtree.
+    var countedBytes = 0
     /// The shared bytes, if they are at most `prefixInlineMax`. With them, a search rarely reads a record.
     var prefix: (UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0)
 
@@ -53,6 +55,10 @@ final class TreeNode: ManagedBuffer<TreeNodeHeader, UInt64> {
     @inline(__always) var count: Int {
         get { unsafe headerPointer.pointee.count }
         set { unsafe headerPointer.pointee.count = newValue }
+    }
+    @inline(__always) var countedBytes: Int {
+        get { unsafe headerPointer.pointee.countedBytes }
+        set { unsafe headerPointer.pointee.countedBytes = newValue }
     }
     @inline(__always) var prefixCount: Int { unsafe headerPointer.pointee.prefixCount }
     @inline(__always) var isLeaf: Bool { unsafe headerPointer.pointee.isLeaf }
@@ -166,6 +172,7 @@ extension TreeNode {
         unsafe (records + index).initialize(to: record)
         unsafe (heads + index + 1).update(from: heads + index, count: moved)
         count += 1
+        countedBytes &+= record.countedBytes
         lowerOldest(to: record.createdRevision)
         setHead(at: index)
     }
@@ -177,10 +184,11 @@ extension TreeNode {
         unsafe (records + index).moveInitialize(from: records + index + 1, count: moved)
         unsafe (heads + index).update(from: heads + index + 1, count: moved)
         count -= 1
+        countedBytes &-= record.countedBytes
         return record
     }
 
-    /// Replaces a record. The new key must fit between its neighbours.
+    /// Replaces a record. The new key must fit between its neighbours. The caller sets ``countedBytes``.
     func replaceRecord(at index: Int, by record: Record) -> Record {
         let old = unsafe records[index]
         unsafe records[index] = record
@@ -195,6 +203,7 @@ extension TreeNode {
         unsafe (children + index + 1).moveInitialize(from: children + index, count: present - index)
         unsafe (children + index).initialize(to: child)
         lowerOldest(to: child.oldest)
+        countedBytes &+= child.countedBytes
     }
 
     /// Removes a child from the `present` ones.
@@ -202,6 +211,7 @@ extension TreeNode {
         let children = unsafe self.children
         let child = unsafe (children + index).move()
         unsafe (children + index).moveInitialize(from: children + index + 1, count: present - index - 1)
+        countedBytes &-= child.countedBytes
         return child
     }
 
@@ -221,11 +231,19 @@ extension TreeNode {
         unsafe heads[index] = key.head(at: prefixCount)
     }
 
-    /// Computes ``oldest`` from the node's records and children.
-    func rebuildOldest() {
+    /// Computes ``oldest`` and ``countedBytes`` from the node's records and children.
+    func rebuildSummary() {
         unsafe headerPointer.pointee.oldest = .largest
-        for i in 0..<count { lowerOldest(to: unsafe records[i].createdRevision) }
-        if !isLeaf { for i in 0...count { lowerOldest(to: unsafe children[i].oldest) } }
+        countedBytes = 0
+        for i in 0..<count {
+            lowerOldest(to: unsafe records[i].createdRevision)
+            countedBytes &+= unsafe records[i].countedBytes
+        }
+        guard !isLeaf else { return }
+        for i in 0...count {
+            lowerOldest(to: unsafe children[i].oldest)
+            countedBytes &+= unsafe children[i].countedBytes
+        }
     }
 
     /// Computes the shared prefix and all heads again.

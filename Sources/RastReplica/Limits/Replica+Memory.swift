@@ -1,4 +1,4 @@
-// The store's memory limit: the leader refuses writes that would exceed it.
+// The store's memory limit and the quotas: the leader refuses writes that would exceed them.
 internal import RaftCore
 public import RastKeyValue
 
@@ -58,22 +58,28 @@ extension Replica {
     /// - Parameters:
     ///   - growth: the most memory that the write adds to the store.
     ///   - key: the key that a put replaces; otherwise empty.
+    ///   - keys: the keys that it may enlarge.
     ///   - idempotencyKey: the client's idempotency key.
     ///   - encode: appends the write's command.
     /// - Returns: the failure for the client; nil if the write is admitted.
     mutating func checkMemory(
-        for growth: StoreGrowth, replacing key: Span<UInt8>, _ idempotencyKey: IdempotencyKey?,
+        for growth: StoreGrowth, replacing key: Span<UInt8>, _ keys: GrowingKeys,
+        _ idempotencyKey: IdempotencyKey?,
         _ encode: (ClusterTime, inout [UInt8]) -> Void
     ) -> RequestFailure? {
         let (index, owner) = (raft.log.lastIndex.next, idempotencyKey?.owner ?? 0)
         let isOverwrite = !key.isEmpty && growth.bytes <= store.memoryBytes(ofKey: key)
+        let isHarmless =
+            isOverwrite && applied >= storeLimit.lastTrial && raft.log.term(at: applied) == raft.term
         let fits =
-            growth.bytes == 0 || storeBytesTaken + growth.bytes <= settings.storeBytesMax
-            || isOverwrite && applied >= storeLimit.lastTrial && raft.log.term(at: applied) == raft.term
+            growth.bytes == 0 || storeBytesTaken + growth.bytes <= settings.storeBytesMax || isHarmless
         let replyFits =
             idempotencyKey == nil
             || storeLimit.admits(reply: growth.answerBytes, of: owner, in: store, plus: proposedGrowthBytes)
-        if fits, replyFits {
+        storeLimit.quotas.follow(store, in: raft.term, lastIndex: raft.log.lastIndex, cache)
+        var charges = storeLimit.quotas.charges(of: keys, key: key, bytes: growth.bytes)
+        if fits, replyFits, storeLimit.quotas.admits(charges, isHarmless: isHarmless, in: store) {
+            storeLimit.quotas.record(charges, at: index)
             storeLimit.shares.reserve(growth.answerBytes, for: owner, at: index)
             return nil
         }
@@ -85,6 +91,7 @@ extension Replica {
         command.append(commandBy: author) { encode(clusterTime, &$0) }
         var after = before
         storeLimit.trialEffortLeft -= after.tryOut(command.span, index: index)
+        if let use = QuotaLedger.measure(&charges, from: before, to: after) { return .quotaExceeded(use) }
         guard fits || storeLimit.admits(after, insteadOf: before, digitBytes: growth.digitBytes) else {
             let bytesMax = settings.storeBytesMax
             if storeLimit.warnings.refuse(growth.bytes, beside: storeBytesTaken, of: bytesMax) {
@@ -99,6 +106,7 @@ extension Replica {
         guard reply == 0 || removesReplies || storeLimit.admits(reply: reply, of: owner, in: before) else {
             return .idempotencyFull
         }
+        storeLimit.quotas.record(charges, at: index)
         storeLimit.shares.reserve(reply, for: owner, at: index)
         storeLimit.projection?.store = after
         if !isOverwrite || after.dataMemoryBytes > before.dataMemoryBytes { storeLimit.lastTrial = index }

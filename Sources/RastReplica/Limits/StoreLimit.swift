@@ -17,6 +17,7 @@ struct StoreLimit: Sendable {
     private let replyBytes: Int
     var warnings = StoreWarnings()
     var shares = ReplyShares()
+    var quotas = QuotaLedger()
     var projection: StoreProjection?
     /// The last entry that may use memory which a proposed entry frees. Until it is applied, the size of a
     /// key in the store does not show whether an overwrite is harmless.

@@ -52,7 +52,8 @@ extension Replica {
         if let format = transaction.requiredFormat, refuses(FormatVersion(format), ticket) { return }
         if transaction.isReadOnly { return read(for: ticket, until: deadline, onFollower: onFollower) }
         propose(
-            StoreGrowth(transaction, idempotencyKey: idempotencyKey), idempotencyKey, for: ticket,
+            StoreGrowth(transaction, idempotencyKey: idempotencyKey), keys: .of(transaction), idempotencyKey,
+            for: ticket,
             until: deadline
         ) {
             Command.append(transaction, idempotencyKey: idempotencyKey, at: $0, to: &$1)
@@ -110,7 +111,8 @@ extension Replica {
     ) {
         if refuses(format, ticket) { return }
         propose(
-            growth ?? StoreGrowth(idempotencyKey: nil), idempotencyKey, for: ticket, until: deadline, append)
+            growth ?? StoreGrowth(idempotencyKey: nil), keys: .unknown, idempotencyKey, for: ticket,
+            until: deadline, append)
     }
 
     /// Answers an undo that is forbidden or too large, so that no other member works on it. Returns whether
@@ -175,10 +177,11 @@ extension Replica {
     /// Proposes the command that `append` encodes, if this node may propose. Otherwise the request fails.
     @discardableResult
     private mutating func propose(
-        _ growth: StoreGrowth, _ idempotencyKey: IdempotencyKey?, for ticket: Ticket, until deadline: Instant,
+        _ growth: StoreGrowth, keys: GrowingKeys = .ownKey, _ idempotencyKey: IdempotencyKey?,
+        for ticket: Ticket, until deadline: Instant,
         _ append: (ClusterTime, inout [UInt8]) -> Void
     ) -> EntryID? {
-        let place = place(growth, idempotencyKey, for: ticket, until: deadline, append)
+        let place = place(growth, keys: keys, idempotencyKey, for: ticket, until: deadline, append)
         if let place { self.append(at: place, by: author, from: forwarded.nextOrigin, append) }
         return place
     }
@@ -211,13 +214,15 @@ extension Replica {
     /// - Parameters:
     ///   - growth: the memory that the write adds to the store.
     ///   - key: the key that a put replaces; otherwise empty.
+    ///   - keys: the keys that it may enlarge.
     ///   - idempotencyKey: the client's idempotency key.
     ///   - ticket: the client.
     ///   - deadline: the end of the client's time limit.
     ///   - encode: appends the command, in case it must be tried on a copy of the store.
     /// - Returns: the entry's id; nil if the request failed.
     private mutating func place(
-        _ growth: StoreGrowth, replacing key: Span<UInt8> = Span(), _ idempotencyKey: IdempotencyKey?,
+        _ growth: StoreGrowth, replacing key: Span<UInt8> = Span(), keys: GrowingKeys = .ownKey,
+        _ idempotencyKey: IdempotencyKey?,
         for ticket: Ticket, until deadline: Instant, _ encode: (ClusterTime, inout [UInt8]) -> Void
     ) -> EntryID? {
         guard isServing, raft.leadership != nil else {
@@ -242,8 +247,9 @@ extension Replica {
         }
         // Most writes fit. This test of plain fields saves them a call that copies the whole replica.
         let taken = store.memoryBytes + max(waiting.growthBytes, proposalBytes)
-        if growth.answerBytes > 0 || taken + growth.bytes > settings.storeBytesMax,
-            let failure = checkMemory(for: growth, replacing: key, idempotencyKey, encode)
+        if growth.answerBytes > 0 || taken + growth.bytes > settings.storeBytesMax
+            || storeLimit.quotas.mayLimitWrites(in: raft.term),
+            let failure = checkMemory(for: growth, replacing: key, keys, idempotencyKey, encode)
         {
             effects.append(.failed(ticket, failure))
             return nil

@@ -30,7 +30,7 @@ extension Replica {
         let missing = [leaderlessTrouble].compactMap { $0 } + absent
         let access = survey.protectionWarnings(about: members) + accessWarnings
         return missing + survey.troubles(of: members) + access + stuck
-            + vitalSurvey.troubles + past.warnings
+            + vitalSurvey.troubles + past.warnings + quotaWarnings
     }
 }
 

@@ -33,6 +33,7 @@ public struct Trouble: Hashable, Sendable {
         case farLeader = "far_leader"
         case clockSkew = "clock_skew"
         case storeNearLimit = "store_near_limit"
+        case quotaNearLimit = "quota_near_limit"
         case connectionsNearLimit = "connections_near_limit"
         case idempotencyNearLimit = "idempotency_near_limit"
         case certificateExpires = "certificate_expires"
@@ -88,7 +89,7 @@ public struct Trouble: Hashable, Sendable {
             .linkDown,
             .handshakeRefused, .slowDisk, .farLeader, .clockSkew, .storeNearLimit, .connectionsNearLimit,
             .idempotencyNearLimit, .certificateExpires, .lessProtected, .tokensDiffer, .tokensReloadFailed,
-            .pastShortened, .pastExceedsDisk:
+            .pastShortened, .quotaNearLimit, .pastExceedsDisk:
             .warning
         case .evenVoters, .memberNotStarted, .formatHeldBack, .pastLimitsDiffer, .versionsDropped: .notice
         }

@@ -95,6 +95,8 @@ public enum AdminCommand: Sendable {
     indirect case undo(Undo, IdempotencyKey?)
     indirect case forget(KeyRange)
     indirect case importKeys(KeyImport)
+    /// Without `bytes`, it removes the quota.
+    indirect case setQuota(prefix: [UInt8], bytes: Int?)
 
     var format: FormatVersion {
         switch self {
@@ -102,6 +104,7 @@ public enum AdminCommand: Sendable {
         case .createToken, .revokeToken, .revert, .forget, .importKeys: .tokens
         case .undo: .undo
         case .updateToken: .tokenUpdates
+        case .setQuota: .quotas
         }
     }
 
@@ -115,6 +118,7 @@ public enum AdminCommand: Sendable {
             Command.appendRevert(range, to: point, idempotencyKey: key, at: time, to: &out)
         case .undo(let undo, let key): Command.append(undo, idempotencyKey: key, at: time, to: &out)
         case .forget(let range): Command.appendForget(range, at: time, to: &out)
+        case .setQuota(let prefix, let bytes): Command.appendQuota(prefix, bytes: bytes, at: time, to: &out)
         case .importKeys(let keys): Command.append(keys, at: time, to: &out)
         }
     }

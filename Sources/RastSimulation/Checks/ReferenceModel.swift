@@ -99,6 +99,7 @@ struct ReferenceModel {
             revocations["none"] = revocations["none"] ?? store.revision
         }
         guard store.revision > before.revision else { return }
+        problem = problem ?? QuotaCheck.problem(with: entry, from: before, to: store)
         if VersionModel.isImport(command) { return followImport() }
         checkIdempotency(command, index)
         var found: [KeyChange] = []

@@ -29,7 +29,7 @@ final class WorkloadClient {
     /// A point from its last response: the time of a version, or the revision before its revert.
     var knownPoint: NamedPoint?
 
-    enum Workload { case leases, accounts, lists, localReads, contestedLeases, history, imports }
+    enum Workload { case leases, accounts, lists, localReads, contestedLeases, history, imports, quotas }
     let workload: Workload
 
     init(index: Int, node: Int, random: Random, workload: Workload? = nil) {
@@ -86,4 +86,5 @@ enum WorkloadRequest {
     case putWithTTL(ttlMilliseconds: UInt64)
     case history(HistoryRequest)
     case importKey(SimulatedImport)
+    case quota(QuotaWorkloadRequest)
 }

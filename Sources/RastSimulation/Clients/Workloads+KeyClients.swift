@@ -64,6 +64,7 @@ extension Workloads {
         drawTokenClients()
         drawHistoryClients()
         drawImportClient()
+        drawQuotaClients()
         drawGRPCWatcher()
     }
 

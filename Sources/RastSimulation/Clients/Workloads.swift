@@ -82,6 +82,9 @@ final class Workloads: RequestOwner {
             let undoable = oracle.model.versions.undoableRevisions(through: highestReceived)
             return .history(HistoryRequest(for: client, latest: highestReceived, undoable: undoable))
         case .imports: return .importKey(SimulatedImport(latest: highestReceived, &client.random))
+        case .quotas:
+            let isFirst = client.requestNumber == 0
+            return .quota(QuotaWorkloadRequest(isFirst: isFirst, latest: highestReceived, &client.random))
         case .localReads:
             if draw < 30 { return .putWithTTL(ttlMilliseconds: client.random.draw(1_000...3_000)) }
             // Reads the node's current revision, or the highest one that any client has received.
@@ -140,6 +143,7 @@ final class Workloads: RequestOwner {
                 "POST /v3/kv/compaction", body: Array(#"{"revision":\#(first)}"#.utf8), as: network.admin)
         case .importKey(let sent):
             return network.request("POST /import?" + options, body: sent.body, as: network.admin)
+        case .quota(let request): return write(request.line, request.body, as: network.admin)
         case .history(let request):
             let (line, body) = request.text(value: "\(client.index)/\(client.requestNumber)")
             switch request.action {
@@ -193,7 +197,7 @@ final class Workloads: RequestOwner {
         case .response(let response):
             let body = JSONMembers(response.body)
             if body.text("outcome") == "unknown" { return outcomeIsUnknown(client) }
-            if [307, 429, 503, 504, 507].contains(response.status) {
+            if [307, 429, 503, 504, 507].contains(response.status), body.text("code") != "quota_exceeded" {
                 return retry(client, at: redirect(in: response))
             }
             if response.field("idempotency-replayed") != nil { world.counts.count(.writeReplayed) }
@@ -227,7 +231,8 @@ final class Workloads: RequestOwner {
         client.request = nil
         let isContender = client.workload == .contestedLeases
         let pause: ClosedRange<UInt64> =
-            client.workload == .history ? 10...300 : client.workload == .imports ? 1_000...5_000 : 100...1_000
+            [.history, .quotas].contains(client.workload)
+            ? 10...300 : client.workload == .imports ? 1_000...5_000 : 100...1_000
         let time = isContender ? timeToContest(client) : client.random.draw(pause)
         scheduleStep(client, after: max(time, restOfQuietPeriod))
     }
@@ -284,6 +289,7 @@ final class Workloads: RequestOwner {
             try checkOrder(of: revision, seenBy: client, isChange: true)
             try check(addition: body, of: money, between: [from, to])
         case (.history(let request), _): try check(response, to: request, of: client)
+        case (.quota(let request), let code): try request.check(code: code)
         case (.importKey(let sent), nil):
             try checkOrder(of: revision, seenBy: client, isChange: true)
             try check(sent, at: revision)

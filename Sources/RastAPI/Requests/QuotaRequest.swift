@@ -1,0 +1,28 @@
+// Parses PUT and DELETE of /quotas (http-api.md §7).
+internal import RastJSON
+internal import RastKeyValue
+
+/// A request to set or remove a quota.
+public struct QuotaRequest: Sendable {
+    public let prefix: [UInt8]
+    /// Nil for a removal.
+    public let bytes: Int?
+
+    /// `body` is `{"bytes":1048576}`, or nil for a removal.
+    public init(prefix: [UInt8], body: [UInt8]?) throws(Refusal) {
+        guard Quota.isValid(prefix: prefix) else {
+            throw .badRequest(
+                "prefix is UTF-8 of 1 to \(Command.shortKeyBytesMax) bytes, as in prefix=data/.")
+        }
+        self.prefix = prefix
+        if let body { bytes = try Self.limit(in: body.span) } else { bytes = nil }
+    }
+
+    private static func limit(in body: Span<UInt8>) throws(Refusal) -> Int {
+        var scanner = try JSONScanner(body: body)
+        guard
+            let bytes = try scanner.onlyNumber(named: "bytes", in: body, from: 0, "a size", example: 1 << 20)
+        else { throw .badJSON(at: 0, "the name bytes is missing") }
+        return Int(bytes)
+    }
+}

@@ -1,0 +1,128 @@
+// `rast quota`: sets, lists and removes the limits for the memory of prefixes.
+internal import ArgumentParser
+internal import RastBlockingClient
+internal import RastJSON
+internal import RastKeyValue
+internal import RastStartup
+
+struct QuotaCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "quota",
+        abstract: "Limit the memory that the keys of a folder may use.",
+        discussion: """
+            A quota limits the MEMORY that `rast usage` shows. A write that would exceed it fails, and changes \
+            nothing. Deleting and shrinking always work. Nested quotas all apply. Only admins change quotas.
+
+            EXAMPLES:
+              rast quota set data/ 100MiB
+              rast quota list
+              rast quota remove data/
+
+            EXIT STATUS: 0 done, 1 the node refuses, 2 usage, 3 no leader or unreachable.
+            """,
+        subcommands: [SetQuota.self, ListQuotas.self, RemoveQuota.self])
+
+    static func show(_ quotas: [JSONValue]) throws {
+        let rows = quotas.map { quota -> [String] in
+            let (used, limit) = (quota["usedBytes"]?.number ?? 0, quota["bytes"]?.number ?? 0)
+            let percent = limit == 0 ? "-" : "\(used * 100 / limit)%"
+            return [readable(bytes: limit), readable(bytes: used), percent, quota["prefix"]?.string ?? ""]
+        }
+        try writeTable([["QUOTA", "USED", "USE%", "PREFIX"]] + rows)
+    }
+}
+
+private struct SetQuota: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "set", abstract: "Set or change the quota of a prefix.")
+
+    @Argument(help: "The prefix of the keys, such as data/.")
+    var prefix: String
+    @Argument(help: "The limit, such as 100MiB.")
+    var size: String
+    @OptionGroup(title: "Cluster") var options: ClientOptions
+
+    func run() throws {
+        guard let bytes = Notation.bytes(size), bytes <= maxSafeInteger else {
+            throw UsageError("SIZE expects a size such as 100MiB, not \"\(size)\".")
+        }
+        var request = try ClientRequest(.put, quota: prefix)
+        request.attach(json: JSONWriter.object { $0.field("bytes", bytes) })
+        var client = try options.client()
+        _ = try client.sendQuotaRequest(request)
+        if prefix.utf8.last != UInt8(ascii: "/") {
+            printError("warning: the quota \(folderAdvice(for: Array(prefix.utf8)))")
+        }
+        // The quota is set, whether or not this read succeeds.
+        let listed = (try? client.send(.read("/quotas".utf8))).flatMap { JSONValue($0.body) }
+        guard let quota = listed?.list("quotas").first(where: { $0["prefix"]?.string == prefix }) else {
+            return
+        }
+        try QuotaCommand.show([quota])
+        if quota["usedBytes"]?.number ?? 0 > UInt64(bytes) {
+            printError("warning: the keys already exceed this quota. They stay, but cannot grow.")
+        }
+    }
+}
+
+private struct ListQuotas: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "list", abstract: "Show the quotas that concern your token, and their use.")
+
+    @OptionGroup var read: ReadOptions
+    @Option(help: "text: a table; json: an object for each quota.")
+    var output = OutputFormat.text
+    @OptionGroup(title: "Cluster") var options: ClientOptions
+
+    func run() throws {
+        var request = ClientRequest.read("/quotas".utf8)
+        if read.consistency == .local { request.add("consistency", "local") }
+        var client = try options.client()
+        let body = try client.sendQuotaRequest(request)
+        let quotas = JSONValue(body)?.list("quotas") ?? []
+        guard output == .json else { return try QuotaCommand.show(quotas) }
+        try writeOutput(quotas.flatMap { Array(body[$0.range]) + [0x0A] })
+    }
+}
+
+private struct RemoveQuota: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "remove", abstract: "Remove the quota of a prefix. Its keys stay.")
+
+    @Argument(help: "The prefix, as `rast quota list` shows it.")
+    var prefix: String
+    @OptionGroup(title: "Cluster") var options: ClientOptions
+
+    func run() throws {
+        let request = try ClientRequest(.delete, quota: prefix)
+        var client = try options.client()
+        let body = try client.sendQuotaRequest(request)
+        guard JSONValue(body)?["deleted"]?.number == 1 || client.hasRepeatedWrite else {
+            throw failed("\(quoted(Array(prefix.utf8))) has no quota: `rast quota list` shows the prefixes.")
+        }
+    }
+}
+
+extension ClientRequest {
+    fileprivate init(_ method: RequestMethod, quota prefix: String) throws(UsageError) {
+        let bytes = try argumentBytes(prefix, "PREFIX")
+        guard Quota.isValid(prefix: bytes) else {
+            throw UsageError("PREFIX expects 1 to \(Command.shortKeyBytesMax) bytes, such as data/.")
+        }
+        self.init(method, path: "/quotas")
+        add("prefix", bytes)
+        (sendsTimeout, isRepeatable) = (true, true)
+    }
+}
+
+extension ClusterClient {
+    /// Returns the body of the response.
+    fileprivate mutating func sendQuotaRequest(_ request: ClientRequest) throws -> [UInt8] {
+        let response = try send(request)
+        if response.problem?.code == "no_route" {
+            throw failed("\(response.endpoint) does not support quotas: upgrade all nodes first.")
+        }
+        guard response.isSuccess else { throw refused(response) }
+        return response.body
+    }
+}

@@ -125,6 +125,49 @@ struct ClusterTokenTests {
         #expect(node.service.replica.raft.log.lastIndex.rawValue == node.service.replica.store.appliedIndex)
     }
 
+    @Test(
+        "an update keeps the secret and the unnamed members, and ends only the streams that lose their grant")
+    func update() throws {
+        let (token, kept, lost) = (try create("app", "a"), LocalClient(node), LocalClient(node))
+        kept.send("GET /watch?prefix=a/", fields: token)
+        lost.send("GET /watch?prefix=ab", fields: token)
+        try node.ask("PATCH /cluster/tokens/app", #"{"expires":"2099-01-01T00:00:00Z"}"#, as: admin)
+        let grants = #""grants":[{"prefix":"a/","read":true,"write":false}]"#
+        #expect(
+            try node.ask("PATCH /cluster/tokens/app", "{\(grants)}", as: admin).text
+                == #"{"name":"app",\#(grants),"admin":false,"expires":"2099-01-01T00:00:00Z"}"# + "\n")
+        #expect([kept, lost].map(\.pipe.hasNodeEnded) == [false, true])
+        #expect(try node.ask("PUT /kv/a/b", "1", as: token).status == 403)
+        #expect(
+            try !node.ask("PATCH /cluster/tokens/app", #"{"expires":null}"#, as: admin).text.contains("2099"))
+    }
+
+    @Test(
+        "a write behind its token's update in the log needs the new rights",
+        arguments: [("a/b", 201), ("ab", 403)])
+    func updateInLog(key: String, status: Int) throws {
+        let (token, updater) = (try create("app", "a"), LocalClient(node))
+        let body = #"{"grants":[{"prefix":"a/","write":true}]}"#
+        let fields = "Host: a\r\nContent-Length: \(body.count)\r\n\(admin)"
+        updater.pipe.unread += "PATCH /cluster/tokens/app HTTP/1.1\r\n\(fields)\r\n\(body)".utf8
+        node.notify(of: updater.pipe)
+        #expect(try node.ask("PUT /kv/\(key)", "1", as: token).status == status)
+        #expect(node.service.replica.store.count == (status == 201 ? 1 : 0))
+    }
+
+    @Test(
+        "an update that is not valid is refused",
+        arguments: [
+            ("root", "{}", 400), ("root", #"{"name":"b","admin":false}"#, 400),
+            ("root", #"{"certificate":"c","admin":false}"#, 400), ("root", #"{"sha256":""}"#, 400),
+            ("root", #"{"expires":"2001-01-01T00:00:00Z"}"#, 400), ("b", #"{"admin":false}"#, 404),
+            ("%0A", #"{"admin":false}"#, 404),
+        ])
+    func refusedUpdates(name: String, body: String, status: Int) throws {
+        #expect(try node.ask("PATCH /cluster/tokens/\(name)", body, as: admin).status == status)
+        #expect(node.service.state.tokens?.tokens.map(\.updateCount) == [0])
+    }
+
     @Test("an imported token stays revoked though the file still has it, and cannot be imported again")
     func imports() throws {
         let credentials = MemoryHost().credentials([("root", nil), ("old", nil)])

@@ -22,11 +22,13 @@ final class ThreeNodes {
     var follower: LocalNode? { nodes.first { !$0.service.state.isLeader } }
 
     /// `waits`: until the newest format is active.
-    init(storeBytesMax: Int = .max, waits: Bool = true) throws {
+    init(
+        storeBytesMax: Int = .max, waits: Bool = true, configure: (inout Replica.Options) -> Void = { _ in }
+    ) throws {
         nodes = try (1...3).map {
             var settings = FrontendSettings(node: NodeID(UInt64($0)))
             settings.storeBytesMax = storeBytesMax
-            return try LocalNode(settings, of: 3)
+            return try LocalNode(settings, of: 3, configure: configure)
         }
         for _ in 0..<200 where waits && nodes.contains(where: { $0.service.state.format != .newest }) {
             run(milliseconds: 100)

@@ -81,6 +81,67 @@ struct UndoTests {
         #expect(model.store.count == 2)
     }
 
+    @Test("a key with a TTL is treated the same within the events and beyond them")
+    func expiringKeys() {
+        var comparedCount = 0
+        // All sequences of four changes: a put, a put with a TTL, or a delete.
+        for sequence in 0..<81 {
+            var models = [1, 100].map { Modelled(events: $0, budget: 1 << 20, format: 7) }
+            for index in models.indices {
+                for place in [1, 3, 9, 27] {
+                    let kind = sequence / place % 3
+                    let lifetime: Lifetime = kind == 0 ? .unbounded : .ttl(milliseconds: 60_000)
+                    let steps: [Transaction.Step] = [
+                        kind == 2
+                            ? .delete(key: [0x74])
+                            : .put(key: [0x74], value: [UInt8(place)], contentType: [], lifetime: lifetime),
+                        .put(key: Array("\(place)".utf8), value: [], contentType: [], lifetime: .unbounded),
+                    ]
+                    models[index].apply { Command.append(Transaction(then: steps), at: $0, to: &$1) }
+                }
+                for value in ["1", "2"] { models[index].put("other", value) }
+            }
+            for subset in 1..<16 {
+                let revisions = (0..<4).filter { subset >> $0 & 1 == 1 }.map { Revision(UInt64(2 + $0)) }
+                var (beyond, within) = (models[0], models[1])
+                if case .undoRefused(.unknown) = Self.undo(revisions, in: &beyond) { continue }
+                _ = Self.undo(revisions, in: &within)
+                // Without a version before it, a change from a TTL can also be refused as a conflict.
+                if beyond.store.revision == models[0].store.revision,
+                    within.values(of: "t") == models[1].values(of: "t")
+                {
+                    continue
+                }
+                comparedCount += 1
+                #expect(
+                    Modelled.keys(of: beyond.store, in: .all) == Modelled.keys(of: within.store, in: .all),
+                    "\(sequence) \(revisions)")
+            }
+        }
+        #expect(comparedCount > 500)
+    }
+
+    @Test("entries of format 6 keep their result for a key that had a TTL", arguments: [(6, 2), (7, 1)])
+    func formats(format: Int, keyCount: Int) {
+        var model = Modelled(events: 100, budget: 1 << 20, format: format)
+        model.put("b/x", "1")
+        model.put("b/t", "1", .ttl(milliseconds: 60_000))
+        model.delete(prefix: "b/")
+        model.put("b/t", "2")
+        _ = Self.undo([Revision(4), Revision(5)], in: &model)
+        #expect(model.store.count == keyCount)
+    }
+
+    @Test("the check of an undo ends at its first forbidden key")
+    func earlyRefusal() {
+        var (model, effort) = (Modelled(events: 1_000, budget: 1 << 20), 0)
+        model.put((0..<500).map { "users/\($0)" }, "x")
+        let token = AccessToken(
+            name: "t", hash: [], grants: [Grant(prefix: [0x74], mayRead: true, mayWrite: true)])
+        #expect(model.store.earlyRefusal(of: Undo([Revision(2)], by: token), effort: &effort) == .forbidden)
+        #expect(effort == 1)
+    }
+
     @Test("locks are left alone, and a later lock is a conflict", arguments: [1, 10_000])
     func locks(events: Int) {
         var model = Modelled(events: events, budget: 1 << 20)

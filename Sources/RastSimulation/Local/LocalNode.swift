@@ -27,7 +27,8 @@ public final class LocalNode {
     /// Starts a node without data, in a cluster of the nodes 1 to `count`.
     public init(
         _ settings: FrontendSettings = FrontendSettings(node: NodeID(1)), of count: UInt64 = 1,
-        credentials: AccessCredentials = AccessCredentials()
+        credentials: AccessCredentials = AccessCredentials(),
+        configure: (inout Replica.Options) -> Void = { _ in }
     ) throws(RecoveryError) {
         let start = RecoveredNode.StartOptions(
             node: settings.node, settings: JournalSettings(), namesPeers: true,
@@ -39,6 +40,7 @@ public final class LocalNode {
             node: settings.node, peers: (1...count).map { NodeID($0) },
             url: Array("http://127.0.0.1:800\(settings.node)".utf8))
         options.storeBytesMax = settings.storeBytesMax
+        configure(&options)
         let host = MemoryHost()
         var replica = Replica(settings: options, recovered: recovered.origin, seed: settings.node.rawValue)
         if credentials.tokens != nil { replica.protection.report = .init(.tokensFile, fileHash: [0x30]) }

@@ -830,6 +830,78 @@ paths:
                 leases: [{ by: ci, count: 4, keys: 1 }]
         default: { $ref: '#/components/responses/Problem' }
     head: *headOfText
+  /quotas:
+    get:
+      tags: [cluster]
+      operationId: listQuotas
+      summary: List the quotas and their use
+      description: A token sees the quotas that cover keys of its grants.
+      parameters:
+        - $ref: '#/components/parameters/Consistency'
+        - $ref: '#/components/parameters/MinRevision'
+        - $ref: '#/components/parameters/MaxStaleness'
+        - $ref: '#/components/parameters/Timeout'
+        - $ref: '#/components/parameters/Redirect'
+      responses:
+        '200':
+          description: The quotas, in the order of their prefixes.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [quotas]
+                additionalProperties: true
+                properties: { quotas: { type: array, items: { $ref: '#/components/schemas/Quota' } } }
+              example: { quotas: [{ prefix: data/, bytes: 1048576, usedBytes: 0 }] }
+        default: { $ref: '#/components/responses/Problem' }
+    head: *headOfText
+    put:
+      tags: [cluster]
+      operationId: setQuota
+      summary: Limit the memory of the keys with a prefix
+      description: >-
+        Needs an admin. A write that would exceed the quota gets `507` `quota_exceeded`. Nested quotas all apply. The
+        1,001st quota gets `422` `too_many_keys`.
+      parameters: &quotaParameters
+        - { name: prefix, in: query, required: true, schema: { type: string, minLength: 1, maxLength: 1024 }, example: data/ }
+        - $ref: '#/components/parameters/Timeout'
+        - $ref: '#/components/parameters/Redirect'
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [bytes]
+              additionalProperties: false
+              properties: { bytes: { type: integer, format: int64, minimum: 0, maximum: 9007199254740991 } }
+            example: { bytes: 1048576 }
+      responses:
+        '200':
+          description: The quota applies to all later writes.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Quota' }
+              example: { prefix: data/, bytes: 1048576 }
+        default: { $ref: '#/components/responses/Problem' }
+    delete:
+      tags: [cluster]
+      operationId: removeQuota
+      summary: Remove a quota
+      description: Needs an admin. The keys stay.
+      parameters: *quotaParameters
+      responses:
+        '200':
+          description: '`deleted` is 0 if the prefix had no quota.'
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [prefix, deleted]
+                additionalProperties: true
+                properties: { prefix: { type: string }, deleted: { $ref: '#/components/schemas/Count' } }
+              example: { prefix: data/, deleted: 1 }
+        default: { $ref: '#/components/responses/Problem' }
   /metrics:
     get:
       tags: [node]
@@ -1515,6 +1587,28 @@ paths:
         default: { $ref: '#/components/responses/Problem' }
   /cluster/tokens/{name}:
     parameters: [{ name: name, in: path, required: true, schema: { type: string }, example: root }]
+    patch:
+      tags: [cluster]
+      operationId: updateToken
+      summary: Change the rights or the expiry of a token
+      description: >-
+        Each given member replaces the old one. The others and the secret stay. A right that is taken away ends as in a
+        revocation. An unknown name gets `404` `token_not_found`.
+      parameters: *tokenParameters
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { $ref: '#/components/schemas/TokenUpdate' }
+            example: { backup: true }
+      responses:
+        '200':
+          description: The changed token.
+          content:
+            application/json:
+              schema: { $ref: '#/components/schemas/Token' }
+              example: { name: root, grants: [], admin: true, backup: true }
+        default: { $ref: '#/components/responses/Problem' }
     delete:
       tags: [cluster]
       operationId: revokeToken
@@ -2099,6 +2193,7 @@ components:
         The write had no effect. Reads continue. `disk_full`: the disk is full, and deletes continue from its reserve.
         `store_full`: the store has reached its memory limit (`--max-store-bytes`). It uses `memoryBytes` of
         `maxBytes`, and still accepts writes that do not enlarge it. `GET /usage` shows the largest folders.
+        `quota_exceeded`: the same for the quota that `detail` names.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -2162,6 +2257,7 @@ components:
         keys: { $ref: '#/components/schemas/Count' }
         bytes: { $ref: '#/components/schemas/Count' }
         memoryBytes: { $ref: '#/components/schemas/Count' }
+        quotas: { type: array, items: { $ref: '#/components/schemas/Quota' }, description: Present if quotas overlap the prefix. }
         partial: { type: boolean, description: Present if the token may read only a part of the prefix. }
         folderCount: { $ref: '#/components/schemas/Count', description: 'The number of folders, including those beyond `limit`.' }
         folders:
@@ -2700,6 +2796,24 @@ components:
         certificate: { type: string, description: 'No secret: the rights belong to client certificates with this common name.' }
         expires: { type: string, format: date-time }
         sha256: { type: string, pattern: '^[0-9a-fA-F]{64}$', description: Imports the token whose secret has this hash. }
+    TokenUpdate:
+      type: object
+      additionalProperties: false
+      properties:
+        grants: { type: array, maxItems: 1000, items: { $ref: '#/components/schemas/Grant' } }
+        admin: { type: boolean }
+        backup: { type: boolean }
+        expires: { type: [string, 'null'], format: date-time, description: 'With `null`, the token no longer expires.' }
+        name: { type: string, description: It cannot change. }
+        certificate: { type: string, description: It cannot change. }
+    Quota:
+      type: object
+      required: [prefix, bytes]
+      additionalProperties: true
+      properties:
+        prefix: { type: string }
+        bytes: { $ref: '#/components/schemas/Count' }
+        usedBytes: { $ref: '#/components/schemas/Count', description: 'In lists: the memory of the keys with the prefix.' }
     Token:
       type: object
       required: [grants, admin]
@@ -2820,7 +2934,7 @@ components:
             required: [code, message]
             additionalProperties: true
             properties:
-              code: { type: string, x-extensible-enum: [even_voters, member_down, member_not_started, learner_behind, member_outdated, format_held_back, removed, member_stuck, leader_unreachable, writes_stalled, behind, not_admitted, duplicate_node, other_cluster, outdated_disk, damaged, wiped, wrong_state, disk_full, disk_failed, store_full, less_protected, tokens_differ, tokens_reload_failed, past_limits_differ, past_exceeds_disk, past_shortened, versions_dropped, no_leader, majority_lost, states_differ, link_down, handshake_refused, slow_disk, far_leader, clock_skew, store_near_limit, connections_near_limit, idempotency_near_limit, certificate_expires, no_authentication, no_admin_token, cpu_throttled] }
+              code: { type: string, x-extensible-enum: [even_voters, member_down, member_not_started, learner_behind, member_outdated, format_held_back, removed, member_stuck, leader_unreachable, writes_stalled, behind, not_admitted, duplicate_node, other_cluster, outdated_disk, damaged, wiped, wrong_state, disk_full, disk_failed, store_full, less_protected, tokens_differ, tokens_reload_failed, past_limits_differ, past_exceeds_disk, past_shortened, versions_dropped, no_leader, majority_lost, states_differ, link_down, handshake_refused, slow_disk, far_leader, clock_skew, store_near_limit, quota_near_limit, connections_near_limit, idempotency_near_limit, certificate_expires, no_authentication, no_admin_token, cpu_throttled] }
               severity: { type: string, x-extensible-enum: [critical, warning, notice] }
               member: { type: integer, format: int64 }
               message: { type: string }
@@ -2899,6 +3013,7 @@ components:
             - bad_version
             - disk_full
             - store_full
+            - quota_exceeded
         reason:
           type: string
           description: '`no_leader`: the reason why no leader is known. `token_exists`: `revoked`, if the token was revoked.'

@@ -71,7 +71,7 @@ def check_routes():
     }
     # Allow does not name it, because it needs the parameter `add`.
     routed.add(("/kv/{key}", "POST"))
-    methods = {"get", "head", "put", "post", "delete"}
+    methods = {"get", "head", "put", "post", "patch", "delete"}
     # Nodes answer 501 to reserved operations, and do not name them in Allow.
     described = {
         (path, method.upper())

@@ -44,5 +44,26 @@ extension CLI {
             try shell.run("rast lease revoke --by ci", 0, "revoked 70 leases")
             try shell.run("rast lease revoke 1 999", 1, "revoked 1 lease,", "no such lease: 999.")
         }
+
+        @Test("a team gets a folder, its locks and a quota, and later another grant with the same secret")
+        func team() throws {
+            let shell = try ShellSession()
+            let node = try ImportNode(in: shell, "--io-threads 2")
+            shell.profile = "set -eo pipefail; export RAST_ENDPOINTS=\(node.url)"
+            try shell.run("rast token create root --admin --to root.token")
+            shell.profile += " RAST_TOKEN_FILE=root.token"
+            try shell.run(
+                "rast token create shop --grant shop:rw --grant :r --to shop", 0, "use \"shop/\"", "all keys")
+            try shell.run("rast lock --token-file shop shop/deploy -- true", 1, "--lock")
+            try shell.run("rast token update shop --grant shop/:rw --lock shop/", 0, "lock-queue/shop/:rw")
+            try shell.run("rast lock --token-file shop shop/deploy -- true")
+            try shell.run("rast put --token-file shop shopping 1", 1, "may not")
+            try shell.run("rast token update root --no-admin", 1, "last admin")
+            try shell.run("rast quota set shop/ 200 && rast put shop/a 1")
+            try shell.run("rast put shop/b 1", 1, "112 of 200 bytes")
+            try shell.run("rast usage --token-file shop", 0, "56%")
+            try shell.run("rast quota remove shop", 1, "has no quota")
+            try shell.run("rast quota remove shop/ && rast put shop/b 1 && rast token revoke shop")
+        }
     }
 }

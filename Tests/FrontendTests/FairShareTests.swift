@@ -91,7 +91,9 @@ struct FairShareTests {
             let connection = LocalHTTP2(node)
             let stream = connection.call("Watch/Watch", nil, [("token", token)])
             let key = String(repeating: "k", count: 1_000)
-            let requests = (0..<count).map { ProtobufMessage.createWatch("\(key)\($0)") }
+            let requests = (0..<count).map {
+                ProtobufMessage.createWatch(.init(stringLiteral: "\(key)\($0)"))
+            }
             return try requests.flatMap { try connection.send([$0], on: stream) }.count { $0.canceled == 0 }
         }
         #expect((100..<450).contains(try watches(450, as: "data")))

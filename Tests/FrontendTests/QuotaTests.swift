@@ -23,7 +23,7 @@ struct QuotaTests {
     }
 
     /// The statuses of requests that arrive in one iteration.
-    private func together(_ requests: [(line: String, body: String)]) throws -> [Int?] {
+    private func together(_ requests: [(String, String)]) throws -> [Int?] {
         let clients = requests.map { line, body in
             let client = LocalClient(node)
             client.pipe.unread +=

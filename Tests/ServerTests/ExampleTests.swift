@@ -59,6 +59,11 @@ import Testing
         try play.ask("listTokens", gives: 200, like: "")
         try play.ask(
             "createToken", with: .example("application/json"), gives: 201, like: "", masked: ["token"])
+        let json = Content.example("application/json")
+        try play.ask("updateToken", at: ["name": "@"], with: json, gives: 200, like: "")
+        try play.ask("setQuota", at: ["prefix": "@"], with: json, gives: 200, like: "")
+        try play.ask("listQuotas", gives: 200, like: "")
+        try play.ask("removeQuota", at: ["prefix": "@"], gives: 200, like: "")
         try play.ask("revokeToken", at: ["name": "@"], gives: 200, like: "")
     }
 

@@ -102,7 +102,8 @@ struct UndoTests {
                 for value in ["1", "2"] { models[index].put("other", value) }
             }
             for subset in 1..<16 {
-                let revisions = (0..<4).filter { subset >> $0 & 1 == 1 }.map { Revision(UInt64(2 + $0)) }
+                let places: [Int] = (0..<4).filter { !(subset >> $0).isMultiple(of: 2) }
+                let revisions: [Revision] = places.map { Revision(UInt64($0) + 2) }
                 var (beyond, within) = (models[0], models[1])
                 if case .undoRefused(.unknown) = Self.undo(revisions, in: &beyond) { continue }
                 _ = Self.undo(revisions, in: &within)

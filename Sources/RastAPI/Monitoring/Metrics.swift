@@ -228,6 +228,7 @@ public struct Metrics: Sendable {
     }
 
     private func appendQuotas(to text: inout MetricsText) {
+        if quotas.isEmpty { return }
         let labels = quotas.map { MetricsText.label("prefix", $0.quota.prefix) }
         text.family("rast_quota_used_bytes", "Memory of the keys with the prefix of a quota.", "gauge")
         for (label, use) in zip(labels, quotas) { text.sample(label, use.usedBytes) }

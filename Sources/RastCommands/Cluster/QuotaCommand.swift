@@ -43,7 +43,7 @@ private struct SetQuota: ParsableCommand {
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
     func run() throws {
-        guard let bytes = Notation.bytes(size), bytes <= maxSafeInteger else {
+        guard let bytes = Notation.bytes(size) else {
             throw UsageError("SIZE expects a size such as 100MiB, not \"\(size)\".")
         }
         var request = try ClientRequest(.put, quota: prefix)

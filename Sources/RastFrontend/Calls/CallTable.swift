@@ -5,6 +5,7 @@ internal import RastAccess
 internal import RastCollections
 internal import RastKeyValue
 internal import RastService
+internal import RastWire
 internal import Synchronization
 
 /// The calls of one frontend, and everything that their steps need. It knows no API.

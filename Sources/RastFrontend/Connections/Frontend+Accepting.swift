@@ -50,7 +50,7 @@ extension Frontend {
     private mutating func closeSilent() -> Bool {
         for id in reserved where calls.isOpen(id) && calls[id].phase.isIdle && calls[id].sink.isEmpty {
             guard calls[id].sender.isReserved, !calls[id].sender.isPeer, let token = calls[id].connection,
-                connections[token].isSilent || calls[id].sink.closesWhenSent
+                connections[token].isSilent || connections[token].isClosing
             else { continue }
             calls.close(id)
             removeClosed()

@@ -57,6 +57,8 @@ struct HTTP1Connection: ~Copyable {
     var hasInput: Bool { hasUnread || mayRead }
     /// Whether it waits for the first byte of a request.
     var isSilent: Bool { if case .head = phase { inbound.isEmpty } else { false } }
+    /// Its last response is sent, and it only waits for the client to close.
+    var isClosing: Bool { if case .closing = phase { true } else { false } }
     /// Small bodies fit in the buffer that every connection may have.
     private var hasLargeChunks: Bool { decoded.count >= BufferPool.bufferBytes / 2 }
 

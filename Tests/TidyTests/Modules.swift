@@ -29,6 +29,7 @@ struct Module: Equatable {
         "RastNode": ["FoundationEssentials"],
         // Atomic counters that I/O threads share. With one thread they are deterministic.
         "RastService": ["Synchronization"], "RastFrontend": ["Synchronization"],
+        "RastCollections": ["Synchronization"],
     ]
 }
 

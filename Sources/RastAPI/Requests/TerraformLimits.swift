@@ -40,7 +40,7 @@ public struct TerraformLimits: Sendable {
             if use.usedBytes + lock.bytes + min(growth, quota.bytes / 16) <= quota.bytes { continue }
             return Refusal(
                 409, .quotaExceeded,
-                "The keys of \(use.quotedPrefix) use \(use.usedBytes) of their quota of \(quota.bytes) bytes, "
+                "The keys of \(use.quotedPrefix) use \(use.usedBytes) of a quota of \(quota.bytes) bytes, "
                     + "so the run might be unable to store its state. Delete keys, or raise the quota.")
         }
         if store.dataMemoryBytes + lock.bytes + growth <= storeBytesMax { return nil }

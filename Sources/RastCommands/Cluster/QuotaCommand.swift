@@ -10,8 +10,8 @@ struct QuotaCommand: ParsableCommand {
         commandName: "quota",
         abstract: "Limit the memory that the keys of a folder may use.",
         discussion: """
-            A quota limits the MEMORY that `rast usage` shows. A write that would exceed it fails, and changes \
-            nothing. Deleting and shrinking always work. Nested quotas all apply. Only admins change quotas.
+            A quota limits the MEMORY that `rast usage` shows. A write that would exceed it changes nothing. \
+            Deleting and shrinking always work. Nested quotas all apply. Only admins change quotas.
 
             EXAMPLES:
               rast quota set data/ 100MiB

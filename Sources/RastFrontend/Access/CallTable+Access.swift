@@ -178,7 +178,7 @@ extension CallTable {
     /// The cluster has refused a request by its tokens. This node may not have known that it has any.
     mutating func refusedByTokens(_ id: CallID) {
         if let token = calls[id].caller?.token {
-            // After an update, the client's own node checks the request against the new rights, and repeats it.
+            // After an update, the first node checks the request against the new rights, and repeats it.
             let last = exchange(&calls[id].tokenCheck.refusedFingerprint, with: token.fingerprint)
             let mayBeUpdated = !calls[id].isFromPeer && last != token.fingerprint
             return mayBeUpdated ? askForTokens(id) : refuse(id, .unknownToken)

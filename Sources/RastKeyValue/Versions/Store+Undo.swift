@@ -153,9 +153,9 @@ extension Store {
     fileprivate func ignores(_ change: KeyChange) -> Bool { hasBoundedUndo && change.leavesNoVersion }
 
     /// Whether one of the revisions gave the key its present TTL or lease.
-    fileprivate func expires(_ key: [UInt8], by revisions: Set<Revision>) -> Bool {
+    fileprivate func expires(_ key: [UInt8], by undone: Set<Revision>) -> Bool {
         guard hasBoundedUndo, let current = record(key.span) else { return false }
-        return current.expiry != .none && revisions.contains(current.revision)
+        return current.expiry != .none && undone.contains(current.revision)
     }
 
     fileprivate func isLock(_ state: PastState) -> Bool {

@@ -53,7 +53,7 @@ struct QuotaLedger: Sendable {
         if let last = unknownThrough, last <= applied { (quotas, unknownThrough) = (store.quotas, nil) }
         hasQuotas = !quotas.all.isEmpty
         while let (index, charge) = proposed.first, index <= applied {
-            balances[charge.quota.prefix, default: Balance()].proposedBytes -= charge.bytes
+            balances[charge.quota.prefix]?.proposedBytes -= charge.bytes
             proposed.removeFirst()
         }
     }

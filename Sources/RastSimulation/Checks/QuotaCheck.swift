@@ -11,7 +11,7 @@ enum QuotaCheck {
             }
             if bytes > use.quota.bytes, bytes > usedBytes(of: use.quota, in: before) {
                 return
-                    "quota: entry \(entry) enlarges \(use.quotedPrefix) to \(bytes) of \(use.quota.bytes) bytes"
+                    "quota: entry \(entry) enlarges \(use.quotedPrefix) to \(bytes) of \(use.quota.bytes)"
             }
         }
         return nil

@@ -111,10 +111,9 @@ extension RequestAction {
         switch self {
         case .put, .delete, .transaction, .deleteRange, .grant, .revoke, .changeMembers, .revert:
             [.forLeader, .held, .timed, .keyed]
-        case .read, .list, .usage, .tokens, .quotas: [.read, .held, .timed]
+        case .read, .list, .usage, .tokens, .quotas, .backup: [.read, .held, .timed]
         case .clientUsage: [.read, .servedBeyondLimit]
         case .leases, .lease, .keepAlive: [.read, .forLeader, .held, .timed]
-        case .backup: [.read, .timed]
         case .watch: .read
         case .changeTokens, .changeQuota, .importKeys, .terraform: [.forLeader, .held, .timed]
         case .transfer: [.forLeader, .timed]

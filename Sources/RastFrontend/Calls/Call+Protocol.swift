@@ -17,6 +17,9 @@ extension Call {
     var isDuplex: Bool { speaksGRPC && request.etcdCall?.isDuplex == true }
     /// Whether its client sends a deadline beside the request, and observes that itself.
     var hasOwnDeadline: Bool { message.isGRPC }
+    /// Whether it waits for a lost quorum until its deadline. Clients of gRPC repeat no write, and ask for a
+    /// quick failure with `hasleader`.
+    var awaitsQuorum: Bool { message.isGRPC && phase.isWrite && stream?.needsLeader == false }
 
     // The request -----------------------------------------------------------------------------------------
 

@@ -53,6 +53,8 @@ struct CallPhase {
     private var state = State.idle
     /// A write of this request has reached the service or the leader, and neither has refused it.
     private(set) var mayHaveWritten = false
+    /// Its last request to the service or the leader was a write.
+    private(set) var isWrite = false
 
     // Transitions -----------------------------------------------------------------------------------------
 
@@ -71,12 +73,12 @@ struct CallPhase {
     /// It waits for the service. A request that goes on after a write answers for that write itself.
     mutating func ask(isWrite: Bool) {
         enter(.waiting)
-        mayHaveWritten = isWrite
+        (mayHaveWritten, self.isWrite) = (isWrite, isWrite)
     }
 
     mutating func forward(at now: UInt64, isWrite: Bool) {
         enter(.forwarded(at: now))
-        mayHaveWritten = isWrite
+        (mayHaveWritten, self.isWrite) = (isWrite, isWrite)
     }
 
     /// An earlier step has written, and the handler cannot take that back.
@@ -89,7 +91,7 @@ struct CallPhase {
 
     mutating func finish() {
         enter(.idle)
-        mayHaveWritten = false
+        (mayHaveWritten, isWrite) = (false, false)
     }
 
     mutating func close() { state = .closed }

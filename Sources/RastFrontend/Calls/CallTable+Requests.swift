@@ -56,8 +56,10 @@ extension CallTable {
     private mutating func checkExpectation(_ id: CallID) {
         let request = calls[id].request
         let isPut = request.action == .put && service.isLeader
-        if request.action.traits.contains(.forLeader), !service.isLeader, service.otherLeader == nil {
-            // There is no leader to forward the request to, and the service explains why.
+        if request.action.traits.contains(.forLeader), !service.hasLeader,
+            service.leaderlessReason != .election
+        {
+            // No leader is about to be elected, and the service explains why.
             ask(.offer(key: calls[id].key, valueBytes: 0), isWrite: false, for: id)
         } else if isPut, service.lacksDiskSpace {
             refuse(id, .diskFull)

@@ -37,11 +37,12 @@ final class LeaderForwarder {
             timeout: isExtended && calls.service.format >= .forwardedDeadlines ? milliseconds : nil)
         // A reference to a small body would have its connection copy the whole buffer.
         if !isLarge { body.withSpan { start.append(bytes: $0) } }
+        calls[id].phase.forward(at: calls.now, isWrite: kind != .repeatable)
+        let needsQuorum = isExtended && !calls[id].awaitsQuorum
         let order = Forwarding(
             to: leader, kind, start, rest: isLarge ? body : nil, timeout: .milliseconds(milliseconds),
-            leaderlessTimeout: isExtended ? .milliseconds(Request.procedureTimeoutMilliseconds) : nil)
+            leaderlessTimeout: needsQuorum ? .milliseconds(Request.procedureTimeoutMilliseconds) : nil)
         calls.notify(.forward(order), for: id)
-        calls[id].phase.forward(at: calls.now, isWrite: kind != .repeatable)
     }
 
     /// The head as the leader gets it: without the fields that concern the client's connection only.
@@ -131,13 +132,14 @@ final class LeaderForwarder {
     /// Keeps a request that has failed because leadership is changing. So a planned transfer fails no client.
     ///
     /// It waits as long as an election advances, and otherwise for three election timeouts. Without a
-    /// majority there is no election, and the client gets the failure at once.
+    /// majority there is no election, and the client gets the failure at once, unless it awaits a quorum.
     ///
     /// - Returns: whether it does. Otherwise, the client is to get the failure.
     func holds(_ id: CallID, _ failure: CallFailure, _ calls: inout CallTable) -> Bool {
         let (request, now) = (calls[id].request, calls.now)
         guard request.action.traits.contains(.held), calls[id].message.surplus >= 0 else { return false }
         switch failure.cause {
+        case .noLeader(let noLeader) where noLeader.lacksOnlyLeader && calls[id].awaitsQuorum: break
         case .noLeader(let noLeader):
             // A leader has a majority, though this node's links to the others may still rest after a failure.
             guard noLeader.reason == .election || noLeader.reason == .notLeading,
@@ -155,7 +157,8 @@ final class LeaderForwarder {
         if calls[id].timedFrom == 0 { calls[id].timedFrom = now }
         let age = now - min(now, calls[id].heldAt)
         let patience = min(3 * calls.settings.electionTimeout.nanoseconds, FrontendTimes.heldMax.nanoseconds)
-        let isInVain = age >= patience && calls.service.leaderlessReason != .election
+        let isInVain =
+            age >= patience && calls.service.leaderlessReason != .election && !calls[id].awaitsQuorum
         if calls.phase.isStopping || isInVain || calls[id].hasWaitedTooLong(at: now) { return false }
         calls[id].phase.wait()
         let pause = max(age, FrontendTimes.heldPauseMin.nanoseconds)

@@ -97,7 +97,12 @@ extension Replica {
 
     /// Precedes each round of announcements. Returns whether all contacts are to be asked.
     mutating func continueDeparture() -> Bool {
-        if knownLeader != nil, knownConfiguration.membership.contains(settings.node) {
+        // A removal that this node has asked for before its start may still be under way.
+        let members = raft.membership
+        if knownLeader != nil, appliedTerm == raft.term, members.outgoing.isEmpty,
+            members.contains(settings.node),
+            knownConfiguration.membership.contains(settings.node)
+        {
             departure.hasBeenMember = true
         }
         guard announcesPresence else { return false }

@@ -19,14 +19,6 @@ struct Acknowledgement: Hashable, Sendable {
 }
 
 extension Raft {
-    /// The leader of the current term has sent a message. A candidate becomes its follower, and the election
-    /// timeout restarts.
-    mutating func noteContact(leader from: NodeID, into out: inout [RaftOutput]) {
-        if leader != from || election != nil { becomeFollower(of: from, in: term, into: &out) }
-        lastLeaderContact = now
-        drawElectionDeadline()
-    }
-
     mutating func receiveAppend(
         _ message: Message, _ append: Message.Append, _ exchange: Exchange, into out: inout [RaftOutput]
     ) {
@@ -86,6 +78,7 @@ extension Raft {
             if end > log.lastIndex { log.append(end - log.lastIndex, of: run.term) }
         }
         leaderContradictions = LeaderContradictions()
+        noteReplicationProgress()
         out.append(.accepted(first: agreed.next, last: last))
         addConfigurations(append.configurations, after: agreed, into: &out)
         return true

@@ -21,6 +21,9 @@ extension Raft {
     /// never be committed.
     public var lacksDiskSpace: Bool { leadership?.lacksDiskSpace ?? (diskSpace != .plenty) }
 
+    /// On the leader: whether another leader could commit without this node's disk.
+    package var othersHaveDiskSpace: Bool { membership.isQuorum { $0 != id && isDiskFull(of: $0) != true } }
+
     mutating func setDiskSpace(_ diskSpace: DiskSpaceLevel) {
         self.diskSpace = diskSpace
         updateDiskSpace()

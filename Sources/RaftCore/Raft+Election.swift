@@ -62,12 +62,16 @@ extension Raft {
     }
 
     mutating func startPreVote(_ succession: Succession?, into out: inout [RaftOutput]) {
+        // A stalled leader stays until the pre-vote succeeds, because there may be no better one.
+        let keepsLeader = isLeaderStalled && hearsLeader && succession == nil
         guard mayCampaign else {
-            if leader != nil { becomeFollower(of: nil, in: term, into: &out) }
+            if leader != nil, !keepsLeader { becomeFollower(of: nil, in: term, into: &out) }
             return
         }
-        failReads(into: &out)
-        leader = nil
+        if !keepsLeader {
+            failReads(into: &out)
+            leader = nil
+        }
         election = Election(
             isPreVote: true, isTransfer: false, granted: [id], succession: succession,
             earlierVotes: role == .candidate ? election?.granted : election?.earlierVotes)
@@ -90,6 +94,7 @@ extension Raft {
         drawElectionDeadline()
         failReads(into: &out)
         leader = nil
+        handovers.noteElection(isTransfer: isTransfer, at: now)
         enter(term.next, voteFor: id, into: &out)
         election = Election(isPreVote: false, isTransfer: isTransfer, granted: [id])
         announce(into: &out)
@@ -101,14 +106,6 @@ extension Raft {
         for peer in voters where !election.granted.contains(peer) {
             send(.vote(last: log.last, isTransfer: election.isTransfer), to: peer, into: &out)
         }
-    }
-
-    /// Whether a leader was active so recently that a vote would only disturb it. A leader counts as active
-    /// for itself.
-    private var isSticky: Bool {
-        if leadership != nil { return true }
-        guard leader != nil, let heard = lastLeaderContact else { return false }
-        return now - heard < settings.electionTimeout
     }
 
     mutating func receivePreVote(
@@ -173,6 +170,7 @@ extension Raft {
             changeHardState(term: term, vote: message.from, into: &out)
         }
         if grants {
+            handovers.noteElection(isTransfer: isTransfer, at: now)
             if !isRepeated { drawElectionDeadline() }
             // A candidate that votes for another one ends its own campaign.
             if election != nil { becomeFollower(of: nil, in: term, into: &out) }

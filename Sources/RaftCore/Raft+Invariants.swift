@@ -43,7 +43,7 @@ extension Raft {
             let rounds = leadership.rounds
             precondition(rounds.inRound <= rounds.waiting.count && rounds.confirmed <= rounds.sent)
         }
-        if election != nil { precondition(leader == nil, "a candidate has no leader") }
+        if election?.isPreVote == false { precondition(leader == nil, "a candidate has no leader") }
     }
 
     private func checkConfigurations() {

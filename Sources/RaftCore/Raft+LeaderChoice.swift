@@ -1,14 +1,15 @@
 // The choice of the leader (rule 45): a leader transfers leadership to a voter that is fitter for it.
 
-/// The caller's knowledge of a peer that is ready to lead. Positive numbers mean more than this node has.
+/// A peer that is ready to lead, as the caller knows it.
 package struct Candidacy: Hashable, Sendable {
     let id: NodeID
-    let capacity: Int
+    /// It is positive if the peer's priority is higher than this node's.
     let priority: Int
+    /// It reaches a voter that this node does not.
+    let reachesMore: Bool
 
-    /// `capacity` is 0 while both nodes have enough of it for the state.
-    package init(_ id: NodeID, capacity: Int, priority: Int) {
-        (self.id, self.capacity, self.priority) = (id, capacity, priority)
+    package init(_ id: NodeID, priority: Int = 0, reachesMore: Bool = false) {
+        (self.id, self.priority, self.reachesMore) = (id, priority, reachesMore)
     }
 }
 
@@ -18,7 +19,7 @@ public struct Handover: Hashable, Sendable {
     public enum Reason: Hashable, Sendable {
         /// The leader's disk is full.
         case fullDisk
-        /// The state is too large for the leader.
+        /// The successor can serve more voters, because a link of the leader is cut.
         case capacity
         /// The leader's disk is much slower.
         case slowDisk
@@ -36,12 +37,12 @@ public struct Handover: Hashable, Sendable {
 package struct LeaderFitness: Comparable, Sendable {
     var hasDiskSpace: Bool
     var isReady: Bool
-    var capacity = 0
     var hasFastDisk: Bool
+    var reachesMore = false
     var priority = 0
 
     private var order: (Int, Int, Int, Int, Int) {
-        (hasDiskSpace ? 1 : 0, isReady ? 1 : 0, capacity, hasFastDisk ? 1 : 0, priority)
+        (hasDiskSpace ? 1 : 0, isReady ? 1 : 0, hasFastDisk ? 1 : 0, reachesMore ? 1 : 0, priority)
     }
 
     package static func < (a: Self, b: Self) -> Bool { a.order < b.order }
@@ -50,10 +51,8 @@ package struct LeaderFitness: Comparable, Sendable {
     func reason(toPrefer other: Self) -> Handover.Reason? {
         guard other > self, other.hasDiskSpace else { return nil }
         if !hasDiskSpace { return .fullDisk }
-        if other.capacity > capacity { return .capacity }
         if other.hasFastDisk, !hasFastDisk { return .slowDisk }
-        return other.isReady && other.hasFastDisk == hasFastDisk && other.priority > priority
-            ? .priority : nil
+        return other.reachesMore ? .capacity : .priority
     }
 }
 
@@ -61,45 +60,11 @@ package struct LeaderFitness: Comparable, Sendable {
 struct LeaderChoice: Sendable {
     var candidacies: [Candidacy] = []
     var ownDisk = DelayMeter()
-    /// Since when some voter has been fitter without a break.
-    var outrankedSince: Instant?
+    /// The fitter voters, and since when each has been so without a break.
+    var rivals: [(handover: Handover, since: Instant)] = []
 
     /// A disk is slow if entries take this many times as long as on the fastest one.
     static let slowDiskFactor: UInt64 = 8
-}
-
-/// The facts that outlast a leadership, and keep it from flapping.
-struct HandoverHistory: Sendable {
-    var unreported: Handover?
-    /// The last attempt, and the number of earlier ones for the same reason, until one succeeds.
-    private var attempt: (handover: Handover, at: Instant, failures: UInt64)?
-    /// This node has given leadership up for a fault of its own, and does not want it back before this time.
-    private(set) var pausedUntil = Instant(nanoseconds: 0)
-    private var recentFaults: UInt64 = 0
-
-    private static let doublingsMax: UInt64 = 6
-
-    func allows(_ reason: Handover.Reason, at now: Instant, retryTime: Interval) -> Bool {
-        guard let attempt else { return true }
-        // A full leader refuses writes, so a failed attempt costs nothing.
-        let backsOff = reason != .fullDisk && reason == attempt.handover.reason
-        let doublings = backsOff ? min(attempt.failures, Self.doublingsMax) : 0
-        return (now - attempt.at).nanoseconds >= retryTime.nanoseconds << doublings
-    }
-
-    mutating func noteAttempt(_ handover: Handover, at now: Instant) {
-        let failures = attempt.map { $0.handover.reason == handover.reason ? $0.failures + 1 : 0 } ?? 0
-        (attempt, unreported) = ((handover, now, failures), handover)
-    }
-
-    mutating func noteLeader(_ leader: NodeID, at now: Instant) {
-        guard let handover = attempt?.handover, handover.successor == leader else { return }
-        attempt = nil
-        if handover.reason == .priority { return }
-        if now - pausedUntil > RaftTimes.faultMemory { recentFaults = 0 }
-        let pause = RaftTimes.candidacyPause.nanoseconds << min(recentFaults, Self.doublingsMax)
-        (pausedUntil, recentFaults) = (now + Interval(nanoseconds: pause), recentFaults + 1)
-    }
 }
 
 extension Raft {
@@ -107,46 +72,41 @@ extension Raft {
     package var wantsLeadership: Bool { mayCampaign && now >= handovers.pausedUntil }
 
     /// Transfers leadership if a voter is fitter. Called once in a heartbeat interval.
-    ///
-    /// With `mayPropose`, an idle leader appends an empty entry if the choice needs new times of the disks.
-    package mutating func reviewLeadership(
-        among candidacies: [Candidacy], mayPropose: Bool, into out: inout [RaftOutput]
-    ) {
+    package mutating func reviewLeadership(among candidacies: [Candidacy], into out: inout [RaftOutput]) {
         guard leadership != nil else { return }
         leadership?.choice.candidacies = candidacies
         handOverIfDue(into: &out)
-        let isContested =
-            !ownFitness.hasFastDisk
-            || candidacies.contains { $0.priority > 0 && $0.capacity >= 0 && isActiveVoter($0.id) }
-        let isIdle = submitted == log.lastIndex && now - submittedAt >= RaftTimes.diskProbe
-        if isContested, isIdle, mayPropose, !lacksDiskSpace, leadership?.transfer == nil {
-            append(1, into: &out)
-        }
+    }
+
+    /// On the leader: whether a new measurement of this member's disk could change the choice.
+    package func needsDiskTime(of member: NodeID) -> Bool {
+        if member == id { return !ownFitness.hasFastDisk }
+        guard let fitness = successors.first(where: { $0.id == member })?.rank.0 else { return false }
+        return !fitness.hasFastDisk && (fitness.reachesMore || fitness.priority > 0)
     }
 
     /// The handover that this node has begun since the last call, for the log.
     package mutating func takeHandover() -> Handover? { handovers.unreported.take() }
 
     mutating func handOverIfDue(into out: inout [RaftOutput]) {
+        guard let earlier = leadership?.choice.rivals else { return }
         let own = ownFitness
-        let fitter = successors.filter { own.reason(toPrefer: $0.rank.0) != nil }
-        guard let firstIndex = leadership?.firstIndex, commit >= firstIndex, leadership?.transfer == nil,
-            let best = fitter.max(by: { $0.rank < $1.rank }), let reason = own.reason(toPrefer: best.rank.0),
+        let rivals: [(handover: Handover, since: Instant)] = successors.sorted { $0.rank > $1.rank }
+            .compactMap { voter in
+                guard let reason = own.reason(toPrefer: voter.rank.0) else { return nil }
+                let handover = Handover(successor: voter.id, reason: reason)
+                return (handover, earlier.first { $0.handover == handover }?.since ?? now)
+            }
+        leadership?.choice.rivals = rivals
+        let due = rivals.first { now - $0.since >= handovers.delay(of: $0.handover, at: now) }
+        guard let handover = due?.handover, let firstIndex = leadership?.firstIndex, commit >= firstIndex,
+            leadership?.transfer == nil,
             // Otherwise writes would fail under any leader.
-            reason != .fullDisk || membership.isQuorum(where: { $0 != id && isDiskFull(of: $0) != true })
-        else {
-            leadership?.choice.outrankedSince = nil
-            return
-        }
-        let since = leadership?.choice.outrankedSince ?? now
-        leadership?.choice.outrankedSince = since
-        let refusesWrites = reason == .fullDisk || reason == .capacity
-        guard refusesWrites || now - since >= RaftTimes.handoverDelay,
-            handovers.allows(reason, at: now, retryTime: settings.transferRetryTime)
+            handover.reason != .fullDisk || othersHaveDiskSpace,
+            handovers.allows(handover.reason, at: now, retryTime: settings.transferRetryTime)
         else { return }
-        let handover = Handover(successor: best.id, reason: reason)
         handovers.noteAttempt(handover, at: now)
-        beginTransfer(to: best.id, into: &out)
+        beginTransfer(to: handover.successor, into: &out)
     }
 
     private func isActiveVoter(_ peer: NodeID) -> Bool { membership.voters.contains(peer) && isHeard(peer) }
@@ -156,9 +116,7 @@ extension Raft {
         let isSlow =
             leadership?.choice.ownDisk.delay(at: now) ?? .milliseconds(0) > slowDiskTime
             && membership.isQuorum { $0 != id && isHeard($0) }
-        // Once writes wait for this disk, a voter that is not ready will do too.
-        return LeaderFitness(
-            hasDiskSpace: diskSpace == .plenty, isReady: !(isSlow && isDiskBehind), hasFastDisk: !isSlow)
+        return LeaderFitness(hasDiskSpace: diskSpace == .plenty, isReady: true, hasFastDisk: !isSlow)
     }
 
     func fitness(of peer: PeerProgress, slowFrom limit: Interval) -> LeaderFitness {
@@ -166,8 +124,9 @@ extension Raft {
         // Hysteresis: a successor must be well below the limit.
         let isFast = diskTime(of: peer).map { $0.nanoseconds <= limit.nanoseconds / 3 * 2 } ?? false
         return LeaderFitness(
-            hasDiskSpace: peer.isFull == false, isReady: candidacy != nil, capacity: candidacy?.capacity ?? 0,
-            hasFastDisk: isFast, priority: candidacy?.priority ?? 0)
+            hasDiskSpace: peer.isFull == false, isReady: candidacy != nil,
+            hasFastDisk: isFast, reachesMore: candidacy?.reachesMore == true,
+            priority: candidacy?.priority ?? 0)
     }
 
     // The times of the disks --------------------------------------------------------------------------------

@@ -18,7 +18,7 @@ extension Raft {
         election = nil
         self.leader = leader
         if let leader {
-            handovers.noteLeader(leader, at: now)
+            handovers.noteLeader(leader, of: id, at: now)
             awaitsVotesUntil = nil
         }
         announce(into: &out)
@@ -36,6 +36,7 @@ extension Raft {
         changeHardState(term: term, vote: vote, into: &out)
         verified = .zero
         leaderCommit = .zero
+        isLeaderStalled = false
         recoveryIndex = .zero
         leaderContradictions = LeaderContradictions()
         rejectAcknowledgements(after: .zero, into: &out)

@@ -165,6 +165,10 @@ public struct Raft: Sendable {
     public internal(set) var now = Instant(nanoseconds: 0)
     /// When the last message of a leader arrived.
     public internal(set) var lastLeaderContact: Instant?
+    /// When this follower last restarted its election timeout for a leader.
+    package internal(set) var leaderSupportedAt: Instant?
+    /// The last heartbeat of this term's leader has reported that its entries do not commit.
+    package var isLeaderStalled = false
     var electionDeadline = Instant(nanoseconds: 0)
     /// An election timeout has no effect before this time.
     package var campaignsFrom = Instant(nanoseconds: 0)
@@ -239,7 +243,7 @@ public struct Raft: Sendable {
     /// The current role. A leader may have been replaced without knowing it.
     public var role: Role {
         if leadership != nil { return .leader }
-        guard let election else { return .follower }
+        guard let election, leader == nil else { return .follower }
         return election.isPreVote ? .preCandidate : .candidate
     }
 

@@ -4,12 +4,13 @@
 enum RaftTimes {
     /// A voter must be fitter for this time before it gets leadership, so that a short stall moves nothing.
     static let handoverDelay = Interval.milliseconds(2_000)
-    /// While the choice of the leader depends on the disks, an idle leader measures them this often.
-    static let diskProbe = Interval.milliseconds(1_000)
+    /// The same if it only reaches more voters, or has a higher priority. Each election that has replaced it
+    /// doubles this time.
+    static let preferenceDelay = Interval.milliseconds(4_000)
     /// A disk that takes less time is never slow.
     static let slowDiskMin = Interval.milliseconds(150)
     /// A node that gave leadership up for a fault refuses it for this time. Each further fault doubles it.
     static let candidacyPause = Interval.milliseconds(8_000)
-    /// After this time without such a fault, the doubling starts again.
+    /// After this time without a fault, the doubling starts again.
     static let faultMemory = Interval.milliseconds(1_800_000)
 }

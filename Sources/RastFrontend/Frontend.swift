@@ -31,6 +31,8 @@ public struct Frontend: ~Copyable {
     var newPeers: [SlotToken] = []
     /// The reasons to leave this node that connections of HTTP/2 have announced.
     var announced = (isLeaving: false, refusesClients: false)
+    /// The connections of HTTP/2 that came before the node had joined its cluster have got its settings.
+    var hasUnmuted = false
 
     public init(
         _ settings: FrontendSettings, _ identity: FrontendIdentity, _ credentials: AccessCredentials,
@@ -135,6 +137,7 @@ public struct Frontend: ~Copyable {
             continueAnswered()
         }
         requestEvents(of: &service)
+        if Swift.exchange(&calls.isReceivingLog, with: false) { service.replica.noteReplicationProgress() }
         service.replica.gauges.connections = (calls.identity.group.connections, calls.connectionsMax)
     }
 

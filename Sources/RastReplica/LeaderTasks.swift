@@ -8,8 +8,7 @@ struct LeaderTasks: Sendable {
     var replication = ReplicationPolicy()
     /// When the leader next checks whether another voter should lead.
     var nextReview = Instant(nanoseconds: 0)
-    /// The end of the log, and since when it has been committed without a further entry.
-    var idle = (index: LogIndex.zero, since: Instant(nanoseconds: 0))
+    var probes = DiskProbes()
     /// Blocks that were read from disk for a peer, until they are sent.
     var loadedBlocks: [(peer: NodeID, block: EntryBlock)] = []
     var snapshots = OutgoingSnapshots()

@@ -50,12 +50,14 @@ extension Replica {
         public var cacheBytesMax = defaultCacheBytesMax
         public var proposalsMax = 12_000
         public var proposalBytesMax = defaultCacheBytesMax
-        /// The store's memory limit while this node leads; see ``Store/memoryBytes``.
+        /// The largest store that this node has memory for; see ``Replica/storeBytesMax``.
         public var storeBytesMax = Int.max
         /// The memory for stored replies that does not count toward that limit (rule 34).
         public var replyBytes = defaultReplyBytes
         /// The memory for the last versions of keys. From format 5 on, a majority's applies (rule 40).
         public var versionBytesMax = Versions.defaultBytesMax
+        /// The most memory that this node has for versions and history, whatever a majority wants.
+        public var pastMemoryBytes: Int?
         /// The number of leases of earlier leaders whose deadlines a new leader sets in one iteration.
         public var leasesPerIteration = 4_000
         /// Entries that change more keys than this can delay heartbeats (rule 48).

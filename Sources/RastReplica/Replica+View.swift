@@ -92,11 +92,6 @@ extension Replica {
         }
     }
 
-    /// Whether this node serves clients, and has applied almost all committed entries.
-    public var isReady: Bool {
-        obstacle == nil && raft.commit.rawValue <= applied.rawValue + 1_000 && !isClosing
-    }
-
     /// Whether clients are waiting. Then `tick` must be called every 10 ms, otherwise every half heartbeat
     /// interval.
     public var hasWaiting: Bool { !waiting.isEmpty || !leading.memberChanges.isEmpty }

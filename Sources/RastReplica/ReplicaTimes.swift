@@ -43,7 +43,7 @@ public enum ReplicaTimes {
     /// A measured trouble is shown once it has lasted this long.
     public static let lastingTrouble = Interval.milliseconds(5_000)
     /// While a disk seems slow, an idle leader appends an empty entry this often, to measure it.
-    static let syncProbe = Interval.milliseconds(2_000)
+    static let syncProbe = Interval.milliseconds(1_000)
     /// Slow syncs no longer count after this time without another one.
     static let outdatedSync = Interval.milliseconds(30_000)
     /// A disk is reported if most of its syncs take this long.

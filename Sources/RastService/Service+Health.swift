@@ -67,8 +67,8 @@ extension Service {
         let lack: NoLeaderReason? =
             hasLeader ? (replica.cannotCallLeader ? .unreachable : nil) : NoLeaderReason(view.unavailability)
         add("leader", isOK: lack == nil, lack?.rawValue ?? "")
-        let lag = view.commit > view.applied ? view.commit - view.applied : 0
-        var behind = lag > 1_000 ? "\(lag) committed entries are not applied yet" : problem(.behind)
+        var behind =
+            replica.applyBacklog.map { "\($0) committed entries are not applied yet" } ?? problem(.behind)
         // Until then, this node may lack writes that the former leader has acknowledged long ago.
         if obstacle == nil, replica.appliedTerm < view.term,
             !health.hasCaughtUp || now - (health.obstructedSince ?? now) > HealthRecord.graceTime

@@ -34,7 +34,7 @@ extension Service {
         status.keys = UInt64(replica.store.count)
         status.bytes = UInt64(replica.store.bytes)
         status.memoryBytes = UInt64(replica.store.dataMemoryBytes)
-        status.memoryBytesMax = UInt64(replica.settings.storeBytesMax)
+        status.memoryBytesMax = UInt64(replica.storeBytesMax)
         status.isStoreFull = replica.isStoreFull
         status.replyBytes = UInt64(replica.replyMemory.bytes)
         status.replyBytesMax = UInt64(replica.replyMemory.bytesMax)
@@ -130,7 +130,7 @@ extension Service {
         metrics.keys = UInt64(replica.store.count)
         metrics.bytes = UInt64(replica.store.bytes)
         metrics.memoryBytes = UInt64(replica.store.memoryBytes)
-        metrics.memoryBytesMax = UInt64(replica.settings.storeBytesMax)
+        metrics.memoryBytesMax = UInt64(replica.storeBytesMax)
         metrics.quotas = replica.store.quotaUses()
         metrics.replyBytes = UInt64(replica.replyMemory.bytes)
         metrics.replyBytesMax = UInt64(replica.replyMemory.bytesMax)

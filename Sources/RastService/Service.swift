@@ -132,6 +132,8 @@ public struct Service: ~Copyable {
         if let tokens = replica.store.tokens, tokens !== state.tokens { state.tokens = tokens }
         state.requiresTokens = state.tokens != nil || replica.protection.requiresTokens
         state.logBatches = meters.logBatches
+        state.storeBytesMax = replica.storeBytesMax
+        if !state.hasJoined { state.hasJoined = replica.hasJoined }
     }
 
     /// The other node that leads, by the rule of ``Replica/View/leader``: making a view takes longer.

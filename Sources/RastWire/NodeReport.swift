@@ -9,6 +9,8 @@ public struct PastReport: Hashable, Sendable {
     public var historyBytes: Int
     /// The most that its volume can hold of both, beside the keys.
     public var diskBytes: Int
+    /// The most that its memory can hold of both, once format 7 is active.
+    public var memoryBytes: Int?
 
     public init(versionBytes: Int, historyEvents: Int, historyBytes: Int, diskBytes: Int) {
         (self.versionBytes, self.historyEvents) = (versionBytes, historyEvents)
@@ -115,6 +117,9 @@ public struct NodeReport: Hashable, Sendable {
                 historyEvents: Int(try reader.number(",", in: bytes)),
                 historyBytes: Int(try reader.number(",", in: bytes)),
                 diskBytes: Int(try reader.number(",", in: bytes)))
+            if reader.accept(",", in: bytes) {
+                past?.memoryBytes = Int(try reader.number(from: 0, in: bytes))
+            }
             try reader.expect("]", in: bytes)
         }
         if reader.accept(",\"alarms\":", in: bytes) {
@@ -152,7 +157,7 @@ public struct NodeReport: Hashable, Sendable {
         }
         if let past {
             out += ",\"past\":[\(past.versionBytes),\(past.historyEvents),\(past.historyBytes),".utf8
-            out += "\(past.diskBytes)]".utf8
+            out += "\(past.diskBytes)\(past.memoryBytes.map { ",\($0)" } ?? "")]".utf8
         }
         if !alarms.isEmpty { out.append(",\"alarms\":", alarms.rawValue) }
         if let leadership {

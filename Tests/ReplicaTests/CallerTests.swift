@@ -74,15 +74,55 @@ struct CallerTests {
         #expect(member.replica.localReadObstacle == (peers.count == 1 ? .otherCluster : nil))
     }
 
-    @Test(
-        "a minority of the old cluster stops a founded node, but no restored one", arguments: [false, true])
-    func minority(isRestored: Bool) {
-        let index: UInt64 = isRestored ? 2_000_000_000 : 1
+    private func soleVoter(after index: UInt64, naming peers: [UInt64] = [1]) -> Member {
         let store = Restoration(revision: .empty, clusterTime: .zero, appliedIndex: index, hash: 0)
         let snapshot = StoredSnapshot(
             id: EntryID(term: Term(1), index: LogIndex(index)), configuration: Restored.configuration, sum: 0,
             bytes: 1)
-        var member = Member(1, of: [1], in: Self.other, store: store.finish(), snapshot: snapshot)
+        return Member(1, of: peers, in: Self.other, store: store.finish(), snapshot: snapshot)
+    }
+
+    @Test(
+        "a restored node that has taken a write goes on beside the old leader",
+        arguments: [[1], [1, 2, 3]] as [[UInt64]])
+    func restoredWithWrites(peers: [UInt64]) {
+        var member = soleVoter(after: 2_000_000_000, naming: peers)
+        member.advance(2_000)
+        member.put("a", "new", ticket: 1)
+        member.advance(100)
+        member.request(by: 2, term: 1, .heartbeat(commit: .zero, round: 1))
+        #expect(member.replica.isReady)
+        #expect(member.replica.problems.map(\.code) == [.otherCluster])
+        #expect(member.replica.problems.first?.step.hasPrefix("Stop the nodes of the old cluster") == true)
+    }
+
+    @Test("a node warns while one of its members answers from a restored cluster")
+    func restoredMember() {
+        var member = Member(1, of: [1, 2, 3], in: Self.other)
+        var answer = report()
+        answer.restoredLogEnd = LogIndex(2_000_000_000)
+        let response = answer.encoded
+        member.replica.receivedResponse(from: NodeID(2), route: .announce, body: response.span)
+        #expect(member.replica.problems.map(\.member) == [NodeID(2)])
+        member.advance(3_100)
+        #expect(member.replica.problems.isEmpty)
+    }
+
+    @Test(
+        "emptied founders stop for a further member of their former cluster, but not for one of themselves",
+        arguments: ["http://4", "http://2"])
+    func emptiedFounders(caller: String) {
+        var member = Member(1, of: [1, 2, 3], in: Self.other) {
+            $0.namedURLs = $0.peers.map { ($0, "http://\($0)") }
+        }
+        call(&member, listing: "http://1", from: caller)
+        #expect((member.replica.localReadObstacle == .otherCluster) == (caller == "http://4"))
+    }
+
+    @Test(
+        "a minority of the old cluster stops a founded node, but no restored one", arguments: [false, true])
+    func minority(isRestored: Bool) {
+        var member = soleVoter(after: isRestored ? 2_000_000_000 : 1)
         for _ in 0..<2 { call(&member, listing: "http://1") }
         #expect(member.replica.isReady == isRestored)
         member.request(by: 2, term: 1, .heartbeat(commit: .zero, round: 1))

@@ -49,29 +49,92 @@ import Testing
         network.advance(6_000)
         #expect(network.leader == 0)
         #expect(network.members[0].replica.raft.acceptsMembershipChange, "no transfer blocks writes")
+        #expect(network.members[1].replica.view.leader == NodeID(1), "a follower still serves reads")
+    }
+
+    @Test("a leader whose disk hangs is replaced, although it reaches only one of the other two")
+    func hangingBehindCut() throws {
+        var network = try TestNetwork.led(3)
+        network.advance(2_000)
+        network.drops = { from, to, _ in Set([from, to]) == [0, 2] }
+        network.hangDisk(of: 0)
+        // Further entries keep arriving at the follower, which is no progress.
+        for _ in 0..<45 {
+            try network.put("a")
+            network.advance(100)
+        }
+        #expect(network.leader == 1)
+        #expect(network.members[2].replica.store.count == 1)
     }
 
     @Test(
-        "once writes wait for a leader's disk, a fast voter that is not ready beats a ready one that is slow")
-    func lastResort() throws {
-        var network = try TestNetwork.led(3) { $0.unsyncedBytesMax = 1_000 }
-        network.members[2].replica.beginExit()
+        "a leader that gets only heartbeats through is replaced, but not while its append arrives slowly",
+        arguments: [false, true])
+    func smallPackets(isArriving: Bool) throws {
+        var network = try TestNetwork.led(3)
+        network.advance(2_000)
+        network.drops = { from, _, bytes in from == 0 && bytes > 1_400 }
+        try network.put("a", String(repeating: "v", count: 3_000))
+        for _ in 0..<60 {
+            network.advance(100)
+            for at in [1, 2] where isArriving { network.members[at].replica.noteReplicationProgress() }
+        }
+        #expect((try #require(network.leader) == 0) == isArriving)
+    }
+
+    @Test("behind one cut link, leadership moves to the voter that reaches both ends, and stays there")
+    func cutLink() throws {
+        var network = try network(priorities: [9, 1, 9])
         network.advance(2_000)
         let term = network.members[0].replica.raft.term
-        for at in [0, 1] { network.hangDisk(of: at) }
-        try network.put("a", String(repeating: "v", count: 2_000))
-        network.advance(2_600)
-        #expect(network.members[2].replica.raft.hardState.vote == NodeID(3))
-        #expect(network.members[2].replica.raft.term == term.next)
+        network.drops = { from, to, _ in Set([from, to]) == [0, 2] }
+        network.advance(25_000)
+        #expect(network.leader == 1)
+        #expect(network.members[1].replica.raft.term == term.next)
+        #expect(network.members.prefix(3).map(\.replica.isReady) == [true, true, true])
+    }
+
+    @Test("a preferred node that freezes again and again costs one election")
+    func freezes() throws {
+        var network = try network(priorities: [9, 1, 1])
+        network.advance(2_000)
+        let term = network.members[0].replica.raft.term
+        for _ in 0..<4 {
+            network.isDown = [0]
+            network.advance(1_500)
+            network.isDown = []
+            network.advance(5_500)
+        }
+        #expect(network.members[0].replica.raft.term == term.next)
+        network.advance(6_000)
+        #expect(network.leader == 0)
+    }
+
+    @Test("a preferred node that cannot call a voter gets no leadership", arguments: [0, 1])
+    func cannotCall(voter: Int) throws {
+        var network = try network(priorities: [1, 1, 9])
+        network.drops = { from, to, _ in from == 2 && to == voter }
+        network.advance(12_000)
+        #expect(network.leader == 0)
+    }
+
+    @Test("an idle leader stops measuring a disk that stays slow")
+    func probesEnd() throws {
+        var network = try TestNetwork.led(3)
+        network.advance(2_000)
+        network.members[1].replica.noteSync(.milliseconds(120))
+        let before = network.members[0].replica.raft.log.lastIndex
+        network.advance(90_000)
+        #expect(network.members[0].replica.raft.log.lastIndex - before == 60)
     }
 
     @Test("the highest priority leads, and the next one while that node is down")
     func priorities() throws {
         var network = try network(priorities: [0, 5, 9])
-        network.advance(5_000)
+        network.advance(12_000)
         #expect(network.leader == 2)
         network.isDown = [2]
-        network.advance(5_000)
+        network.advance(8_000)
         #expect(network.leader == 1)
     }
 
@@ -93,22 +156,25 @@ import Testing
         network.resumeDisk(of: 0)
         network.advance(7_000)
         #expect(try #require(network.leader) != 0)
-        network.advance(6_000)
+        network.advance(9_000)
         #expect(network.leader == 0)
     }
 
-    @Test("a leader that is too small for the store hands over before it refuses a write, and for good")
-    func smallLeader() throws {
+    @Test(
+        "every leader enforces the limit of the store that a majority allows",
+        arguments: [[1], [2], [1, 2], [2, 3]] as [[UInt64]])
+    func storeLimit(small: [UInt64]) throws {
         var network = try TestNetwork.led(3) {
-            if $0.node == NodeID(1) { ($0.storeBytesMax, $0.leaderPriority) = (100_000, 9) }
+            if small.contains($0.node.rawValue) { $0.storeBytesMax = 100_000 }
         }
         network.advance(2_000)
         for number in 0..<40 {
             try network.put("k\(number)", String(repeating: "v", count: 3_000))
-            network.advance(150)
+            network.advance(100)
         }
-        network.advance(20_000)
-        #expect(try #require(network.leader) != 0)
-        #expect(network.members[0].replica.store.count == 40)
+        let leader = network.members[0].replica
+        #expect(network.leader == 0)
+        #expect((leader.store.dataMemoryBytes <= 100_000) == (small.count == 2))
+        #expect(leader.warnings.first?.code == (small.count == 2 ? .storeFull : .storeNearLimit))
     }
 }

@@ -29,6 +29,23 @@ struct PastLimitTests {
         }
     }
 
+    @Test("versions and history fit the memory of each member, and the leader names the smallest one")
+    func smallMemory() throws {
+        var net = network { if $0.node == NodeID(3) { $0.pastMemoryBytes = 200_000 } }
+        for number in 0..<100 {
+            try net.put("k\(number % 20)", String(repeating: "v", count: 5_000))
+            net.advance(20)
+        }
+        net.advance(1_100)
+        let store = net.members[2].replica.store
+        #expect(store.versions.bytes + store.history.memoryBytes <= 200_000)
+        let warning = net.members[try #require(net.leader)].replica.warnings.first {
+            $0.code == .pastShortened
+        }
+        #expect(warning?.member == NodeID(3))
+        #expect(warning?.step.contains("--versions-bytes 100000") == true)
+    }
+
     private func smallThirdNode(_ options: inout Replica.Options) {
         guard options.node == NodeID(3) else { return }
         options.versionBytesMax = 0

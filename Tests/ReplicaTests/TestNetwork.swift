@@ -10,6 +10,8 @@ import Testing
 struct TestNetwork {
     var members: [Member]
     var isDown: Set<Int> = []
+    /// Whether a request of this size is lost between these members.
+    var drops: (_ from: Int, _ to: Int, _ bytes: Int) -> Bool = { _, _, _ in false }
     /// The results of requests to change the members.
     var memberResults: [Result<MemberOutcome, MemberRefusal>] = []
     /// Members whose disks have no space for a snapshot.
@@ -65,6 +67,7 @@ struct TestNetwork {
             let to = Int(peerRequest.to.rawValue) - 1
             guard !isDown.contains(to) else { continue }
             let bytes = peerRequest.head + peerRequest.body.flatMap { $0.bytes[$0.range] }
+            if drops(from, to, bytes.count) { continue }
             exchanges += 1
             pendingRequests[exchanges] = (from, peerRequest.route)
             members[to].replica.receivedRequest(

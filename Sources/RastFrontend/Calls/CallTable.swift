@@ -28,6 +28,8 @@ struct CallTable: ~Copyable {
     /// As the service last published it.
     private(set) var service = ServiceState()
     var phase = ServicePhase()
+    /// A part of an append or of a snapshot has arrived, and the replica does not know that yet (rule 36).
+    var isReceivingLog = false
     /// Since when the node has a cluster. A new node makes requests wait for that (rule 35).
     private(set) var foundedAt: UInt64?
     /// Nanoseconds of the monotonic clock. It is read after each input, so no request is later (rule 17).

@@ -68,6 +68,10 @@ extension Frontend {
     /// Sends the frames of all connections, each with one write.
     mutating func flushFrames() {
         if announced != (calls.phase.isLeaving, calls.refusesClients) { announceEnd() }
+        if !hasUnmuted, calls.service.hasJoined, !calls.refusesClients {
+            hasUnmuted = true
+            for connection in calls.multiplexed.all { connection.unmute(&calls) }
+        }
         while let connection = calls.multiplexed.unflushed.popLast() {
             takeEvents(of: connection, in: ByteSlice([]))
             connection.flush(&calls)

@@ -107,6 +107,11 @@ struct HTTP1Connection: ~Copyable {
         case .received(_, let mayHaveMore):
             calls.readClock()
             if !mayHaveMore, !calls[id].sender.isEnding { mayRead = false }
+            if case .body = phase, calls[id].sender.isPeer, case .peer(let call) = calls[id].request.action,
+                call == .append || call == .snapshot
+            {
+                calls.isReceivingLog = true
+            }
             // The header timeout starts at the first byte, against slowloris.
             if wasSilent {
                 calls.setDeadline(id, after: calls.headTime(isReserved: calls[id].sender.isReserved))

@@ -107,8 +107,8 @@ final class HTTP2Connection {
         if calls.settings.connectionOverhead != nil, calls.connectionsInReserve > 0 {
             sender.isReserved = true
         }
-        if calls.refusesClients { liveness = .mute }
-        setDeadline(liveness == .mute ? calls.now + FrontendTimes.farewell : calls[id].deadline.at, &calls)
+        if calls.refusesClients || !calls.service.hasJoined { liveness = .mute }
+        setDeadline(calls.refusesClients ? calls.now + FrontendTimes.farewell : calls[id].deadline.at, &calls)
         makeRunnable(&calls)
     }
 
@@ -229,6 +229,14 @@ final class HTTP2Connection {
         session.announceEnd()
         liveness = .leaving
         setDeadline(calls.now + FrontendTimes.farewell, &calls)
+        flushLater()
+    }
+
+    /// Sends the settings that were withheld until the node had joined its cluster.
+    func unmute(_ calls: inout CallTable) {
+        guard liveness == .mute else { return }
+        liveness = .heard
+        setDeadline(calls.now + calls.headTime(isReserved: sender.isReserved).nanoseconds, &calls)
         flushLater()
     }
 

@@ -59,6 +59,6 @@ extension RestAPI {
 
     private static func terraformLimits(_ call: borrowing CallContext) -> TerraformLimits {
         TerraformLimits(
-            valueBytesMax: call.settings.valueBytesMax, storeBytesMax: call.settings.storeBytesMax)
+            valueBytesMax: call.settings.valueBytesMax, storeBytesMax: call.service.storeBytesMax)
     }
 }

@@ -25,6 +25,8 @@ public struct PastLimits: Sendable {
     fileprivate static let unlimited = 1 << 50
     /// A smaller past frees no space that is worth its loss.
     fileprivate static let spaceBytesMin = 2 << 20
+    /// A peer's report must not lead to a history without events.
+    fileprivate static let memoryBytesMin = 16 << 10
 
     init(_ settings: Replica.Options, _ store: borrowing Store) {
         (versionBytes, history) = (settings.versionBytesMax, settings.store)
@@ -35,20 +37,23 @@ public struct PastLimits: Sendable {
     /// The most voters within ``ReplicaTimes/absence``.
     public var seatCount: Int { seats.highest }
 
-    /// Takes the configured limits, and lowers them if the disks have less space. Each may then have half.
-    fileprivate mutating func fit(_ versions: Int, _ events: Store.HistoryLimits, into space: Int) {
+    /// Takes the configured limits, and lowers them to fit disks and memory. Each may then have half.
+    fileprivate mutating func fit(
+        _ versions: Int, _ events: Store.HistoryLimits, into space: Int, memory: Int?
+    ) {
         if space < spaceBytes || space / 3 > spaceBytes / 2 {
             spaceBytes = max(space / 8 * 7, Self.spaceBytesMin)
         }
         (versionBytes, history, configuredHistory) = (versions, events, events)
-        guard versions + events.memoryBytes > spaceBytes else { return }
-        let share = max(spaceBytes / 2, spaceBytes - versions)
+        let total = min(spaceBytes, memory ?? .max)
+        guard versions + events.memoryBytes > total else { return }
+        let share = max(total / 2, total - versions)
         if events.memoryBytes > share {
             let eventBytes = Store.HistoryLimits(historyEvents: 1, historyBytes: 0).memoryBytes
             history.historyEvents = min(events.historyEvents, share / 2 / eventBytes)
             history.historyBytes = min(events.historyBytes, share - history.historyEvents * eventBytes)
         }
-        versionBytes = min(versions, spaceBytes - history.memoryBytes)
+        versionBytes = min(versions, total - history.memoryBytes)
     }
 }
 
@@ -79,9 +84,11 @@ extension Replica {
     }
 
     var ownPastReport: PastReport {
-        PastReport(
+        var report = PastReport(
             versionBytes: settings.versionBytesMax, historyEvents: settings.store.historyEvents,
             historyBytes: settings.store.historyBytes, diskBytes: past.diskBytes)
+        report.memoryBytes = settings.pastMemoryBytes
+        return report
     }
 
     private func pastReport(of id: NodeID) -> PastReport? {
@@ -89,7 +96,7 @@ extension Replica {
     }
 
     /// A voter that has lost its data is a rising learner until it has caught up.
-    private var seatedMembers: [NodeID] { raft.membership.voters + raft.membership.rising }
+    var seatedMembers: [NodeID] { raft.membership.voters + raft.membership.rising }
 
     /// The value closest to the `present` one that no majority wants higher or lower.
     ///
@@ -141,6 +148,17 @@ extension Replica {
         return sizes.isEmpty ? PastLimits.unlimited : sizes.sorted(by: >)[majorityRank]
     }
 
+    /// The member with the least memory, if that cannot hold a past of this size. Every member applies the same
+    /// limits, and one that runs out of memory crashes.
+    private func smallestMember(below bytes: Int) -> (id: NodeID, memoryBytes: Int)? {
+        guard logFormat >= .pastMemoryReports else { return nil }
+        let members: [(id: NodeID, memoryBytes: Int)] = raft.membership.all.compactMap { id in
+            pastReport(of: id)?.memoryBytes.map { (id, max($0, PastLimits.memoryBytesMin)) }
+        }
+        // The defaults differ a little between equal machines.
+        return members.filter { $0.memoryBytes < bytes / 8 * 7 }.min { $0.memoryBytes < $1.memoryBytes }
+    }
+
     /// Called once a second, after a measurement of the disk, and when this node becomes the leader.
     mutating func reviewPastLimits() {
         past.nextReview = now + ReplicaTimes.pastReview
@@ -148,12 +166,18 @@ extension Replica {
         let hasReports = logFormat >= .folderVersions
         let versions = hasReports ? majorityVersionBytes : settings.versionBytesMax
         let space = majorityDiskBytes
-        past.fit(versions, hasReports ? majorityHistory : settings.store, into: space)
+        let history = hasReports ? majorityHistory : settings.store
+        let smallest = smallestMember(below: versions + history.memoryBytes)
+        past.fit(versions, history, into: space, memory: smallest?.memoryBytes)
+        let shortOfMemory = smallest.flatMap { $0.memoryBytes < space ? $0.id : nil }
         let count = store.versions.displacedCount
         past.displaced = (count, count > past.displaced.count ? now : past.displaced.at)
-        let dropped = displacedWarning(isLimitedByDisks: past.versionBytes < versions)
+        let remedy =
+            shortOfMemory.map { "give node \($0) more memory" }
+            ?? (past.versionBytes < versions ? "free some disk space" : "raise --versions-bytes")
+        let shortened = shortenedWarning(from: versions, to: space, shortOfMemory: shortOfMemory)
         past.warnings =
-            [differentLimitsWarning, shortenedWarning(from: versions, to: space), dropped]
+            [differentLimitsWarning, shortened, displacedWarning(remedy: remedy)]
             .compactMap(\.self) + smallDiskWarnings(beside: space)
     }
 
@@ -195,13 +219,21 @@ extension Replica {
     }
 
     /// Only once the lowered limits are about to matter.
-    private func shortenedWarning(from versions: Int, to space: Int) -> Trouble? {
+    private func shortenedWarning(from versions: Int, to space: Int, shortOfMemory: NodeID?) -> Trouble? {
         let (events, limits) = (store.history, past.history)
         guard raft.role == .leader,
             past.versionBytes < versions && store.versions.bytes > past.versionBytes / 2
                 || limits != past.configuredHistory
                     && (events.count > limits.historyEvents / 2 || events.bytes > limits.historyBytes / 2)
         else { return nil }
+        if let id = shortOfMemory {
+            return Trouble(
+                .pastShortened, id,
+                "Node \(id) has too little memory for versions and history, so all members keep less of them.",
+                "Give it more memory, or accept that with --versions-bytes \(past.versionBytes) "
+                    + "--history-events \(limits.historyEvents) --history-bytes \(limits.historyBytes) "
+                    + "on all members.")
+        }
         let small = raft.membership.voters.sorted().filter { pastReport(of: $0)?.diskBytes ?? .max <= space }
         return Trouble(
             .pastShortened, nil,
@@ -226,11 +258,10 @@ extension Replica {
         }
     }
 
-    private func displacedWarning(isLimitedByDisks: Bool) -> Trouble? {
+    private func displacedWarning(remedy: String) -> Trouble? {
         guard let at = past.displaced.at, now - at < ReplicaTimes.droppedVersionsWarning,
             let bytesMax = store.versions.summary?.bytesMax, bytesMax > 0 || settings.versionBytesMax > 0
         else { return nil }
-        let remedy = isLimitedByDisks ? "free some disk space" : "raise --versions-bytes"
         return Trouble(
             .versionsDropped, nil,
             "Old versions were dropped in the last 10 minutes: they exceed their budget of "

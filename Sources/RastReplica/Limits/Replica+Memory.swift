@@ -1,6 +1,7 @@
 // The store's memory limit and the quotas: the leader refuses writes that would exceed them.
 internal import RaftCore
 public import RastKeyValue
+internal import RastWire
 
 /// Whether the store refuses writes, and when the log says so.
 struct StoreWarnings: Sendable {
@@ -29,19 +30,33 @@ struct StoreWarnings: Sendable {
 }
 
 extension Replica {
+    /// The limit of the store: the highest one that a majority allows. So a majority can hold the store,
+    /// whichever member leads.
+    public var storeBytesMax: Int { storeLimit.bytesMax }
+
+    /// Follows the members and their reports. A member without a report counts as small as the smallest one.
+    mutating func reviewStoreLimit() {
+        let members = seatedMembers
+        let limits = members.compactMap { id in
+            id == settings.node ? settings.storeBytesMax : contacts[id]?.report?.leadership?.storeBytesMax
+        }
+        storeLimit.bytesMax =
+            limits.sorted(by: >).prefix(members.count / 2 + 1).last ?? settings.storeBytesMax
+    }
+
     /// Whether this node refuses writes that add to the store, or would refuse them as leader.
     public var isStoreFull: Bool {
-        storeLimit.warnings.isRefusing || storeLimit.countedBytes(of: store) >= settings.storeBytesMax
+        storeLimit.warnings.isRefusing || storeLimit.countedBytes(of: store) >= storeLimit.bytesMax
     }
 
     /// The failure of a put whose value has not arrived yet, or nil if the store may have memory for it.
     public func refusal(of growth: StoreGrowth, replacing key: Span<UInt8>) -> RequestFailure? {
-        let fits = storeBytesTaken + growth.bytes <= settings.storeBytesMax
+        let fits = storeBytesTaken + growth.bytes <= storeLimit.bytesMax
         return fits || growth.bytes <= store.memoryBytes(ofKey: key) ? nil : storeFullFailure
     }
 
     private var storeFullFailure: RequestFailure {
-        .storeFull(bytes: storeLimit.countedBytes(of: store), bytesMax: settings.storeBytesMax)
+        .storeFull(bytes: storeLimit.countedBytes(of: store), bytesMax: storeLimit.bytesMax)
     }
 
     /// The maximum growth by entries that are not applied yet. For those of earlier leaders, only the length
@@ -72,7 +87,7 @@ extension Replica {
         let isHarmless =
             isOverwrite && applied >= storeLimit.lastTrial && raft.log.term(at: applied) == raft.term
         let fits =
-            growth.bytes == 0 || storeBytesTaken + growth.bytes <= settings.storeBytesMax || isHarmless
+            growth.bytes == 0 || storeBytesTaken + growth.bytes <= storeLimit.bytesMax || isHarmless
         let replyFits =
             idempotencyKey == nil
             || storeLimit.admits(reply: growth.answerBytes, of: owner, in: store, plus: proposedGrowthBytes)
@@ -93,7 +108,7 @@ extension Replica {
         storeLimit.trialEffortLeft -= after.tryOut(command.span, index: index)
         if let use = QuotaLedger.measure(&charges, from: before, to: after) { return .quotaExceeded(use) }
         guard fits || storeLimit.admits(after, insteadOf: before, digitBytes: growth.digitBytes) else {
-            let bytesMax = settings.storeBytesMax
+            let bytesMax = storeLimit.bytesMax
             if storeLimit.warnings.refuse(growth.bytes, beside: storeBytesTaken, of: bytesMax) {
                 let bytes = storeLimit.countedBytes(of: store)
                 effects.append(.report(.storeFull(bytes: bytes, bytesMax: bytesMax)))

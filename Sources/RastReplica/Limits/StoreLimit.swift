@@ -12,7 +12,8 @@ struct StoreProjection: Sendable {
 
 /// The limits of the store's memory, and the state that a leader needs to admit writes.
 struct StoreLimit: Sendable {
-    private let bytesMax: Int
+    /// See ``Replica/storeBytesMax``.
+    var bytesMax: Int
     /// The memory for stored replies that does not count toward `bytesMax`.
     private let replyBytes: Int
     var warnings = StoreWarnings()

@@ -1,5 +1,6 @@
 // Whether the flags, the disk and the callers of a node agree on its cluster (rule 35).
 public import RaftCore
+internal import RastKeyValue
 internal import RastWire
 
 /// Whether this node may serve as a part of the cluster on its disk.
@@ -11,8 +12,7 @@ public enum ClusterIdentity: Hashable, Sendable {
     /// These peers hold data of other clusters, and this node's cluster has no majority of the named nodes.
     /// At most one cluster can have one, so at most one accepts writes.
     case conflicting([NodeID])
-    /// This node is empty, the only voter, or without a leader, and it may belong to another cluster. Or it
-    /// is a copy of a member.
+    /// This node may belong to another cluster, or it is a copy of a member.
     case claimed
 
     public var isInConflict: Bool { if case .conflicting = self { true } else { self == .claimed } }
@@ -40,6 +40,8 @@ struct NodeIdentity: Sendable {
     /// It is forgotten when its calls end.
     var caller: OtherCluster?
     var duplicates = DuplicateCheck()
+    /// A member that has answered at this time from a cluster that was restored after this node's last entry.
+    var restoredMember: (id: NodeID, at: Instant)?
     /// A node without other voters first listens for callers. It neither founds a cluster nor campaigns
     /// before this time.
     private(set) var listensUntil = Instant(nanoseconds: .max)
@@ -81,8 +83,6 @@ struct NodeIdentity: Sendable {
     }
 
     /// The cluster that contradicts this node's disk, and whether it keeps this node from serving.
-    ///
-    /// A cluster with several voters goes on: one node that stops would not stop it.
     func otherCluster(for replica: Replica) -> (cluster: OtherCluster, isBlocking: Bool)? {
         guard let own = replica.bootstrap.cluster else {
             return replica.bootstrap.hasLostData ? nil : caller.map { ($0, true) }
@@ -98,8 +98,12 @@ struct NodeIdentity: Sendable {
             return (OtherCluster(id: id, url: named.first?.peerURL), isBlocking)
         }
         guard let caller, caller.hasLeader || caller.expectsNode else { return nil }
-        // A restored cluster replaces one that has lost its quorum.
-        return (caller, replica.isAlone && (caller.hasLeader || !replica.isRestored))
+        // A restored cluster replaces one that has lost its quorum, and its writes are the newer ones.
+        if replica.isRestored {
+            return (caller, replica.isAlone && caller.hasLeader && !replica.hasWrittenSinceRestore)
+        }
+        // Emptied founders may have founded this cluster while their other members were silent.
+        return (caller, replica.isAlone || caller.expectsNode)
     }
 
     /// The reason why this node accepts no writes beside the named peers.
@@ -164,7 +168,7 @@ struct NodeIdentity: Sendable {
         // A cluster that has outgrown its `--peers` has a majority of its own.
         let allies = [node] + responses.filter { $0.cluster == mine }.map(\.node)
         let hasOutgrown = !allies.allSatisfy(named.contains) && members.isQuorum(where: allies.contains)
-        if !foreign.isEmpty, 2 * own <= named.count, !hasOutgrown {
+        if !foreign.isEmpty, 2 * own <= named.count, !hasOutgrown, !replica.hasWrittenSinceRestore {
             return mayAsk ? .checking(silent) : .conflicting(foreign)
         }
         guard 2 * members.voters.count(where: named.contains) <= named.count else { return .consistent }
@@ -198,6 +202,8 @@ extension Replica {
     }
 
     var isRestored: Bool { raft.log.lastIndex >= .restoredMin }
+    /// A restored store begins without history and versions.
+    var hasWrittenSinceRestore: Bool { isRestored && (store.history.count > 0 || store.versions.bytes > 0) }
 
     /// Whether this node may still stay out of its cluster: it has other voters, and has known no leader.
     private var mayYield: Bool { lastLeader == nil && !isAlone }

@@ -93,6 +93,7 @@ extension Replica {
             all.append(contact)
         }
         contacts.all = all
+        reviewStoreLimit()
         contacts.probe(addressesToProbe, in: bootstrap.cluster)
         updateFormerAddress()
         // A founder that starts late has lost no data, but is as new as any other joining node.
@@ -107,10 +108,20 @@ extension Replica {
         contacts.isRemoved = isRemoved
     }
 
-    /// A node that has a leader and other voters needs no probes.
+    /// Whether the members of a caller from another cluster can keep this node from serving.
+    private func needsMembers(ofCallerAt url: String) -> Bool {
+        guard bootstrap.cluster != nil else { return !bootstrap.hasLostData }
+        // One member with a foreign disk must not stop the others.
+        let isMember =
+            latestMembership.roster.records.contains { $0.urls.peer == url }
+            || contacts.all.contains { $0.peerURL == url }
+        return isAlone || !isRestored && !isMember
+    }
+
+    /// A node that has a leader and other voters does not ask the URLs of `--join`.
     private var addressesToProbe: [(id: NodeID, url: String)] {
         var wanted: [(id: NodeID, url: String)] = []
-        if let url = identity.caller?.url, bootstrap.cluster == nil ? !bootstrap.hasLostData : isAlone {
+        if let url = identity.caller?.url, needsMembers(ofCallerAt: url) {
             wanted.append((.caller, url))
         }
         if bootstrap.cluster != nil, isAlone || knownLeader == nil || now < identity.probesUntil {
@@ -175,6 +186,7 @@ extension Replica {
             response.protection = protection.announced
         }
         if isSameCluster, min(format, request.reads) >= .folderVersions { response.past = ownPastReport }
+        if min(format, request.reads) < .pastMemoryReports { response.past?.memoryBytes = nil }
         if isSameCluster, min(format, request.reads) >= .alarmReports {
             response.alarms = alarms(of: settings.node)
         }
@@ -233,6 +245,7 @@ extension Replica {
             }
             knowsCluster = rejoins || report.cluster == bootstrap.cluster
         } else {
+            if report.restoredLogEnd ?? .zero > raft.log.lastIndex { identity.restoredMember = (peer, now) }
             guard report.node == peer, !report.isSuperseded(in: raft), let at = contacts.position(of: peer),
                 report.cluster == nil || bootstrap.cluster == nil || report.cluster == bootstrap.cluster
             else { return }
@@ -243,6 +256,7 @@ extension Replica {
             contacts.all[at].answered(with: report)
             contacts.all[at].incarnations.noteReport(report, at: now)
             guard isNew else { return }
+            reviewStoreLimit()
             contacts.version += 1
         }
         if let members = report.members, let cluster = report.cluster, knowsCluster,

@@ -24,7 +24,7 @@ extension Replica {
                 until: now + min(Interval(nanoseconds: 2 * time.nanoseconds), settings.lagMax))
         }
         guard let deadline = raft.campaignDeadline, now >= deadline, raft.leader != nil,
-            let heard = raft.lastLeaderContact, exchange(&longEntries.examinedContact, with: heard) != heard,
+            let heard = raft.leaderSupportedAt, exchange(&longEntries.examinedContact, with: heard) != heard,
             holdsLongEntry
         else { return }
         raft.postponeTimeouts(until: heard + settings.lagMax)

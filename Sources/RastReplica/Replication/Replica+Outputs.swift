@@ -192,7 +192,8 @@ extension Replica {
         envelope.format = logFormat
         if case .heartbeat = message.body {
             // A successor may have committed more.
-            let isCurrent = health.isUnopposed && raft.leadership?.isTransferring == false
+            let isCurrent =
+                health.isUnopposed && !health.isStalled && raft.leadership?.isTransferring == false
             if isCurrent, raft.log.term(at: raft.commit) == raft.term { envelope.leaderCommit = raft.commit }
             envelope.isStalled =
                 envelope.format >= .healthReports && (health.isStalled || leading.hashCheck.lacksMajority)

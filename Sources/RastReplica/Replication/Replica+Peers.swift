@@ -40,8 +40,11 @@ extension Replica {
             guard message.term == raft.term, raft.leader == message.from else { return }
             formats.ofLeader = max(formats.ofLeader, envelope.format)
             if route == .append { leaderExchanges.append = exchange }
+            if route == .snapshot { noteReplicationProgress() }
             guard route == .heartbeat else { return }
             leaderExchanges.heartbeat = exchange
+            // A leader that only refuses writes, because the states differ, still reports its commit index.
+            raft.isLeaderStalled = envelope.isStalled && envelope.leaderCommit == nil
             health.heard(envelope, applied: applied, at: now, lagMax: settings.lagMax)
             if let commit = envelope.leaderCommit {
                 freshness.heard(commit: commit, applied: applied, at: freshness.tickedAt, age: heartbeatAge)
@@ -54,6 +57,9 @@ extension Replica {
             effects.append(.report(.refusedPeer(nil, error.description)))
         }
     }
+
+    /// Bytes of an append or of a snapshot have arrived (rule 36).
+    public mutating func noteReplicationProgress() { raft.noteReplicationProgress() }
 
     /// A client of this peer waits until the peer has applied the next commits (rule 32).
     public mutating func noteClient(on peer: NodeID) {

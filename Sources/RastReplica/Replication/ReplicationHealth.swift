@@ -26,7 +26,8 @@ struct ReplicationHealth: Sendable {
 
     mutating func review(_ raft: borrowing Raft, at now: Instant, _ settings: Replica.Options) {
         // Full disks have their own report, and still take deletes.
-        if raft.commit != commit.index || raft.commit == raft.log.lastIndex || raft.lacksDiskSpace {
+        let isMajorityFull = raft.lacksDiskSpace && !raft.othersHaveDiskSpace
+        if raft.commit != commit.index || raft.commit == raft.log.lastIndex || isMajorityFull {
             commit = (raft.commit, now)
         }
         isStalled = now - commit.since > settings.lagMax
@@ -59,6 +60,18 @@ extension Replica {
         if hasOutdatedDisk { return .outdatedDisk }
         if leading.hashCheck.lacksMajority { return .noStateMajority }
         return health.isStalled ? .stalled : health.isBehind ? .behind : nil
+    }
+
+    /// Whether this node serves all requests, and has applied almost all committed entries.
+    public var isReady: Bool { obstacle == nil && !cannotCallLeader && applyBacklog == nil && !isClosing }
+
+    /// The number of committed entries that are not applied, if there are too many to be ready.
+    public var applyBacklog: UInt64? { raft.commit > applied + 1_000 ? raft.commit - applied : nil }
+
+    /// Whether this node is ready, and has evidence of it: a leader has answered it, and has committed an entry.
+    public var hasJoined: Bool {
+        guard appliedTerm == raft.term, isReady, let leader = raft.leader else { return false }
+        return leader == settings.node || contacts[leader]?.reads != nil
     }
 
     /// The reason why not even a stale read is answered: the store may be none that the cluster ever had.

@@ -247,7 +247,7 @@ extension Replica {
         }
         // Most writes fit. This test of plain fields saves them a call that copies the whole replica.
         let taken = store.memoryBytes + max(waiting.growthBytes, proposalBytes)
-        if growth.answerBytes > 0 || taken + growth.bytes > settings.storeBytesMax
+        if growth.answerBytes > 0 || taken + growth.bytes > storeLimit.bytesMax
             || storeLimit.quotas.mayLimitWrites(in: raft.term),
             let failure = checkMemory(for: growth, replacing: key, keys, idempotencyKey, encode)
         {

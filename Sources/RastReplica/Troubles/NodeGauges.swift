@@ -86,6 +86,11 @@ extension Replica {
         wallClock.flatMap { gauges.dueCertificate(at: Int64($0 / 1_000)) }
     }
 
+    /// The peers that leave this node's announcements unanswered.
+    var silentPeers: [NodeID] {
+        contacts.all.filter { $0.isSilent(at: now, for: settings.electionTimeout) }.map(\.id)
+    }
+
     var ownVitals: Vitals {
         var vitals = Vitals()
         let members = latestMembership
@@ -99,7 +104,7 @@ extension Replica {
         vitals.replyPercent =
             isRefusing ? 100 : UInt64(min(99, replyMemory.bytes / (replyMemory.bytesMax / 100 + 1)))
         vitals.certificateEnd = UInt64(clamping: ownDueCertificate?.expires ?? 0)
-        vitals.silent = peers.filter { $0.isSilent(at: now, for: settings.electionTimeout) }.map(\.id)
+        vitals.silent = silentPeers.filter(members.contains)
         vitals.refused = peers.map(\.id).filter(gauges.refusedPeers.contains)
         let times = peers.filter { members.isVoter($0.id) && !vitals.silent.contains($0.id) }
             .compactMap(\.roundTrips.least).sorted()
@@ -108,18 +113,5 @@ extension Replica {
             vitals.majorityMicroseconds = max(1, times[needed - 1].nanoseconds / 1_000)
         }
         return vitals
-    }
-
-    /// On the leader: appends an empty entry if a disk seems slow, and no client's write measures it.
-    mutating func probeSlowDisks() {
-        if raft.commit < raft.log.lastIndex || leading.idle.index != raft.log.lastIndex {
-            leading.idle = (raft.log.lastIndex, now)
-        }
-        guard now - leading.idle.since >= ReplicaTimes.syncProbe else { return }
-        leading.idle.since = now
-        guard gauges.seemsSlow || raft.membership.all.contains(where: { alarms(of: $0).contains(.slowSync) }),
-            mayProposeUpkeep, !raft.lacksDiskSpace, let place = proposeEntry()
-        else { return }
-        append(at: place) { Command.appendNone(at: $0, to: &$1) }
     }
 }

@@ -8,7 +8,7 @@ extension Replica {
         if let copyProblem { return [copyProblem] }
         let problems = [
             otherClusterProblem, lostMajorityProblem, admissionProblem, refusedNodeProblem, progressProblem,
-            pathProblem,
+            pathProblem, restoredMemberProblem,
         ]
         return problems.compactMap { $0 } + duplicateProblems
     }
@@ -60,6 +60,11 @@ extension Replica {
             ? "Node \(node) holds data of another cluster than \(other.id), which --join names at \(url)."
             : "Cluster \(other.id) expects node \(node) as its member"
                 + (other.url == nil ? "." : ", and calls from \(url).")
+        if hasWrittenSinceRestore, !isBlocking, other.calledAt != nil {
+            return Trouble(
+                .otherCluster, node, text + " This node was restored, has taken writes since, and goes on.",
+                Self.oldClusterStep)
+        }
         let correction = other.calledAt == nil ? "correct --join" : "stop that cluster if it is outdated"
         guard isBlocking || identity.state.isInConflict else {
             return Trouble(
@@ -71,6 +76,20 @@ extension Replica {
             "To join that cluster, \(step) with --join. Otherwise \(correction).",
             command: settings.urls.joinCommand(at: url) + survey.serveOptions)
     }
+
+    private var restoredMemberProblem: Trouble? {
+        guard let (id, at) = identity.restoredMember, now - at <= ReplicaTimes.callerTimeout else {
+            return nil
+        }
+        return Trouble(
+            .otherCluster, id,
+            "Node \(id) was restored as a new cluster, but node \(settings.node) still runs in the old one.",
+            "Keep the data directory of node \(id) unless the restore was a mistake. " + Self.oldClusterStep)
+    }
+
+    private static let oldClusterStep =
+        "Stop the nodes of the old cluster, after a backup if clients have written there. Then move their "
+        + "data directories away, and restart them with --join."
 
     /// This node has no data, and the members that it has learned do not lead to it.
     private var admissionProblem: Trouble? {

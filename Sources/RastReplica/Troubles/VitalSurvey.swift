@@ -28,6 +28,8 @@ struct VitalSurvey {
     let answering: [NodeID]
     let node: NodeID
     let leader: NodeID?
+    /// The limit that the leader enforces.
+    let storeBytesMax: Int
     /// This node's time of day, in seconds since 1970.
     let seconds: UInt64
 
@@ -70,7 +72,6 @@ struct VitalSurvey {
                 return false
             }
             return member.isVoter && !member.hasSlowDisk && member.alarms.isEmpty
-                && percent(ofStoreAt: member) <= max(percent(ofStoreAt: leader) + 5, Self.nearPercent - 5)
                 && (1...distance / Self.farFactor).contains(member.vitals.majorityMicroseconds)
         }
         guard let best = fitter.first else { return nil }
@@ -85,22 +86,14 @@ struct VitalSurvey {
 
     // Limits ------------------------------------------------------------------------------------------------
 
-    /// The part of a member's limit that its store takes, or a store of this size.
-    private func percent(ofStoreAt member: MemberVitals, bytes: UInt64? = nil) -> UInt64 {
-        let bytes = bytes ?? member.vitals.storeBytes
-        return member.leadership.map { bytes * 100 / UInt64(max(1, $0.storeBytesMax)) } ?? 0
+    /// The part of a member's own limit that its store takes.
+    private func percent(ofStoreAt member: MemberVitals) -> UInt64 {
+        member.leadership.map { member.vitals.storeBytes * 100 / UInt64(max(1, $0.storeBytesMax)) } ?? 0
     }
 
-    /// Does not advise deleting keys if the other members have enough memory for them.
+    /// Does not advise deleting keys if a majority has enough memory for them.
     private func storeStep(for member: MemberVitals) -> String {
-        // The sizes in the others' reports may be older.
-        let bytes = member.vitals.storeBytes
-        guard
-            members.contains(where: {
-                $0.isVoter && percent(ofStoreAt: $0, bytes: bytes) < Self.nearPercent - 5
-            }),
-            !members.allSatisfy({ $0.alarms.contains(.storeFull) }),
-            percent(ofStoreAt: member) >= Self.nearPercent
+        guard !member.alarms.contains(.storeFull), member.vitals.storeBytes < UInt64(storeBytesMax) / 4 * 3
         else {
             return
                 "Find the largest folders, and delete keys, or revoke leases with `rast lease`. Or raise "
@@ -252,7 +245,7 @@ extension Replica {
         return VitalSurvey(
             members: patients.sorted { $0.id < $1.id }, membership: members,
             answering: members.all.filter { $0 == settings.node || survey.isAnswering($0) },
-            node: settings.node, leader: knownLeader,
+            node: settings.node, leader: knownLeader, storeBytesMax: storeBytesMax,
             seconds: (wallClock ?? 0) / 1_000)
     }
 }

@@ -18,6 +18,8 @@ public struct MemoryPlan: Hashable, Sendable {
     public let history: Store.HistoryLimits
     /// For the last versions of keys.
     public let versionBytes: Int
+    /// The most for history and versions together, if other members have higher limits.
+    public let pastBytes: Int
     /// For the bodies and responses of all connections.
     public let connectionBytes: Int
     /// For the connections themselves.
@@ -75,6 +77,7 @@ public struct MemoryPlan: Hashable, Sendable {
         versionBytes = configuration.versionBytesMax ?? min(Versions.defaultBytesMax, memory / 32)
         history = Self.fit(
             configuration.store, into: max(oneCopy / 5 * 2 - versionBytes, memory / 16, 1 << 20))
+        pastBytes = max(oneCopy / 5 * 2, history.memoryBytes + versionBytes)
         let wanted = max(Replica.Options.defaultReplyBytes, (configuration.storeBytesMax ?? oneCopy) / 4)
         replyBytes = min(wanted, IdempotencyKey.bytesMax, max(memory / 32, 1 << 20))
         storeBytes = max(oneCopy - history.memoryBytes - versionBytes - replyBytes, memory / 16, 1 << 20)
@@ -143,6 +146,7 @@ extension NodeConfiguration {
         logCacheBytes = plan.logCacheBytes
         replyBytes = plan.replyBytes
         versionBytesMax = plan.versionBytes
+        pastMemoryBytes = plan.pastBytes
         if let storeBytesMax, storeBytesMax > plan.storeBytes {
             log.warning(
                 """

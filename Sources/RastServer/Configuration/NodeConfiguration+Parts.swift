@@ -30,6 +30,7 @@ extension NodeConfiguration {
         settings.versionBytesMax = versionBytesMax ?? settings.versionBytesMax
         settings.storeBytesMax = storeBytesMax ?? .max
         settings.replyBytes = replyBytes
+        settings.pastMemoryBytes = pastMemoryBytes
         settings.cacheBytesMax = logCacheBytes
         // One client can fill the cache. The rest is the reserve for the others.
         settings.proposalBytesMax = logCacheBytes / 8 * 9

@@ -57,6 +57,8 @@ public struct NodeConfiguration: Sendable {
     public var connectionBytesMax = Defaults.connectionBytesMax
     /// The end of the log that stays in memory, in bytes.
     var logCacheBytes = Replica.Options.defaultCacheBytesMax
+    /// See ``MemoryPlan/pastBytes``.
+    var pastMemoryBytes: Int?
     /// The memory for stored responses that does not count toward ``storeBytesMax``.
     var replyBytes = Replica.Options.defaultReplyBytes
     /// How long a request's head may take to arrive. A body may take as long, and a second more for each

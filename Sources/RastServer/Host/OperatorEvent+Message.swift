@@ -179,7 +179,7 @@ extension Handover.Reason {
     fileprivate var explanation: String {
         switch self {
         case .fullDisk: "this node's disk is full"
-        case .capacity: "the store nears this node's --max-store-bytes, and that node allows more"
+        case .capacity: "it reaches a voter that this node cannot"
         case .slowDisk: "this node's disk is slow, and syncs much later than that node's"
         case .priority: "it has a higher --leader-priority"
         }

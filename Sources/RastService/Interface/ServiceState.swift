@@ -39,6 +39,10 @@ public struct ServiceState: Sendable {
     public internal(set) var endOfStreams: NoLeader?
     /// Why this node has no leader; nil if it has one.
     public internal(set) var leaderlessReason: NoLeaderReason?
+    /// This node has been ready at some time since its start.
+    public internal(set) var hasJoined = false
+    /// The limit of the store that a leader enforces (rule 34).
+    public internal(set) var storeBytesMax = Int.max
     /// The cluster's tokens, as far as this node has applied them.
     public internal(set) var tokens: TokenSet?
     /// Clients need a token, even if this node knows none (rule 39).

@@ -7,7 +7,7 @@ internal import RastWire
 
 extension Checkers {
     /// A node never acknowledges an append of an older term, does not support a candidate while it hears a
-    /// leader, and does not ask for a snapshot that it has committed already (rule 26).
+    /// working leader, and does not ask for a snapshot that it has committed already (rule 26).
     func check(_ message: Message, of node: SimulatedNode, answering row: PeerExchange) throws(Violation) {
         switch message.body {
         case .appended:
@@ -19,7 +19,7 @@ extension Checkers {
         case .preVoted(granted: true):
             // Only contact before the request counts. The leader's own answer does not either.
             guard let process = node.process, let leader = process.replica.raft.leader, leader != node.id,
-                let arrived = row.arrived, let heard = process.replica.raft.lastLeaderContact, heard < arrived
+                let arrived = row.arrived, let heard = process.replica.raft.leaderSupportedAt, heard < arrived
             else { return }
             let silence = arrived - heard
             guard silence >= process.replica.settings.electionTimeout else {

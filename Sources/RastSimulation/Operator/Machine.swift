@@ -16,7 +16,6 @@ struct NodeFlags {
     var join: [String] = []
     var valueBytesMax = RequestLimits.defaultValueBytesMax
     var leaderPriority = LeadershipReport.defaultPriority
-    var storeBytesMax = Int.max
     /// With `join`, it stands for a `--peers` that does not name the node.
     var autoJoin = false
 }
@@ -164,7 +163,7 @@ final class Machine {
         options.electionTimeout = .milliseconds(random.draw(450...700))
         (options.snapshotEntries, options.chunkBytes) = (site.snapshotEntries, Self.chunkBytes)
         (options.store.historyEvents, options.unsyncedBytesMax) = (50, site.unsyncedBytesMax)
-        (options.leaderPriority, options.storeBytesMax) = (flags.leaderPriority, flags.storeBytesMax)
+        options.leaderPriority = flags.leaderPriority
         (options.joinsByItself, options.leavesAtStop) = (flags.autoJoin, flags.autoJoin && options.isJoining)
         options.longEntryKeys = Self.longEntryKeys
         var frontend = FrontendSettings(node: node)

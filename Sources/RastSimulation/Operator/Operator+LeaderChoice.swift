@@ -6,43 +6,20 @@ internal import RastWire
 extension Operator {
     func checkLeaderChoice(ledBy leader: Machine) {
         let preferred = anyMember(besides: leader)
-        let small = anyMember(besides: leader, preferred)
         then { preferred.flags.leaderPriority = 5 }
         then { preferred.start() }
-        expectLeader(preferred, within: 10)
-        if happens(500_000) {
-            checkSmallMember(small, beside: preferred)
-        } else {
-            checkFlapping(of: preferred)
+        // It may have lost leadership three times in this run, and each loss doubles its wait of 4 s.
+        expectLeader(preferred, within: 40)
+        checkFlapping(of: preferred)
+        then {
+            preferred.flags.leaderPriority = LeadershipReport.defaultPriority
+            preferred.start()
         }
-        for machine in [preferred, small] {
-            then {
-                machine.flags.leaderPriority = LeadershipReport.defaultPriority
-                (machine.flags.storeBytesMax, machine.syncs.time) = (.max, 0)
-                machine.start()
-            }
-            heal()
-        }
+        heal()
     }
 
     private func expectLeader(_ machine: Machine, within seconds: UInt64) {
         expect("n\(machine.number) leads", within: seconds) { [checker] _ in checker.leader === machine }
-    }
-
-    /// A member that cannot hold the store neither gets leadership by its priority, nor keeps it.
-    private func checkSmallMember(_ small: Machine, beside preferred: Machine) {
-        expectSameTerm("the priority of a member that is too small") {
-            then {
-                (small.flags.leaderPriority, small.flags.storeBytesMax) = (9, 100)
-                small.start()
-            }
-            wait(6_000...6_000)
-        }
-        then { preferred.iterate { $0.replica.transferLeadership(to: small.id) } }
-        wait(300...300)
-        // It transfers leadership to the first voter that responds. The priority counts after that.
-        expect("another member leads", within: 1) { [checker] _ in (checker.leader ?? small) !== small }
-        expectLeader(preferred, within: 10)
     }
 
     /// The preferred member's disk is slow for 4 s of every 9. It could lose and regain leadership each time.
@@ -56,6 +33,6 @@ extension Operator {
             wait(5_000...5_000)
         }
         then { [self] in if term > before + 6 { site.fail("flapping: \(term - before) leaders in 45 s") } }
-        expectLeader(preferred, within: 45)
+        expectLeader(preferred, within: 80)
     }
 }

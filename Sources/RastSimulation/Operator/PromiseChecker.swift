@@ -24,6 +24,8 @@ final class PromiseChecker {
         /// Since when it cannot serve current data, or no write commits.
         var unfitSince: UInt64?
         var watch: MemoryPipe?
+        /// It was restored, and has taken a write before the old cluster reached it. So it must go on.
+        var hasNewerWrites = false
     }
 
     /// The cluster that the operator means; nil until a new one takes its first write.
@@ -146,10 +148,9 @@ final class PromiseChecker {
 
     /// A node cannot know of a cluster that neither reaches it, nor answers at a URL in its flags.
     private func noteOtherStore(_ machine: Machine, _ action: String) {
-        guard let since = observations[machine.number].inTouchSince, site.now - since > Self.contactTime
-        else {
-            return
-        }
+        guard let since = observations[machine.number].inTouchSince, site.now - since > Self.contactTime,
+            !observations[machine.number].hasNewerWrites
+        else { return }
         site.fail(
             "two stores: n\(machine.number) \(action) for another cluster, though the real one reaches it")
     }
@@ -190,6 +191,10 @@ final class PromiseChecker {
             var seen = observations[machine.number]
             let isInTouch = !isNewLeader && isInTouch(machine, raft?.membership, ledBy: leader)
             seen.inTouchSince = isInTouch ? seen.inTouchSince ?? site.now : nil
+            if site.now - (seen.inTouchSince ?? site.now) <= Self.contactTime, let process = machine.process {
+                seen.hasNewerWrites =
+                    process.replica.applied >= .restoredMin && process.replica.store.history.count > 0
+            }
             let isMember = cluster != nil && machine.cluster == cluster
             let isUnfit = isMember && (isStalled || machine.process?.replica.applied ?? .zero < oldCommit)
             seen.unfitSince = isUnfit ? seen.unfitSince ?? site.now : nil

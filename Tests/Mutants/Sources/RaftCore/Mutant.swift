@@ -420,10 +420,18 @@ public enum Mutant: String, CaseIterable, Sendable {
     case handsOverAtOnce
     /// A leader does not hand over to a higher priority (rule 45).
     case priorityIgnored
-    /// A leader that is too small for the store does not hand over (rule 45).
-    case smallLeaderStays
-    /// A member that is too small for the store gets leadership by its priority (rule 45).
-    case smallMemberPreferred
+    /// A leader admits writes up to its own limit, which a majority cannot hold (rule 34).
+    case leaderStoreLimitApplies
+    /// The limits of versions and history exceed the memory of a member (rule 40).
+    case smallMemoryIgnored
+    /// A follower that has synced all entries supports a leader that cannot commit them (rule 36).
+    case hungLeaderStays
+    /// A follower supports a stalled leader from which it gets nothing but heartbeats (rule 36).
+    case heartbeatsCountAsProgress
+    /// A preferred node gets leadership back after 2 s, however often it has failed (rule 45).
+    case faultyNodePreferred
+    /// A leader stays although another voter reaches more of the others (rule 45).
+    case cutLeaderStays
     /// A node takes leadership back as soon as its fault has ended (rule 45).
     case leadershipFlaps
     /// A follower answers a forwarded write before it has applied it (rule 32).

@@ -1,0 +1,67 @@
+// The back-offs that keep leadership from flapping (rule 45).
+
+/// The facts that outlast a leadership.
+struct HandoverHistory: Sendable {
+    var unreported: Handover?
+    /// The last attempt, and the number of earlier ones for the same reason, until one succeeds.
+    private var attempt: (handover: Handover, at: Instant, failures: UInt64)?
+    /// This node has given leadership up for a fault of its own, and does not want it back before this time.
+    private(set) var pausedUntil = Instant(nanoseconds: 0)
+    /// The leader that the next election replaces.
+    private var incumbent: NodeID?
+    /// The leaderships that members have recently lost by a fault. Each node counts for its peers, because a
+    /// node that crashes forgets its own.
+    private var losses: [(node: NodeID, count: UInt64, lastAt: Instant)] = []
+
+    private static let doublingsMax: UInt64 = 6
+
+    private static func double(_ time: Interval, times count: UInt64) -> Interval {
+        Interval(nanoseconds: time.nanoseconds << min(count, doublingsMax))
+    }
+
+    /// How long the successor must have been fitter without a break.
+    func delay(of handover: Handover, at now: Instant) -> Interval {
+        switch handover.reason {
+        case .fullDisk: .milliseconds(0)
+        case .slowDisk: RaftTimes.handoverDelay
+        case .capacity, .priority:
+            Self.double(RaftTimes.preferenceDelay, times: lossCount(of: handover.successor, at: now))
+        }
+    }
+
+    func allows(_ reason: Handover.Reason, at now: Instant, retryTime: Interval) -> Bool {
+        guard let attempt else { return true }
+        // A full leader refuses writes, so a failed attempt costs nothing.
+        let backsOff = reason != .fullDisk && reason == attempt.handover.reason
+        return now - attempt.at >= Self.double(retryTime, times: backsOff ? attempt.failures : 0)
+    }
+
+    mutating func noteAttempt(_ handover: Handover, at now: Instant) {
+        let failures = attempt.map { $0.handover.reason == handover.reason ? $0.failures + 1 : 0 } ?? 0
+        (attempt, unreported) = ((handover, now, failures), handover)
+    }
+
+    /// This node campaigns, or votes.
+    mutating func noteElection(isTransfer: Bool, at now: Instant) {
+        if let replaced = incumbent.take(), !isTransfer { noteLoss(of: replaced, at: now) }
+    }
+
+    mutating func noteLeader(_ leader: NodeID, of own: NodeID, at now: Instant) {
+        incumbent = leader
+        guard let handover = attempt?.handover, handover.successor == leader else { return }
+        attempt = nil
+        if handover.reason == .priority { return }
+        pausedUntil = now + Self.double(RaftTimes.candidacyPause, times: lossCount(of: own, at: now))
+        noteLoss(of: own, at: now)
+    }
+
+    private func lossCount(of node: NodeID, at now: Instant) -> UInt64 {
+        losses.first { $0.node == node && now - $0.lastAt <= RaftTimes.faultMemory }?.count ?? 0
+    }
+
+    private mutating func noteLoss(of node: NodeID, at now: Instant) {
+        let count = lossCount(of: node, at: now) + 1
+        losses.removeAll { $0.node == node || now - $0.lastAt > RaftTimes.faultMemory }
+        losses.append((node, count, now))
+    }
+}

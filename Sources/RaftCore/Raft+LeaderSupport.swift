@@ -1,0 +1,41 @@
+// A follower supports its leader, unless that commits nothing through no fault of this follower (rule 36).
+//
+// A faulty leader cannot judge whether the others would do better. So it only reports its stall, and a
+// pre-vote decides: that succeeds if a quorum of connected voters has withdrawn its support.
+
+extension Raft {
+    /// The leader of the current term has sent a message. A candidate becomes its follower.
+    mutating func noteContact(leader from: NodeID, into out: inout [RaftOutput]) {
+        if leader != from { becomeFollower(of: from, in: term, into: &out) }
+        lastLeaderContact = now
+        if !isLeaderStalled {
+            supportLeader()
+        } else if isWriting {
+            noteReplicationProgress()
+        }
+    }
+
+    /// Entries or a snapshot are arriving, or wait for this node's disk. A slow link or disk would delay the
+    /// next leader too.
+    package mutating func noteReplicationProgress() {
+        let hasAcknowledgedNextEntry = durable > leaderCommit && log.term(at: durable) == term
+        if isLeaderStalled, leader != nil, !hasAcknowledgedNextEntry { supportLeader() }
+    }
+
+    /// Restarts the election timeout.
+    private mutating func supportLeader() {
+        (election, leaderSupportedAt) = (nil, now)
+        drawElectionDeadline()
+    }
+
+    /// Whether a vote would only disturb a working leader. A leader counts as working for itself.
+    var isSticky: Bool { leadership != nil || hasLeader(since: leaderSupportedAt) }
+
+    /// Whether the leader still sends heartbeats, and so still serves reads.
+    var hearsLeader: Bool { hasLeader(since: lastLeaderContact) }
+
+    private func hasLeader(since moment: Instant?) -> Bool {
+        guard leader != nil, let moment else { return false }
+        return now - moment < settings.electionTimeout
+    }
+}

@@ -73,6 +73,10 @@ public struct SimulationPlan: Hashable, Sendable {
 /// The kinds of runs that a seed selects.
 extension SimulationPlan {
     var hasMemberChanges: Bool { faults.contains(.membersChanged) && (changesMembers || seed % 8 == 3) }
+    /// The check takes up to a minute, so the shortest runs end without it.
+    var checksCore: Bool {
+        faults.contains(.minorityFailed) && nodes >= 3 && milliseconds >= 6_000 && bug == nil
+    }
     /// Whether all nodes begin with 0.1.0.
     var mixesVersions: Bool { faults.contains(.versionChanged) && (seed % 8 == 4 || seed % 32 == 3) }
     /// Whether the first node is a cluster of its own before the others are configured.

@@ -24,7 +24,10 @@ extension Checkers {
         guard let process = node.process else { return }
         if hasSmallDisk(node) { process.replica.diskCapacity(UInt64(Self.smallDiskBytes)) }
         if plan.seed >> 2 & 3 == 2 { fillDiskBriefly(of: process) }
-        guard !world.hasFaults, process.leads, let problem = problem(withPastLimitsOf: process) else {
+        guard !world.hasFaults, process.leads,
+            nodes.allSatisfy({ $0.permanentFaults.isEmpty && $0.memory == nil }),
+            let problem = problem(withPastLimitsOf: process)
+        else {
             process.wrongPastLimitsSince = nil
             return
         }
@@ -47,7 +50,7 @@ extension Checkers {
     /// A leader may lower a limit of the store only if a majority wants that. Called after each iteration.
     func checkLoweredLimits(_ node: SimulatedNode) throws(Violation) {
         guard let process = node.process else { return }
-        guard process.leads, !hasSmallDisks, process.replica.logFormat >= .folderVersions,
+        guard process.leads, !hasSmallDisks, node.memory == nil, process.replica.logFormat >= .folderVersions,
             process.replica.store.revision > .empty
         else {
             process.pastLimits = nil

@@ -72,7 +72,7 @@ extension Checkers {
 
     /// Until a leader has applied an entry of its own, it can only estimate the growth by earlier ones.
     func noteProposal(_ entry: EntryID, by node: SimulatedNode) {
-        guard let process = node.process, process.replica.settings.storeBytesMax == storeBytesMax,
+        guard world.hasFaults, storeBytesMax != nil, let process = node.process,
             process.leaderProgress.hasBegun
         else { return }
         oracle.model.storeLimits[entry] = storeBytesMax

@@ -133,8 +133,10 @@ final class EndChecks {
 
     /// Checks all recorded calls: by their revisions, and for each key also without them.
     func checkHistory() throws(Violation) {
-        if let leader = expected.first(where: { $0.process?.leads == true }) {
-            for key in Workloads.keys.indices { workloads.finalRead(leader, key: key) }
+        if let newest = expected.max(by: {
+            $0.process?.replica.applied ?? .zero < $1.process?.replica.applied ?? .zero
+        }) {
+            for key in Workloads.keys.indices { workloads.finalRead(newest, key: key) }
         }
         // Keys of workload clients begin with `~`. Their calls are not in the history.
         let others = oracle.model.revisions(of: { $0.first == UInt8(ascii: "~") })

@@ -71,7 +71,7 @@ extension Workloads {
     /// Starts one or several calls at once, by idle clients, and schedules the next ones.
     func beginCalls() {
         let count = 1 + world.random.index(Int(world.profile.burstMax))
-        let goesOn = world.now < world.runEnd || statesStillDiffer
+        let goesOn = world.now < callsEnd || statesStillDiffer
         for _ in 0..<count {
             let start = world.random.index(clients.count)
             for index in clients.indices {

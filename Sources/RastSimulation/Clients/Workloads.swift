@@ -17,6 +17,9 @@ final class Workloads: RequestOwner {
     var tokenPlan = TokenPlan()
     var workloadClients: [WorkloadClient] = []
     var watchers: [SimulatedWatcher] = []
+    var probers: [NodeProber] = []
+    /// The clients of keys begin calls until this time.
+    lazy var callsEnd = world.runEnd
     var history = CallHistory()
     /// In the order in which clients learned of them.
     var leasesSeen: [UInt64] = []
@@ -50,6 +53,7 @@ final class Workloads: RequestOwner {
         case .etcdClient(let index): try take(end, for: etcdClients[index])
         case .workloadClient(let index): try take(end, for: workloadClients[index])
         case .tokenClient(let index): try take(end, for: tokenClients[index])
+        case .prober(let index): probers[index].take(end)
         case .watcher, .intruder, .peer: preconditionFailure("no client waits for its response")
         }
     }

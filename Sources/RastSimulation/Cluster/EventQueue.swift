@@ -45,6 +45,9 @@ enum SimulationEvent {
     case outlivedLeader
     /// The operator changes members or versions.
     case operatorStep
+    /// ``CoreCheck`` looks at the cluster.
+    case coreStep
+    case repeatFault(Int, PermanentFault)
 }
 
 /// An event within a node's process. It waits while the process is paused, and is never lost.

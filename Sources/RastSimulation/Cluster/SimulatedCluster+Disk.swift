@@ -15,6 +15,7 @@ extension SimulatedCluster {
         }
         guard !node.isDiskBusy, let operation = node.operations.first else { return }
         node.isDiskBusy = true
+        if node.permanentFaults.contains(.hungDisk) { return }
         var time = node.random.longTailed(world.profile.diskTime)
         if case .rename = operation.action { time /= 4 }
         if world.hasFaults, node.random.happens(world.profile.slowSync) {
@@ -61,6 +62,9 @@ extension SimulatedCluster {
     }
 
     private func drawFailure(_ node: SimulatedNode, _ operation: DiskOperation) -> DiskFailure? {
+        if case .prepare = operation.action, node.permanentFaults.contains(.fullDisk) {
+            return Self.failure(.full)
+        }
         guard world.hasFaults else { return nil }
         switch operation.action {
         case .write(.incoming, _, _, _) where node.random.happens(world.profile.full / 8):

@@ -153,6 +153,7 @@ extension SimulatedCluster {
 
     /// Schedules the end of a read from the node's disk, or of the worker's next operation.
     func scheduleAfterDiskTime(_ event: ProcessEvent, on node: SimulatedNode) {
+        if node.permanentFaults.contains(.hungDisk) { return }
         schedule(event, on: node, after: node.random.longTailed(world.profile.diskTime))
     }
 

@@ -200,6 +200,8 @@ extension SimulatedCluster {
         if world.hasFaults, let storeBytesMax = checkers.storeBytesMax {
             settings.storeBytesMax = storeBytesMax
         }
+        node.memory?.limit(&settings)
+        settings.leaderPriority = node.installation.leaderPriority
         if plan.seed >> 9 & 1 == 0 {
             settings.versionBytesMax = 2_000 << ((plan.seed >> 10 & 3) + (node.id.rawValue & 1))
         }

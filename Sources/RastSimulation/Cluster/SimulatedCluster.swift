@@ -23,6 +23,7 @@ final class SimulatedCluster: NodeProcesses {
         plan, nodes, world, oracle, availability, self, network, workloads)
     private(set) lazy var endChecks = EndChecks(nodes, world, oracle, self, checkers, workloads, faults)
 
+    private var coreCheck: CoreCheck?
     /// Whether all nodes know each other. Before that, the first node is a cluster of its own (``grow()``).
     var isGrown: Bool
 
@@ -36,6 +37,12 @@ final class SimulatedCluster: NodeProcesses {
         workloads.drawClients()
         availability.lastingFault = LastingFault.drawn(for: plan, from: &world.random)
         if availability.lastingFault != nil { world.profile.disable() }
+        if plan.faults.contains(.prioritiesDiffer), availability.lastingFault == nil,
+            world.random.happens(400_000)
+        {
+            world.counts.count(.prioritiesDiffer)
+            for node in nodes { node.installation.leaderPriority = world.random.index(3) }
+        }
     }
 
     /// Runs the plan until it ends or a check fails.
@@ -48,8 +55,13 @@ final class SimulatedCluster: NodeProcesses {
                 try handle(event)
                 if !world.hasFaults { try endChecks.checkEnd() }
             }
-            try endChecks.checkHistory()
             try faults.checkAvailability()
+            if plan.checksCore { coreCheck = CoreCheck(faults) }
+            while coreCheck?.isOver == false, let (time, event) = world.queue.next() {
+                world.now = time
+                try handle(event)
+            }
+            try endChecks.checkHistory()
         } catch {
             violation = error
             violation?.time = world.now
@@ -130,6 +142,8 @@ final class SimulatedCluster: NodeProcesses {
         case .outlivedLeader: faults.continueOutlivedLeader()
         case .grow: grow()
         case .operatorStep: try faults.operatorStep()
+        case .coreStep: try coreCheck?.step()
+        case .repeatFault(let index, let fault): faults.repeatFault(fault, of: nodes[index])
         }
     }
 

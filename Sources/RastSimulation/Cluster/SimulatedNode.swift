@@ -15,6 +15,9 @@ final class SimulatedNode {
     let id: NodeID
     var disk = SimulatedDisk()
     var installation = Installation()
+    var permanentFaults: [PermanentFault] = []
+    /// Nil while it has no limit.
+    var memory: NodeMemory?
     var random: Random
 
     /// The running process; nil while the node is down.

@@ -23,7 +23,7 @@ public enum Fault: Int, CaseIterable, Hashable, Sendable {
     case diskSlowed
     /// Round trips between the machines take 40 ms or more.
     case distanceGrown
-    /// The members have different priorities as leader, and different limits for the store.
+    /// The members have different priorities as leader.
     case prioritiesDiffer
     /// A bit of durable data changes while the node is down.
     case bitRotted
@@ -61,6 +61,8 @@ public enum Fault: Int, CaseIterable, Hashable, Sendable {
     case proxyFailed
     /// Followers see signs of the leader's end, whether or not it has ended.
     case leaderSuspected
+    /// At the end of a run, the nodes outside a quorum get faults that never end.
+    case minorityFailed
     /// An operator restarts a node with an empty volume, for a time, or with an earlier copy.
     case volumeLost, volumeUnmounted, volumeOutdated
     /// A node with `--join` has no entries left, and starts before the others.

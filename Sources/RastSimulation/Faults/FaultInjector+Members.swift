@@ -29,6 +29,7 @@ struct Installation {
     var isJoining = false
     /// The response to its `join`, for the next start.
     var joined: ReportedMembers?
+    var leaderPriority = LeadershipReport.defaultPriority
     var hasTokensFile = false
     var hasLackedTokensFile = false
     var format = FormatVersion.newest

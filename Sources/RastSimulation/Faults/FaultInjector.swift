@@ -179,7 +179,7 @@ final class FaultInjector {
             case .tick, .request, .answer, .lost, .crash, .restart, .pause, .wake, .heal, .nodeFault,
                 .stepLastingFault, .startCalls, .repeatCall, .etcdStep, .tokenStep, .clientTimeout,
                 .workloadStep, .watcherStep, .outlivedLeader, .grow,
-                .operatorStep:
+                .operatorStep, .coreStep, .repeatFault:
                 break
             }
             if isKept { world.queue.add(event, at: world.after(node.random.next(below: millisecond))) }

@@ -14,6 +14,7 @@ final class SimulatedConnection {
         case etcdClient(Int)
         case workloadClient(Int)
         case tokenClient(Int)
+        case prober(Int)
         /// It takes its bytes when it wants to.
         case watcher
         /// A request that must be refused.
@@ -242,7 +243,7 @@ extension SimulatedNetwork {
         }
         switch connection.owner {
         case .keyClient, .etcdClient, .workloadClient: try clients?.take(seen, for: connection.owner)
-        case .tokenClient: try clients?.take(end, for: connection.owner)
+        case .tokenClient, .prober: try clients?.take(end, for: connection.owner)
         case .intruder(let line):
             close(connection)
             guard case .response(let response) = end, response.status != 401, response.status != 403 else {

@@ -36,7 +36,8 @@ extension SimulatedNetwork {
         for case .connect(let attempt) in exchange(&process.exchanges.events, with: []) {
             let link = SimulatedLink(from: node.index, generation: node.generation, attempt: attempt)
             let to = destination(of: attempt, from: node)
-            let isSilent = isCut(node.index, to) || isCut(to, node.index)
+            let isSilent =
+                isCut(node.index, to) || isCut(to, node.index) || dropsRequest(ofBytes: 0, from: node)
             let time =
                 isSilent ? process.exchanges.dialTime : 2 * world.random.longTailed(world.profile.messageTime)
             world.queue.add(
@@ -45,6 +46,7 @@ extension SimulatedNetwork {
         for connection in process.links where connection.isStalled { try checkPatience(of: node, connection) }
         process.links.removeAll { connection in
             guard case .peer(let link) = connection.owner else { return true }
+            if dropsRequest(ofBytes: link.pipe.written.count, from: node) { connection.isStalled = true }
             if !link.pipe.written.isEmpty { send(exchange(&link.pipe.written, with: []), on: connection) }
             if link.pipe.hasNodeEnded { close(connection) }
             return link.pipe.hasNodeEnded

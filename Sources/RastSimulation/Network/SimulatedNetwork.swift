@@ -109,7 +109,7 @@ final class SimulatedNetwork {
     ) {
         let isMisaddressed =
             plan.hasMemberChanges && node.process?.peerURL(of: peerRequest.to) != nodes[to].url
-        if isMisaddressed || isLost(node.index, to) {
+        if isMisaddressed || dropsRequest(ofBytes: bytes.count, from: node) || isLost(node.index, to) {
             if world.random.happens(500_000), plan.faults.contains(.laneLost) {
                 world.counts.count(.laneLost)
                 let time = world.random.draw(millisecond...600 * millisecond)

@@ -1,0 +1,215 @@
+// The last phase of a run: a quorum of sound nodes must serve, whatever the others do (rule 36).
+internal import RaftCore
+internal import RastKeyValue
+internal import RastReplica
+internal import RastService
+
+/// Chooses a *core*: a quorum whose nodes and links stay sound. All other nodes fail for good.
+///
+/// The check knows no rule of the product. It requires results: requests succeed, a lease ends, and elections
+/// become rare.
+final class CoreCheck {
+    private enum Stage {
+        /// The nodes restart with the memory of their machines.
+        case settling
+        /// A node of the core may be cut off, so that it needs old entries when the faults begin.
+        case lagging(until: UInt64)
+        case failing
+        case over
+    }
+
+    private let nodes: [SimulatedNode]
+    private let world: SimulatedWorld
+    private let faults: FaultInjector
+    private let workloads: Workloads
+    private var stage = Stage.settling { didSet { stageBegan = world.now } }
+    private var stageBegan: UInt64
+    private var core: [SimulatedNode] = []
+    /// The highest term with a leader, and since when.
+    private var term: (number: Int, since: UInt64) = (0, 0)
+    private var electionCount = 0
+    /// By node: when it was last served, or was cut off from a leader that served others.
+    private var excusedAt: [UInt64]
+
+    private static let stepTime = 250 * millisecond
+    /// A stall shows after 3 s, and another faulty node may win the next election.
+    private static let outageMax = 15_000 * millisecond
+    /// The run may end after this time with one leader. It is longer than the lease, and than any warning takes.
+    private static let calmTime = 12_000 * millisecond
+    private static let durationMax = 60_000 * millisecond
+    /// A preferred node gets leadership after 4, 8, 16 and 32 s, and loses it each time.
+    private static let termsMaxPerFaultyNode = 9
+
+    init(_ faults: FaultInjector) {
+        (nodes, world, workloads) = (faults.nodes, faults.world, faults.workloads)
+        self.faults = faults
+        stageBegan = world.now
+        excusedAt = nodes.map { _ in 0 }
+        workloads.probers = nodes.map { NodeProber(of: $0, faults.network) }
+        world.line(nil, "the check of a sound core begins")
+        if world.random.happens(400_000) { drawMemory() }
+        world.queue.add(.coreStep, at: world.now)
+    }
+
+    var isOver: Bool { if case .over = stage { true } else { false } }
+
+    private var leader: SimulatedNode? {
+        nodes.first { $0.process?.leads == true && $0.process?.service.state.term == UInt64(term.number) }
+    }
+
+    private func isInCore(_ id: NodeID?) -> Bool { core.contains { $0.id == id } }
+
+    func step() throws(Violation) {
+        world.queue.add(.coreStep, at: world.after(Self.stepTime))
+        let terms = nodes.compactMap(\.process).filter(\.leads).map { Int($0.service.state.term) }
+        if let highest = terms.max(), highest > term.number {
+            (term, electionCount) = ((highest, world.now), electionCount + 1)
+        }
+        switch stage {
+        case .settling: try settle()
+        case .lagging(let until): if world.now >= until { try beginFaults() }
+        case .failing:
+            try checkMemory()
+            try checkService()
+        case .over: return
+        }
+        for prober in workloads.probers where world.random.happens(400_000) { prober.probe() }
+    }
+
+    // Preparation -------------------------------------------------------------------------------------------
+
+    private func drawMemory() {
+        guard let store = nodes.lazy.compactMap(\.process).first?.replica.store else { return }
+        for node in nodes {
+            node.memory = NodeMemory(
+                for: store, hasSmallStore: world.random.happens(600_000),
+                hasSmallPast: world.random.happens(200_000))
+            faults.processes.crash(node, isPower: false)
+        }
+    }
+
+    private func settle() throws(Violation) {
+        let unserved = workloads.probers.first { $0.node.health != .unusable && $0.servedAt == 0 }
+        guard unserved == nil, let leader, let members = leader.process?.replica.raft.membership,
+            members.rising.isEmpty,
+            members.outgoing.isEmpty
+        else {
+            guard world.now - stageBegan > Self.outageMax else { return }
+            throw Violation("core: the cluster does not settle without faults")
+        }
+        chooseCore(of: members, beside: leader)
+        guard members.isQuorum(where: isInCore) else {
+            stage = .over
+            return
+        }
+        let lagging = core[0].index
+        let lags = core[0] !== leader && world.random.happens(300_000)
+        if lags { faults.cutLinks { $0 == lagging || $1 == lagging } }
+        stage = .lagging(until: world.after(lags ? 3_000 * millisecond : 0))
+    }
+
+    /// A sound node has no corrupted file, and as much memory as a majority. Mostly the leader stays outside.
+    private func chooseCore(of members: Membership, beside leader: SimulatedNode) {
+        let storeBytes = members.reached(0) { nodes[Int($0.rawValue) - 1].memory?.storeBytes ?? 0 }
+        var sound = nodes.filter {
+            members.isVoter($0.id) && $0.isHealthy && $0.memory?.storeBytes ?? 0 >= storeBytes
+        }
+        for at in sound.indices { sound.swapAt(at, world.random.index(at + 1)) }
+        if world.random.happens(800_000) {
+            sound = sound.filter { $0 !== leader } + sound.filter { $0 === leader }
+        }
+        core = Array(sound.prefix(members.voters.count / 2 + 1))
+        world.line(nil, "the core is \(core.map(\.id))")
+    }
+
+    private func beginFaults() throws(Violation) {
+        guard hasLease else {
+            guard world.now - stageBegan < Self.outageMax else {
+                throw Violation("core: no lease is granted")
+            }
+            // The cut node may be needed for a quorum.
+            if world.now - stageBegan > 4_000 * millisecond { faults.restoreLinks() }
+            if let leader { workloads.probers[leader.index].grantLease() }
+            return
+        }
+        faults.restoreLinks()
+        for node in nodes where !isInCore(node.id) { faults.failForGood(node) }
+        // The clients of keys return for the first elections, and with them the check of linearizability.
+        workloads.callsEnd = world.after(6_000 * millisecond)
+        (stage, electionCount) = (.failing, 0)
+    }
+
+    private var hasLease: Bool { leader?.process?.replica.store.lease(NodeProber.lease) != nil }
+
+    // Checks ------------------------------------------------------------------------------------------------
+
+    private func checkMemory() throws(Violation) {
+        guard nodes[0].memory != nil else { return }
+        // A prober makes one request at a time, so filling must leave time for its probes.
+        if let leader, world.now - workloads.probers[leader.index].servedAt < 1_000 * millisecond {
+            workloads.probers[leader.index].fill()
+        }
+        for node in nodes {
+            guard let process = node.process, node.memory?.isExceeded(by: process.replica.store) == true
+            else { continue }
+            if isInCore(node.id) { throw Violation("core: node \(node.id) runs out of memory") }
+            faults.processes.crash(node, isPower: false)
+        }
+    }
+
+    private func checkService() throws(Violation) {
+        let lastServedAt = workloads.probers.map(\.servedAt).max() ?? 0
+        for node in core {
+            let servedAt = isCutFromLeader(node) ? lastServedAt : workloads.probers[node.index].servedAt
+            excusedAt[node.index] = max(excusedAt[node.index], servedAt, stageBegan)
+            if world.now - excusedAt[node.index] > Self.outageMax {
+                throw violation("node \(node.id) serves nothing")
+            }
+        }
+        if electionCount > 1 + Self.termsMaxPerFaultyNode * (nodes.count - core.count) {
+            throw violation("\(electionCount) leaders are elected")
+        }
+        let isCalm =
+            world.now - max(term.since, stageBegan) >= Self.calmTime
+            && core.allSatisfy { world.now - excusedAt[$0.index] < 2_000 * millisecond }
+        let mayStillMove = nodes.contains {
+            $0.installation.leaderPriority > leader?.installation.leaderPriority ?? 0
+        }
+        guard let leader, isCalm && !mayStillMove && !hasLease || world.now - stageBegan >= Self.durationMax
+        else { return }
+        if hasLease { throw violation("a lease without keepalives does not end") }
+        if isCalm, isInCore(leader.id) { try checkReports() }
+        stage = .over
+    }
+
+    /// With two faulty nodes, each leader may have to leave one node out, and cannot know which is sound.
+    private func isCutFromLeader(_ node: SimulatedNode) -> Bool {
+        guard let leader, nodes.count - core.count > 1 else { return false }
+        return faults.network.isCut(leader.index, node.index)
+            || faults.network.isCut(node.index, leader.index)
+    }
+
+    /// The nodes of the core are ready, and blame none of them for the others' faults.
+    private func checkReports() throws(Violation) {
+        let blames: [Trouble.Code] = [
+            .writesStalled, .memberDown, .memberStuck, .behind, .leaderUnreachable, .slowDisk, .diskFull,
+        ]
+        for node in core {
+            guard let process = node.process, process.replica.isReady else {
+                throw violation("node \(node.id) is not ready")
+            }
+            for trouble in process.service.troubles
+            where isInCore(trouble.member) && blames.contains(trouble.code) {
+                throw violation("node \(node.id) warns: \(trouble.fact)")
+            }
+        }
+    }
+
+    private func violation(_ text: String) -> Violation {
+        let others = nodes.filter { !isInCore($0.id) }.map { node in
+            "node \(node.id)\(node === leader ? " leads, and" : "") has "
+                + node.permanentFaults.map { "\($0)" }.joined(separator: " and ")
+        }
+        return Violation("core: \(text), while \(others.joined(separator: "; "))")
+    }
+}

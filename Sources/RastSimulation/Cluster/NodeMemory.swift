@@ -1,0 +1,28 @@
+// The memory of a simulated machine. A node that needs more crashes.
+internal import RastKeyValue
+internal import RastReplica
+
+struct NodeMemory {
+    let storeBytes: Int
+    /// For versions and history.
+    let pastBytes: Int
+
+    /// A machine for this store, with little or much memory to spare.
+    init(for store: borrowing Store, hasSmallStore: Bool, hasSmallPast: Bool) {
+        storeBytes = store.dataMemoryBytes + (hasSmallStore ? 24 << 10 : 1 << 30)
+        pastBytes = Self.pastBytes(of: store) + (hasSmallPast ? 32 << 10 : 1 << 30)
+    }
+
+    /// A server's limits leave a margin too.
+    func isExceeded(by store: borrowing Store) -> Bool {
+        store.dataMemoryBytes > storeBytes + (8 << 10) || Self.pastBytes(of: store) > pastBytes / 4 * 5
+    }
+
+    func limit(_ options: inout Replica.Options) {
+        (options.storeBytesMax, options.pastMemoryBytes) = (storeBytes, pastBytes)
+    }
+
+    private static func pastBytes(of store: borrowing Store) -> Int {
+        store.history.memoryBytes + store.versions.bytes
+    }
+}

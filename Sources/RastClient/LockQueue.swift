@@ -52,7 +52,7 @@ struct LockQueue {
                 // A client that was only waiting joins the queue again, if it has time left.
                 if let deadline, deadline <= .now { throw RastError.leaseLost }
             } catch let error as RastError where error.isOutage {
-                // A standby must outlast an outage. Only a client that has never reached the cluster gives up.
+                // A standby must outlast an outage. A client gives up only at its start.
                 guard hasQueued.load(ordering: .sequentiallyConsistent) else { throw error }
                 if let deadline, deadline <= .now { throw error }
                 try await Task.sleep(for: .milliseconds(Int.random(in: 100...300)))

@@ -11,8 +11,8 @@ package enum ClientCommands {
     ]
     package static let programs: Group = [ExecCommand.self, RegisterCommand.self, LockCommand.self]
     package static let cluster: Group = [
-        ContextCommand.self, StatusCommand.self, HealthCommand.self, UsageCommand.self, QuotaCommand.self,
-        MembersCommand.self, TransferLeaderCommand.self,
+        InitCommand.self, ContextCommand.self, StatusCommand.self, HealthCommand.self, UsageCommand.self,
+        QuotaCommand.self, MembersCommand.self, TransferLeaderCommand.self,
     ]
     package static let security: Group = [CertCommand.self, TokenCommand.self, WhoamiCommand.self]
     package static let data: Group = [ExportCommand.self, ImportCommand.self, BackupCommand.self]

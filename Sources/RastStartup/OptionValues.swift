@@ -1,4 +1,4 @@
-// Reads the durations and files that options name.
+// Reads the durations, labels and files that options name.
 internal import Glibc
 public import RaftCore
 internal import RastJSON
@@ -7,6 +7,13 @@ internal import RastSystem
 /// Reads a duration of less than 31 years, such as `500ms` or `7d`; nil if the text is none.
 public func interval(_ text: String) -> Interval? {
     Notation.nanoseconds(text).flatMap { $0 < 1_000_000_000_000_000_000 ? Interval(nanoseconds: $0) : nil }
+}
+
+/// Refuses a name that terminals and the dashboard could not show as it is.
+package func checkClusterName(_ name: String, for option: String) throws(UsageError) {
+    guard (1...128).contains(name.unicodeScalars.count),
+        !name.unicodeScalars.contains(where: { [.control, .format].contains($0.properties.generalCategory) })
+    else { throw UsageError("\(option) expects 1 to 128 characters, without control characters.") }
 }
 
 /// The content of the file that `option` names.

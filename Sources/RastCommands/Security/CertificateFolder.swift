@@ -43,6 +43,8 @@ struct CertificateFolder: ~Copyable {
     func hasKey(_ name: String) -> Bool { Self.exists(key(name)) }
     var authority: String { certificate(Self.authorityName) }
 
+    func isEmpty() throws -> Bool { try descriptor.names().isEmpty }
+
     /// The names of the files that should contain certificates, the CA first.
     func certificateFiles() throws -> [String] {
         let first = "\(Self.authorityName).pem"

@@ -174,12 +174,7 @@ public struct NodeConfiguration: Sendable {
                     + "(\(heartbeat.milliseconds)ms).")
         }
         try checkSizes()
-        if let name = clusterName?.unicodeScalars,
-            !(1...128).contains(name.count)
-                || name.contains(where: { [.control, .format].contains($0.properties.generalCategory) })
-        {
-            throw UsageError("--cluster-name expects 1 to 128 characters, without control characters.")
-        }
+        if let clusterName { try checkClusterName(clusterName, for: "--cluster-name") }
         if !ProcessSettings.ioThreadsRange.contains(process.ioThreads ?? 0) {
             throw UsageError(
                 "--io-threads expects auto, or 0 to \(ProcessSettings.ioThreadsRange.upperBound).")

@@ -254,7 +254,7 @@ private struct ImportTokens: ParsableCommand {
 
     func run() throws {
         let now = Timestamp(seconds: Int(wallClockSeconds()))
-        let (all, hash) = try TokenFileEditor(path: file).readWithHash()
+        let all = try TokenFileEditor(path: file).read()
         if all.isEmpty { throw UsageError("\(file) has no tokens: name the file of `rast serve --tokens`.") }
         let tokens = all.filter { !$0.isExpired(at: now) }
         var client = try TokensClient(cluster)
@@ -271,12 +271,6 @@ private struct ImportTokens: ParsableCommand {
         if revoked > 0 { summary += " \(revoked) had been revoked." }
         try writeLine(summary)
         if refusals > 0 { throw ExitCode(1) }
-        if !client.hasAdmin(at: now) {
-            try writeLine("Keep --tokens until `rast token list` shows an admin, and each file is imported.")
-        } else if !client.membersHaveNoFile(otherThan: hash) {
-            try writeLine("Keep --tokens on each node until its own file is imported: it may be another one.")
-        } else {
-            try writeLine("Nodes no longer need --tokens: remove it at their next restart.")
-        }
+        try writeLine("Keep --tokens with an admin token: it keeps the cluster closed if all disks are lost.")
     }
 }

@@ -48,13 +48,8 @@ struct TokenFileEditor {
         return index
     }
 
-    func read() throws -> [AccessToken] { try readWithHash().tokens }
-
-    /// The hash is that of `access.tokensFile` in /status.
-    func readWithHash() throws -> (tokens: [AccessToken], hash: String) {
-        let bytes = try contents(of: path, for: "--file", bytesMax: TokenSet.bytesMax)
-        let hash = String(decoding: Hexadecimal.digits(of: Crypto.sha256(bytes)), as: UTF8.self)
-        return (try parse(bytes), hash)
+    func read() throws -> [AccessToken] {
+        try parse(contents(of: path, for: "--file", bytesMax: TokenSet.bytesMax))
     }
 
     private func parse(_ bytes: [UInt8]) throws -> [AccessToken] {

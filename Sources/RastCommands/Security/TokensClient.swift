@@ -56,14 +56,6 @@ struct TokensClient {
         return tokens.compactMap { try? AccessToken.read(Array(response.body[$0.range]), as: .visible) }
     }
 
-    /// Whether the cluster has a valid admin token; false if it does not answer.
-    mutating func hasAdmin(at now: Timestamp) -> Bool {
-        guard let response = try? send(ClientRequest(.get, path: "/cluster/tokens")),
-            let tokens = Self.listedTokens(in: response)
-        else { return false }
-        return tokens.contains { $0.isAdmin && !$0.isExpired(at: now) }
-    }
-
     /// Whether one of the endpoints reports a tokens file.
     func hasTokensFile() -> Bool {
         let answers = ClusterClient.send(
@@ -73,18 +65,6 @@ struct TokensClient {
             if JSONValue(response.body)?["access"]?["tokensFile"] != nil { return true }
         }
         return false
-    }
-
-    /// Whether each member answers, and has no tokens file or the one with this hash.
-    func membersHaveNoFile(otherThan hash: String) -> Bool {
-        let view = ClusterView(of: client.endpoints, timeoutNanoseconds: Self.statusTimeoutNanoseconds)
-        for row in view.rows {
-            guard let document = row.document, let access = JSONValue(document)?["access"] else {
-                return false
-            }
-            if let file = access["tokensFile"], file["sha256"]?.string != hash { return false }
-        }
-        return !view.rows.isEmpty
     }
 
     /// Whether the caller would lock all admins out by removing this token.

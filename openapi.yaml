@@ -2896,7 +2896,7 @@ components:
             leases: { $ref: '#/components/schemas/Count' }
             watchers: { $ref: '#/components/schemas/Count' }
             memoryBytes: { $ref: '#/components/schemas/Count', description: 'The memory for keys and leases. `idempotencyBytes` has that of stored responses.' }
-            maxBytes: { $ref: '#/components/schemas/Count', description: The limit of `memoryBytes` while this node leads. }
+            maxBytes: { $ref: '#/components/schemas/Count', description: The limit of `memoryBytes` that a majority allows. }
             idempotencyBytes: { $ref: '#/components/schemas/Count', description: The memory of the responses that are stored for idempotency keys. }
             idempotencyMaxBytes: { $ref: '#/components/schemas/Count', description: 'Their present limit. It falls as the store fills.' }
             full: { type: boolean, description: 'Whether writes that need more memory are refused, or would be if this node led.' }
@@ -2934,7 +2934,7 @@ components:
             required: [code, message]
             additionalProperties: true
             properties:
-              code: { type: string, x-extensible-enum: [even_voters, member_down, member_not_started, learner_behind, member_outdated, format_held_back, removed, member_stuck, leader_unreachable, writes_stalled, behind, not_admitted, duplicate_node, other_cluster, outdated_disk, damaged, wiped, wrong_state, disk_full, disk_failed, store_full, less_protected, tokens_differ, tokens_reload_failed, past_limits_differ, past_exceeds_disk, past_shortened, versions_dropped, no_leader, majority_lost, states_differ, link_down, handshake_refused, slow_disk, far_leader, clock_skew, store_near_limit, quota_near_limit, connections_near_limit, idempotency_near_limit, certificate_expires, no_authentication, no_admin_token, cpu_throttled] }
+              code: { type: string, x-extensible-enum: [even_voters, member_down, member_not_started, learner_behind, member_outdated, format_held_back, removed, member_stuck, leader_unreachable, writes_stalled, behind, not_admitted, duplicate_node, other_cluster, outdated_disk, damaged, wiped, wrong_state, disk_full, disk_failed, store_full, less_protected, tokens_differ, tokens_reload_failed, past_limits_differ, past_exceeds_disk, past_shortened, versions_dropped, no_leader, majority_lost, states_differ, link_down, handshake_refused, slow_disk, far_leader, clock_skew, store_near_limit, quota_near_limit, connections_near_limit, idempotency_near_limit, certificate_expires, no_admin_token, cpu_throttled] }
               severity: { type: string, x-extensible-enum: [critical, warning, notice] }
               member: { type: integer, format: int64 }
               message: { type: string }

@@ -10,14 +10,14 @@ extension Replica {
         return [missingAuthentication, missingAdmin].compactMap { $0 }
     }
 
-    /// If another member authenticates clients, `less_protected` reports this one.
+    /// If another member authenticates clients, the comparison of the members reports this one.
     private var missingAuthentication: Trouble? {
         let all = raft.membership.roster.protection.union(protection.report.options)
         guard protection.report.options.contains(.tls), store.tokens == nil, !all.hasTokens,
             !all.contains(.clientCertificates)
         else { return nil }
         return Trouble(
-            .noAuthentication, nil,
+            .lessProtected, nil,
             "The cluster uses TLS, but authenticates no client: anyone who can connect may read and write "
                 + "all keys.",
             "If it had tokens before, it has lost its data: restore a backup. Otherwise create a token.",

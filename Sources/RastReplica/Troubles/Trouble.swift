@@ -38,7 +38,6 @@ public struct Trouble: Hashable, Sendable {
         case idempotencyNearLimit = "idempotency_near_limit"
         case certificateExpires = "certificate_expires"
         case lessProtected = "less_protected"
-        case noAuthentication = "no_authentication"
         case tokensDiffer = "tokens_differ"
         case tokensReloadFailed = "tokens_reload_failed"
         case pastShortened = "past_shortened"
@@ -82,12 +81,12 @@ public struct Trouble: Hashable, Sendable {
         case .writesStalled, .noLeader, .majorityLost, .statesDiffer, .otherCluster, .storeFull, .diskFull,
             .diskFailed:
             .critical
-        case .noAuthentication, .cpuThrottled: .warning
         case .noAdminToken: .notice
         case .memberDown, .memberStuck, .memberOutdated, .learnerBehind, .behind, .removed, .notAdmitted,
             .duplicateNode, .outdatedDisk, .lostData, .corrupted, .divergedState, .leaderUnreachable,
             .linkDown,
-            .handshakeRefused, .slowDisk, .farLeader, .clockSkew, .storeNearLimit, .connectionsNearLimit,
+            .handshakeRefused, .slowDisk, .cpuThrottled, .farLeader, .clockSkew, .storeNearLimit,
+            .connectionsNearLimit,
             .idempotencyNearLimit, .certificateExpires, .lessProtected, .tokensDiffer, .tokensReloadFailed,
             .pastShortened, .quotaNearLimit, .pastExceedsDisk:
             .warning

@@ -159,8 +159,8 @@ struct CopyArguments: ParsableArguments {
         let steps = ([read, write] + delete).joined(separator: " &&\n  ")
         return """
             \(quoted(source)) is too large for one transaction (\(CopyPlan.keysMax) keys or 4 MiB). Nothing \
-            was changed. Stop its writers, and use these steps, which overwrite existing keys\
-            \(prefix ? "" : " and omit the content type"):
+            was changed. Stop its writers, and use these steps, which overwrite existing keys \
+            and \(prefix ? "do not copy keys with a lease" : "omit the content type"):
               \(steps)
             """
     }

@@ -24,6 +24,8 @@ public enum ReplicaTimes {
     static let announcement = Interval.milliseconds(1_000)
     /// A caller from another cluster counts until it has been silent for this time.
     static let callerTimeout = Interval.milliseconds(3_000)
+    /// A cluster that has written for longer goes on when a forgotten member of an earlier one returns.
+    static let newCluster = Interval.milliseconds(600_000)
     /// A node asks the URLs in `--join` for their cluster during this time after its start.
     static let joinProbes = Interval.milliseconds(10_000)
     /// Two incarnations that overlap for this time are a node and its copy.

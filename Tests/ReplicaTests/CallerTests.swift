@@ -96,6 +96,16 @@ struct CallerTests {
         #expect(member.replica.problems.first?.step.hasPrefix("Stop the nodes of the old cluster") == true)
     }
 
+    @Test("a forgotten member of an earlier cluster stops no cluster that has written for an hour")
+    func forgottenMember() {
+        let store = Restoration(
+            revision: .empty, clusterTime: ClusterTime(milliseconds: 3_600_000), appliedIndex: 0, hash: 0)
+        var member = Member(1, of: [1, 2, 3], in: Self.other, store: store.finish())
+        call(&member, listing: "http://1", from: "http://4")
+        #expect(member.replica.localReadObstacle == nil)
+        #expect(member.replica.problems.map(\.code) == [.otherCluster])
+    }
+
     @Test("a node warns while one of its members answers from a restored cluster")
     func restoredMember() {
         var member = Member(1, of: [1, 2, 3], in: Self.other)

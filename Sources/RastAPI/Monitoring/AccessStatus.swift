@@ -41,7 +41,8 @@ public struct AccessStatus: Sendable, Equatable {
             "rast_tokens_files_differ", "1 while members have different tokens files.",
             warnings.contains("tokens_differ") ? 1 : 0)
         text.gauge(
-            "rast_members_less_protected", "Number of members that lack a protection which others have.",
+            "rast_members_less_protected",
+            "Number of members that lack a protection which others have; 1 if all have TLS, but no tokens.",
             UInt64(warnings.count { $0 == "less_protected" }))
     }
 }

@@ -102,8 +102,10 @@ struct NodeIdentity: Sendable {
         if replica.isRestored {
             return (caller, replica.isAlone && caller.hasLeader && !replica.hasWrittenSinceRestore)
         }
-        // Emptied founders may have founded this cluster while their other members were silent.
-        return (caller, replica.isAlone || caller.expectsNode)
+        // Emptied founders may have founded this cluster while their other members were silent. The store's
+        // time stands still while they serve nothing.
+        let isNew = replica.store.clusterTime.milliseconds < ReplicaTimes.newCluster.milliseconds
+        return (caller, replica.isAlone || caller.expectsNode && isNew)
     }
 
     /// The reason why this node accepts no writes beside the named peers.

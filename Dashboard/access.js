@@ -79,6 +79,7 @@ function clearViews() {
   listed.folder = null;
   endSearch();
   openFeed(null);
+  quotas = { all: [], nextAt: 0 };
   const filled = [
     'list', 'capacity', 'lease-list', 'client-list', 'token-list', 'done', 'json', 'bytes', 'code-lines', 'ask-more',
   ];

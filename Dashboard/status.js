@@ -37,6 +37,7 @@ async function refresh() {
   if (!access) return;
   keepListed(now);
   keepFeed();
+  keepQuotas(now);
   keepOpen();
   keepAuthor();
   keepVersions();

@@ -1,4 +1,4 @@
-// Lists, creates and revokes the cluster's tokens.
+// Lists, creates, edits and revokes the cluster's tokens.
 /** The tokens on display, their rows by content, and the time and number of the last request. */
 const tokens = { all: [], rows: new Map(), at: 0, reading: 0 };
 const wayBack = 'The way back in is a node that is restarted with an admin token in a --tokens file.';
@@ -43,13 +43,15 @@ async function readTokens() {
 function newTokenRow(shown) {
   const { name, certificate, expires } = shown, end = button('Revoke…', 'danger small', () => revokeToken(name));
   end.setAttribute('aria-label', `Revoke ${name}`);
-  const head = make('th', { scope: 'row' }, make('bdi', { class: 'mono' }, name));
+  const head = make('th', { scope: 'row' }, authorOf(name));
   if (certificate) head.append(make('p', { class: 'quiet small' }, 'certificate ', make('bdi', null, certificate)));
   const time = new Date(expires).toLocaleString([], { dateStyle: 'medium', timeStyle: 'short' });
   const expiry = hasEnded(shown) ? make('span', { class: 'pill trouble', title: time }, 'expired')
     : expires ? time : 'never';
   const rights = make('ul', null, ...rightsOf(shown).map(text => make('li', null, text)));
-  return make('tr', null, head, ...[rights, expiry, end].map(cell => make('td', null, cell)));
+  const change = button('Edit…', 'small', () => openTokenDialog(shown));
+  change.setAttribute('aria-label', `Edit ${name}`);
+  return make('tr', null, head, ...[rights, expiry, make('span', null, change, end)].map(cell => make('td', null, cell)));
 }
 function rightsOf({ admin, backup, grants }) {
   if (admin) return ['admin'];
@@ -61,17 +63,34 @@ function rightsOf({ admin, backup, grants }) {
   return texts.length ? texts : ['no keys'];
 }
 
-function openTokenDialog() {
+/** The token that the dialog edits; null for a new one. */
+let editedToken = null;
+function openTokenDialog(existing) {
+  editedToken = existing;
   $('token-form').reset();
   for (const id of ['token-grants', 'token-error']) $(id).replaceChildren();
   $('token-admin').checked = $('token-admin').disabled = isClusterOpen();
   $('token-first').hidden = !isClusterOpen();
+  setText($('token-title'), existing ? `Edit token “${existing.name}”` : 'New token');
+  setText($('token-yes'), existing ? 'Save' : 'Create');
+  $('token-kept').hidden = !existing;
+  for (const line of $('token-form').querySelectorAll('.of-new')) line.hidden = !!existing;
+  if (existing) {
+    $('token-name').value = existing.name;
+    $('token-admin').checked = existing.admin;
+    $('token-backup').checked = !!existing.backup;
+    for (const grant of existing.grants) if (grant.read || grant.write) addGrantRow(grant);
+  }
   showRightsFields();
   $('token-dialog').showModal();
 }
 function showRightsFields() { $('token-rights').hidden = $('token-admin').checked; }
-function addGrantRow() {
+function addGrantRow({ prefix, exact, read, write }) {
   const row = $('grant-row').content.firstElementChild.cloneNode(true);
+  // A text field drops line breaks, which would change the grant.
+  Object.assign(row.querySelector('input'), { defaultValue: prefix, readOnly: /[\r\n]/.test(prefix) });
+  row.querySelector('.tick input').checked = !!exact;
+  row.querySelector('select').value = (read ? 'r' : '') + (write ? 'w' : '');
   row.querySelector('button').addEventListener('click', () => { row.remove(); $('add-grant').focus(); });
   $('token-grants').append(row);
   row.querySelector('input').focus();
@@ -79,8 +98,11 @@ function addGrantRow() {
 function typedToken() {
   const admin = $('token-admin').checked, end = $('token-expires').value;
   const grants = [...$('token-grants').children].map(row => {
-    const rights = row.querySelector('select').value;
-    return { prefix: row.querySelector('input').value, read: rights.includes('r'), write: rights.includes('w') };
+    const rights = row.querySelector('select').value, [field, exact] = row.querySelectorAll('input');
+    return {
+      prefix: field.readOnly ? field.defaultValue : field.value, exact: exact.checked || undefined,
+      read: rights.includes('r'), write: rights.includes('w'),
+    };
   });
   return {
     name: $('token-name').value.trim(), admin, ...(admin ? {} : { grants, backup: $('token-backup').checked }),
@@ -108,6 +130,29 @@ async function createToken() {
   else if (answer.status === 201) announce('good', `Created token “${name}” for clients with that certificate.`);
   else showUnconfirmedToken(wanted, isFirst);
   if (isAdmin()) readTokens();
+}
+async function updateToken() {
+  const old = editedToken, { name } = old, { admin, grants = [], backup = false } = typedToken();
+  const refuse = text => $('token-dialog').open ? setText($('token-error'), text) : announce('bad', text);
+  if (!hasPath(name)) { refuse('A browser cannot send this name. Use the command “rast token update”.'); return; }
+  if (name === access.name && !admin) {
+    refuse('This is your own token. Sign in as another admin to take its admin right away.');
+    return;
+  }
+  // An update has no condition, and the dialog may have been open for long.
+  await readTokens();
+  if (JSON.stringify(tokens.all.find(each => each.name === name)) !== JSON.stringify(old)) {
+    refuse('This token has changed meanwhile. Cancel, and edit it again.');
+    return;
+  }
+  const answer = await request(`cluster/tokens/${encodeURIComponent(name)}?redirect=no&timeout=10s`, {
+    method: 'PATCH', patience: 15000, body: JSON.stringify({ admin, grants, backup }),
+    headers: { 'Content-Type': 'application/json' },
+  });
+  if (answer.status !== 200) { refuse(explain(answer)); return; }
+  $('token-dialog').close();
+  conclude('good', `Saved the rights of token “${name}”.`);
+  readTokens();
 }
 /** A proxy's error can follow a request that the node has received. */
 const isUnconfirmed = ({ status, body }) => status === -1 || body?.outcome === 'unknown' || (!body && status >= 502);
@@ -169,9 +214,12 @@ async function revokeToken(name) {
   $('done').scrollIntoView({ block: 'nearest' });
   readTokens();
 }
-$('new-token').addEventListener('click', openTokenDialog);
-$('add-grant').addEventListener('click', addGrantRow);
+$('new-token').addEventListener('click', () => openTokenDialog(null));
+$('add-grant').addEventListener('click', () => addGrantRow({ prefix: '', read: true }));
 $('token-admin').addEventListener('change', showRightsFields);
 $('token-no').addEventListener('click', () => $('token-dialog').close());
-$('token-form').addEventListener('submit', event => { event.preventDefault(); createToken(); });
+$('token-form').addEventListener('submit', event => {
+  event.preventDefault();
+  if (editedToken) alone(updateToken); else createToken();
+});
 addEventListener('beforeunload', event => { if ($('pinned').querySelector('pre')) event.preventDefault(); });

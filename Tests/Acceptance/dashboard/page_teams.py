@@ -16,7 +16,7 @@ FOLDERS = {"shop-deploy": ["shop/", "flags/", "services/"], "payments-ci": ["pay
 CHECKOUT = {"currency": "EUR", "database": "db7.internal", "timeoutMs": 800, "retries": 2, "methods": ["card", "sepa"]}
 WRITES: list[tuple[str, dict[str, Any]]] = [
     ("root", {"maintenance": False, "region": "eu-central"}),
-    ("data-jobs", {f"data/checkpoints/orders-{number}": "0" * 900 for number in range(850)}),
+    ("data-jobs", {f"data/checkpoints/orders-{number}": "0" * 900 for number in range(640)}),
     ("data-jobs", {"data/export/schedule": "0 3 * * *", "data/export/source": "db7.internal:5432"}),
     ("payments-ci", {"payments/prod/limit": 5000, "payments/prod/API_KEY": "example-1"}),
     ("shop-deploy", {
@@ -82,6 +82,8 @@ def fill(port: int) -> dict[str, str]:
         tokens[name] = send("root", "/cluster/tokens", {"name": name, "grants": grants})["token"]
         lease = send(name, "/leases", {"ttl": "10m"})["id"]
         send(name, "/txn", {"then": [{"put": {"key": key, "value": "running", "lease": lease}}]})
+    for prefix, limit in [("data/", 1 << 20), ("shop/", 16 << 10)]:
+        send("root", f"/quotas?prefix={prefix}", {"bytes": limit}, "PUT")
     for name, values in WRITES:
         send(name, "/txn", {"then": [
             {"put": {"key": key, "value": value} if isinstance(value, str)
@@ -96,6 +98,7 @@ def visit_views(visitor: Visitor, page: Page, screen: str) -> None:
             page.emulate_media(color_scheme=scheme, reduced_motion="reduce")
             visitor.take_picture(page, f"{name}-{screen}-{scheme}")
     expect(page.locator("#change-list ins").first).to_contain_text("1500")
+    expect(page.locator("[data-key='data/'] .gauge")).to_contain_text("63% of 1 MiB")
     for name, address, element, text in VIEWS:
         go(page, address)
         expect(page.locator(element)).to_contain_text(text)

@@ -28,6 +28,7 @@ def run(visitor: Visitor, rast: str, folder: pathlib.Path) -> None:
         phone = visitor.visit(follower, 375, 667, "dark", "#/tokens", is_open=False)
         sign_in(phone, admin)
         secret = creating(visitor, phone, cluster.ports[follower], admin)
+        editing(visitor, phone)
         phone.context.close()
         lost_response(page)
         visitor.take_picture(page, "tokens")
@@ -86,7 +87,7 @@ def first_token(page: Page) -> str:
     route, response = held[0]
     route.fulfill(response=response)
     expect(page.locator("#account-text")).to_have_text("root · admin")
-    expect(row(page, "root").locator("td")).to_have_text(["admin", "never", "Revoke…"])
+    expect(row(page, "root").locator("td")).to_have_text(["admin", "never", "Edit…Revoke…"])
     expect(page.locator("#tokens-open")).to_be_hidden()
     expect(page.get_by_role("button", name="Copy")).to_be_focused()
     page.keyboard.press("Enter")
@@ -130,6 +131,27 @@ def creating(visitor: Visitor, page: Page, port: int, admin: str) -> str:
     return secret
 
 
+def editing(visitor: Visitor, page: Page) -> None:
+    """An edit keeps the other grants and the expiry. `revoking` signs in with the same secret."""
+    row(page, ODD_NAME).get_by_role("button", name="Edit").click()
+    page.click("#add-grant")
+    page.keyboard.type("lock/deploy")
+    page.get_by_label("exact", exact=True).last.check()
+    visitor.take_picture(page, "edit-token-phone-dark")
+    page.click("#token-yes")
+    expect(row(page, ODD_NAME).locator("li")).to_have_count(4)
+    row(page, ODD_NAME).get_by_role("button", name="Edit").click()
+    page.uncheck("#token-backup")
+    page.click("#token-yes")
+    expect(row(page, ODD_NAME).locator("li")).to_have_text(
+        ["read and write “app/”", f"read “{ODD_PREFIX}”", "read the key “lock/deploy”"])
+    expect(row(page, ODD_NAME)).to_contain_text("2099")
+    row(page, "root").get_by_role("button", name="Edit").click()
+    page.uncheck("#token-admin")
+    page.click("#token-yes")
+    expect(page.locator("#token-error")).to_contain_text("your own token")
+
+
 def lost_response(page: Page) -> None:
     def lose(route: Route) -> None:
         route.fetch()
@@ -148,12 +170,12 @@ def revoking(page: Page, other: Page, secret: str) -> None:
     expect(other.locator("#tokens-note")).to_contain_text("needs an admin token")
     expect(other.locator("#to-tokens:visible, #tokens button:visible")).to_have_count(0)
     for answer, rows in [("#ask-no", 1), ("#ask-yes", 0)]:
-        row(page, ODD_NAME).get_by_role("button").click()
+        row(page, ODD_NAME).get_by_role("button", name="Revoke").click()
         expect(page.locator("#ask-text")).to_have_text(f"Revoke token “{ODD_NAME}”? Its clients lose access.")
         page.click(answer)
         expect(row(page, ODD_NAME)).to_have_count(rows)
     expect(other.locator("#refusal")).to_contain_text("no longer accepted")
-    row(page, "root").get_by_role("button").click()
+    row(page, "root").get_by_role("button", name="Revoke").click()
     expect(page.locator("#ask-text")).to_contain_text(re.compile("your own token.*last admin token"))
     page.click("#ask-yes")
     expect(page.locator("#refusal")).to_contain_text("no longer accepted")

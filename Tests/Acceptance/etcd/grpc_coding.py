@@ -29,6 +29,8 @@ WEIGHTS = {"Put": 8, "Range": 8, "Txn": 10, "DeleteRange": 2, "LeaseGrant": 3, "
 OWN_FIELDS = re.compile(r"\.(cluster_id|raft_term|raftTerm|raft\w*Index|dbSize\w*|hash|LeaseTimeToLiveResponse\.TTL)$")
 # A healthy voter leaves these empty.
 ABSENT_FIELDS = re.compile(r"\.(errors?|isLearner|alarms|AlarmMember\.\w+|AlarmResponse\.header)$")
+# storageVersion, dbSizeQuota and downgradeInfo of etcd 3.6. Neither JSON nor Debian's .proto files have them.
+NEWER_STATUS_FIELDS = re.compile(rb"\x5a\x053\.\d\.0\x60[\x80-\xff]*[\x00-\x7f]\x6a\x00\Z")
 
 # The messages of a response, or its status and text.
 Outcome = list[Any] | tuple[int, str]
@@ -89,6 +91,8 @@ class Twins:
             for data in stream.call:
                 response = METHODS[method].response.FromString(data)
                 response.DiscardUnknownFields()
+                if method == "Status":
+                    data = NEWER_STATUS_FIELDS.sub(b"", data)
                 expect(response.SerializeToString() == data, f"the library encodes otherwise: {method} {data!r:.2000}")
                 yield response
         except grpc.RpcError as error:
@@ -109,9 +113,6 @@ class Twins:
 
     def normalize(self, message: Any) -> None:
         """Notes the fields that are set, and removes the differences between two nodes."""
-        if message.DESCRIPTOR.name == "StatusResponse":
-            # Only gRPC has the fields of etcd 3.6.
-            message.DiscardUnknownFields()
         for field, value in message.ListFields():
             self.seen_fields.add(field.full_name)
             if field.message_type:

@@ -1546,7 +1546,7 @@ paths:
       operationId: listTokens
       summary: List the cluster's tokens
       description: The list has neither secrets nor hashes, and no tokens of `--tokens`.
-      parameters: &tokenParameters
+      parameters:
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
       responses:
@@ -1570,7 +1570,9 @@ paths:
         The first token of a cluster without tokens must be an admin (`409` `admin_required`). From then on, every
         member requires tokens. A name, hash or certificate that a token has already gets `409` `token_exists`.
         The names `.` and `..` get `400`. After `504`, the token may exist, and its secret is lost.
-      parameters: *tokenParameters
+      parameters:
+        - $ref: '#/components/parameters/Timeout'
+        - $ref: '#/components/parameters/Redirect'
       requestBody:
         required: true
         content:
@@ -1594,7 +1596,9 @@ paths:
       description: >-
         Each given member replaces the old one. The others and the secret stay. A right that is taken away ends as in a
         revocation. An unknown name gets `404` `token_not_found`.
-      parameters: *tokenParameters
+      parameters:
+        - $ref: '#/components/parameters/Timeout'
+        - $ref: '#/components/parameters/Redirect'
       requestBody:
         required: true
         content:
@@ -1614,7 +1618,9 @@ paths:
       operationId: revokeToken
       summary: Revoke a token
       description: An unknown name gets `404` `token_not_found`. Without its last token, the cluster still requires tokens.
-      parameters: *tokenParameters
+      parameters:
+        - $ref: '#/components/parameters/Timeout'
+        - $ref: '#/components/parameters/Redirect'
       responses:
         '200':
           description: No later write with this token is applied.

@@ -148,8 +148,8 @@ extension Replica {
         return sizes.isEmpty ? PastLimits.unlimited : sizes.sorted(by: >)[majorityRank]
     }
 
-    /// The member with the least memory, if that cannot hold a past of this size. Every member applies the same
-    /// limits, and one that runs out of memory crashes.
+    /// The member with the least memory, if that cannot hold a past of this size. Every member applies the
+    /// same limits, and one that runs out of memory crashes.
     private func smallestMember(below bytes: Int) -> (id: NodeID, memoryBytes: Int)? {
         guard logFormat >= .pastMemoryReports else { return nil }
         let members: [(id: NodeID, memoryBytes: Int)] = raft.membership.all.compactMap { id in
@@ -229,7 +229,7 @@ extension Replica {
         if let id = shortOfMemory {
             return Trouble(
                 .pastShortened, id,
-                "Node \(id) has too little memory for versions and history, so all members keep less of them.",
+                "Node \(id) has too little memory for versions and history, so all members keep less.",
                 "Give it more memory, or accept that with --versions-bytes \(past.versionBytes) "
                     + "--history-events \(limits.historyEvents) --history-bytes \(limits.historyBytes) "
                     + "on all members.")

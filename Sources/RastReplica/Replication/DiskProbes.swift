@@ -24,8 +24,8 @@ struct DiskProbes: Sendable {
     /// Counts a probe, and returns whether one of these members has any left.
     fileprivate mutating func spend(on suspects: [NodeID]) -> Bool {
         if suspects.isEmpty { counts = [:] }
-        for id in suspects { counts[id, default: 0] += 1 }
-        return suspects.contains { counts[$0, default: 0] <= Self.countMax }
+        for id in suspects { counts[id] = (counts[id] ?? 0) + 1 }
+        return suspects.contains { counts[$0] ?? 0 <= Self.countMax }
     }
 }
 

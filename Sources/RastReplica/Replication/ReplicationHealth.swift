@@ -68,7 +68,7 @@ extension Replica {
     /// The number of committed entries that are not applied, if there are too many to be ready.
     public var applyBacklog: UInt64? { raft.commit > applied + 1_000 ? raft.commit - applied : nil }
 
-    /// Whether this node is ready, and has evidence of it: a leader has answered it, and has committed an entry.
+    /// Whether this node is ready, has got an answer from its leader, and has applied an entry of its term.
     public var hasJoined: Bool {
         guard appliedTerm == raft.term, isReady, let leader = raft.leader else { return false }
         return leader == settings.node || contacts[leader]?.reads != nil

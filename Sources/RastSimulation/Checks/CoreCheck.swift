@@ -34,7 +34,7 @@ final class CoreCheck {
     private static let stepTime = 250 * millisecond
     /// A stall shows after 3 s, and another faulty node may win the next election.
     private static let outageMax = 15_000 * millisecond
-    /// The run may end after this time with one leader. It is longer than the lease, and than any warning takes.
+    /// The run may end after this time with one leader. The lease and all warnings take less.
     private static let calmTime = 12_000 * millisecond
     private static let durationMax = 60_000 * millisecond
     /// A preferred node gets leadership after 4, 8, 16 and 32 s, and loses it each time.
@@ -47,6 +47,10 @@ final class CoreCheck {
         excusedAt = nodes.map { _ in 0 }
         workloads.probers = nodes.map { NodeProber(of: $0, faults.network) }
         world.line(nil, "the check of a sound core begins")
+        // Such a node refuses the probes, until the operator restarts it with `--tokens`.
+        for node in nodes where node.installation.hasTokensFile != faults.plan.hasTokensFile {
+            faults.processes.crash(node, isPower: false)
+        }
         if world.random.happens(400_000) { drawMemory() }
         world.queue.add(.coreStep, at: world.now)
     }

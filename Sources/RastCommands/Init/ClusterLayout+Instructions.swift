@@ -36,7 +36,7 @@ extension ClusterLayout {
         }
         let target = Self.word(installFolder)
         var install = [
-            "sudo tar -xf rast-node.tar --no-same-owner -C \(target) && rm rast-node.tar",
+            "sudo tar -xf rast-node.tar --no-same-owner --backup=numbered -C \(target) && rm rast-node.tar",
             "sudo chown rast: \(target)/node*-key.pem \(target)/tokens.json",
         ]
         if installFolder != Self.packageFolder {

@@ -36,7 +36,7 @@ struct RestoreInstructions {
             Nodes \(others.map { "\($0)" }.joined(separator: " and ")) start with empty directories and copy \
             all data from node \(node).
             Do not restore the backup there: each restored node is a cluster of its own.
-            On several machines, put their addresses in place of 127.0.0.1. Peers must authenticate, such as \
+            On several machines, put their addresses in place of 127.0.0.1. Peers must authenticate, as with \
             --peer-secret-file.
             \(protection.advice(hasTokens: hasTokens))
             """

@@ -114,7 +114,8 @@ extension CallContext {
         // A leader of an older format may not know this API.
         let format: FormatVersion = message.isGRPC ? .tokens : .pastRevisions
         if service.format < format {
-            ask(.requireFormat(format))
+            // Without a leader, no format is known. The failure then counts as that of the write.
+            if kind == .repeatable { ask(.requireFormat(format)) } else { write(.requireFormat(format)) }
         } else if let leader = otherLeader {
             forward(to: leader, body, kind)
         } else {

@@ -288,6 +288,7 @@ extension CLI {
                     echo '{"revision":1}' >own; rast exec e/ --fallback own -- true
                     grep -x '{"revision":1}' own
                     """#, 0, "has other content")
+                try shell.run("rast exec mistyped/ --fallback kept -- true", 0, "has other content")
                 let refusing = try CannedServer([(401, #"{"code":"unauthorized"}"#)])
                 defer { refusing.end() }
                 try shell.run("\(exec) --endpoints \(refusing.url) -- touch ran", 1, "token")

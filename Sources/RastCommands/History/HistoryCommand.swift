@@ -71,7 +71,9 @@ struct HistoryCommand: ParsableCommand {
         if purge, let count = document?["deleted"]?.number {
             try writeLine("\(count)")
             printError(
-                "current values stay. The nodes now remove the past ones from their disks.")
+                count == 0
+                    ? "no past version of \(keys.text) is known: check the name."
+                    : "current values stay. The nodes now remove the past ones from their disks.")
         } else if let versions = document?["versions"]?.elements {
             try writeTable(
                 [["REVISION", "TIME", "BY", "EVENT", "VALUE"]] + versions.map(Self.row(ofVersion:)))

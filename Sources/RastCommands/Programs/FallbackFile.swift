@@ -31,8 +31,9 @@ struct FallbackFile {
             }
         }
         do throws(StartFailure) {
-            // Never replace a file of the user after a typing error.
-            if let old = try? fileContents(path), !old.isEmpty, !Self.isFallback(old) {
+            // A mistyped path must not replace a user's file, nor a mistyped prefix the saved values.
+            let isMistyped = last == nil && keys.ranges.allSatisfy(\.isEmpty)
+            if let old = try? fileContents(path), !old.isEmpty, !Self.isFallback(old) || isMistyped {
                 throw StartFailure("\(path) has other content, which stays.")
             }
             if let last, keys.isOfOtherCluster(than: last.cluster), !keys.hasSameValues(as: last.keys) {

@@ -18,8 +18,18 @@ extension Raft {
     /// Entries or a snapshot are arriving, or wait for this node's disk. A slow link or disk would delay the
     /// next leader too.
     package mutating func noteReplicationProgress() {
-        let hasAcknowledgedNextEntry = durable > leaderCommit && log.term(at: durable) == term
         if isLeaderStalled, leader != nil, !hasAcknowledgedNextEntry { supportLeader() }
+    }
+
+    /// Whether this node has done its part for the leader's next commit.
+    private var hasAcknowledgedNextEntry: Bool {
+        // After a timeout the leader asks again, and that answer waits for the whole backlog of this disk.
+        if case .append(let waiting) = acknowledgements.last?.request.body,
+            waiting.after.index <= leaderCommit
+        {
+            return false
+        }
+        return durable > leaderCommit && log.term(at: durable) == term
     }
 
     /// Restarts the election timeout.

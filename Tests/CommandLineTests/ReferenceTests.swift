@@ -41,6 +41,9 @@ extension CLI {
         @Test("monitoring.md has every metric, with its type")
         func metrics() throws {
             try withCluster(of: 1) { cluster in
+                // Only a quota has its metrics, and it needs the newest format.
+                let quota = HTTPCall.put(cluster.url(1, "/quotas?prefix=a/"), #"{"bytes":1000}"#)
+                try #require(Clock.poll(seconds: 30) { cluster.ask(quota).status / 100 == 2 })
                 let text = try #require(cluster.get(1, "/metrics")).text
                 let types = text.matches(of: /# TYPE ([a-z_]+) ([a-z]+)/).map { "\($0.1) \($0.2)" }
                 #expect(types.count > 30, "\(text)")

@@ -45,7 +45,7 @@ extension Failures {
                 try cluster.start(3)
                 try cluster.ready()
                 #expect(!hasSecret(cluster[3]))
-                #expect(cluster.get(3, "/kv/password", milliseconds: 20_000)?.text == "new")
+                #expect(cluster.get(3, "/kv/password?redirect=no", milliseconds: 20_000)?.text == "new")
             }
         }
 

@@ -47,6 +47,8 @@ struct FairShareTests {
         #expect(open(9, "GET /watch", as: "shop", on: node).count == 4)
         #expect(open(9, "GET /watch", as: "data", at: "other", on: node).count == 2)
         for client in leaked.suffix(8) { client.close() }
+        // A watch outlives the end of its input for a moment.
+        node.wait(for: .milliseconds(4_000))
         #expect(open(9, "GET /watch", as: "data", on: node).count == 5)
     }
 

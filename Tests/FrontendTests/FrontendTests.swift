@@ -55,8 +55,8 @@ struct FrontendTests {
             client.send("PUT /kv/w\(number)", value)
             return client
         }
-        // The last accepted write may cross the limit.
-        let fitting = (64 << 20) / value.count + 1
+        // One client leaves a sixteenth to the others.
+        let fitting = (60 << 20) / value.count
         for client in clients[fitting...] {
             let refusal = try #require(try client.response())
             #expect(refusal.status == 429 && refusal.text.contains(#""code":"overloaded""#))

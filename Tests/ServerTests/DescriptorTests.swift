@@ -41,7 +41,8 @@ import Testing
         let node = try TestNode(descriptors: 200)
         let count = 72 - 3 * ioThreads
         #expect(node.log.contains("only 200 files may be open here: \(count) connections are served"))
-        let held = try (0..<count).map { _ in
+        // One client leaves a sixteenth to the others.
+        let held = try (0..<count - count / 16).map { _ in
             let caller = try TestClient(node.port)
             #expect(try caller.ask("GET", "/kv/a").status == 404)
             return caller

@@ -11,7 +11,7 @@ final class NodeProber {
     private var connection: SimulatedConnection?
     private let network: SimulatedNetwork
 
-    /// Nobody renews this lease.
+    /// No client renews the lease with this id, so the cluster must let it expire.
     static let lease: UInt64 = 777_777_777
     /// It needs more than one packet. A full store takes it too, in place of an equal one.
     private static let value = [UInt8](repeating: UInt8(ascii: "p"), count: 1_600)

@@ -1,4 +1,4 @@
-# Alert rules for rast. The scrape job of each cluster has a name that begins with `rast`: see alerts.md.
+# Alert rules for rast. The scrape job of each cluster has a name that begins with `rast`: see monitoring.md.
 groups:
   - name: rast
     rules:

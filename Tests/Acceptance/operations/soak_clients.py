@@ -20,7 +20,7 @@ SMALL_KEYS = 2_000
 # Refusals that a node at its limits may give. A full disk is found in the node's log.
 EXPECTED = {304, 404, 409, 410, 412, 429, 507}
 # Kinds whose writes have responses over 64 KiB. A node that is short of memory may drop such a response, and then
-# reports an unknown outcome (connection-memory.md).
+# reports an unknown outcome (rule 49).
 LARGE_RESPONSES = {"write of 1 MiB", "slow writing transaction", "etcd delete"}
 UNKNOWN_OUTCOME = {504: b'"outcome":"unknown"', 503: b"etcdserver: request timed out"}
 # The default of `timeout`. An unknown outcome after this time is a real timeout.

@@ -1,4 +1,4 @@
-// The time constants of consensus. timing.md lists them.
+// The time constants of consensus.
 
 /// The times that no setting changes. ``Raft/Settings`` has the others.
 enum RaftTimes {
@@ -7,7 +7,7 @@ enum RaftTimes {
     /// The same if it only reaches more voters, or has a higher priority. Each election that has replaced it
     /// doubles this time.
     static let preferenceDelay = Interval.milliseconds(4_000)
-    /// A disk that takes less time is never slow.
+    /// A disk that takes less time never costs its node the leadership.
     static let slowDiskMin = Interval.milliseconds(150)
     /// A node that gave leadership up for a fault refuses it for this time. Each further fault doubles it.
     static let candidacyPause = Interval.milliseconds(8_000)

@@ -44,7 +44,7 @@ public struct FrontendSettings: Sendable {
     public var connectionOverhead: ConnectionOverhead?
     /// The memory that bodies and responses of all connections may take together.
     public var connectionBytesMax = 256 << 20
-    /// How long a request's head may take to arrive.
+    /// How long a request's headers may take to arrive, against slowloris attacks.
     public var headTime = Interval.milliseconds(10_000)
     /// Longer than the 60 s of common load balancers, so that these close idle connections first. A request
     /// on a connection that the node is just closing would fail.

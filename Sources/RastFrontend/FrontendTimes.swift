@@ -1,4 +1,4 @@
-// The time constants of connections, calls and watches. timing.md lists them.
+// The time constants of connections, calls and watches.
 internal import RaftCore
 
 /// The times that no flag changes. ``FrontendSettings`` has the others.
@@ -106,7 +106,7 @@ enum FrontendTimes {
     static let repeatedSignal = Interval.milliseconds(1_000)
     /// A stopping node checks this often whether its threads are done.
     static let shutdownCheck = Interval.milliseconds(5)
-    /// A node logs why it waits to stop only after this time. The leader needs less to permit it.
+    /// A node logs why it waits to stop only after this time. A permit takes two rounds of announcements.
     static let quietStopWait = Interval.milliseconds(1_500)
 }
 

@@ -197,7 +197,7 @@ extension Journal {
         prepareSpare(upTo: min(spare.prepared + bytes, settings.segmentBytes), into: &operations)
     }
 
-    /// Whether zeros would cost more than they save in the syncs of such batches (write-path.md).
+    /// Whether zeros would cost more than they save in the syncs of such batches (architecture.md).
     var hasLargeBatches: Bool { batches.recentBytes >= settings.largeBatchBytes }
 
     /// A spare grows faster than the log, so that segments reach their full size after a small first one.

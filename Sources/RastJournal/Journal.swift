@@ -214,11 +214,11 @@ public struct JournalSettings: Hashable, Sendable {
     public var firstSegmentBytes: UInt64 = 4 << 20
     /// The number of bytes of the next segment that are prepared at a time. Batches wait for them.
     public var prepareBytes: UInt64 = 1 << 20
-    /// After a recent batch of this size, the next segment is allocated instead of written (write-path.md).
+    /// After a recent batch of this size, the next segment is allocated, not written (architecture.md).
     public var largeBatchBytes = 32 << 10
     /// The maximum total size of the former segments that wait for reuse.
     public var reusableBytesMax: UInt64 = 512 << 20
-    /// They are removed if the log fills no segment for this time.
+    /// They are removed if the log fills no segment for this time. Only a busy log gains from them.
     public var reuseTime = Interval.milliseconds(10_000)
     /// The maximum size of a batch. A larger write has its own batch.
     public var batchBytesMax = 1 << 20

@@ -1,4 +1,4 @@
-// The time constants of a member. timing.md lists them.
+// The time constants of a member.
 public import RaftCore
 
 /// The times that no flag changes. ``Replica/Options`` has the others.
@@ -6,6 +6,7 @@ public enum ReplicaTimes {
     // Replication -----------------------------------------------------------------------------------------
 
     /// Entries and reads wait at most this long for the batch or the round before them.
+    /// It limits the messages on a slow path to 1,000 a second.
     public static let overlap = Interval.milliseconds(1)
     /// A follower that no client and no commit waits for gets one append and one commit index in this time.
     public static let appendDelay = Interval.milliseconds(10)
@@ -19,6 +20,7 @@ public enum ReplicaTimes {
     // Members ---------------------------------------------------------------------------------------------
 
     /// Greetings and announcements are repeated this often while a peer is unknown or silent.
+    /// Peers may start in any order.
     static let greeting = Interval.milliseconds(250)
     /// A known peer gets an announcement this often.
     static let announcement = Interval.milliseconds(1_000)
@@ -37,7 +39,8 @@ public enum ReplicaTimes {
     /// A member that needs longer to catch up causes a warning.
     static let catchUpWarning = Interval.milliseconds(10_000)
     /// A voter that is silent for longer is not restarting, so writes need the disks of the others.
-    /// Free disk space and voters also count for this time after they are gone.
+    /// History shrinks only this long after a disk loses space or a voter leaves, because dropped versions
+    /// do not return. A stopping node waits this long for a leader.
     static let absence = Interval.milliseconds(30_000)
 
     // Troubles --------------------------------------------------------------------------------------------
@@ -61,7 +64,7 @@ public enum ReplicaTimes {
 
     // Snapshots -------------------------------------------------------------------------------------------
 
-    /// A failed snapshot is tried again after this time.
+    /// A failed snapshot is tried again only after this time, because each attempt writes the whole store.
     public static let snapshotRetry = Interval.milliseconds(30_000)
     /// The same for a snapshot that repairs the state or a file.
     public static let repairRetry = Interval.milliseconds(5_000)

@@ -80,7 +80,7 @@ public struct Service: ~Copyable {
             || !tasks.isEmpty || replies.contains { !$0.isEmpty }
     }
 
-    /// When the next iteration is due though nothing happens.
+    /// When the next iteration is due though nothing happens. It checks leases, TTLs and timeouts.
     public var wakeAt: Instant {
         let idle = min(50_000_000, replica.settings.heartbeat.nanoseconds / 2)
         var moment = now + Interval(nanoseconds: replica.hasWaiting ? 10_000_000 : idle)

@@ -21,6 +21,7 @@ package final class BackgroundThrottle {
 
     /// Shorter steps are put together.
     private static let stepTimeMin: UInt64 = 1_000_000
+    /// One long step must not stop the task.
     private static let pauseMax: UInt64 = 250_000_000
 
     /// The task begins, on this thread.

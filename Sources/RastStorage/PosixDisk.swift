@@ -226,6 +226,7 @@ package final class PosixDisk {
             if let token = open.tokens.first { _ = open.remove(token) } else { usleep(5_000) }
         }
     }
+    /// A shortage of descriptors usually passes within this time.
     private static let shortageNanosecondsMax: UInt64 = 30_000_000_000
 
     private func remember(_ file: File, _ descriptor: consuming Descriptor) {

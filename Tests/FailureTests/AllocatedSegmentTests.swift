@@ -1,4 +1,4 @@
-// A real node whose large batches go to allocated blocks (write-path.md).
+// A real node whose large batches go to allocated blocks (architecture.md).
 import Foundation
 import Testing
 

@@ -1,4 +1,4 @@
-// The next segment is allocated for large batches, and written with zeros for small ones (write-path.md).
+// The next segment is allocated for large batches, and written with zeros for small ones (architecture.md).
 import RaftCore
 import RastJournal
 import RastWire

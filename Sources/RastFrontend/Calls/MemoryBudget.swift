@@ -3,6 +3,9 @@
 /// The shares of `--max-connection-memory`, in bytes.
 ///
 /// Uses that last are limited to a part of it. So every stream gets memory for its next part in the end.
+///
+/// Bodies, parsed requests, values, pages and forwarded responses count in full. A response that is sent in
+/// parts counts only its unread part. A queued event counts once, however many watchers wait (rule 49).
 struct MemoryBudget {
     let bytesMax: Int
 

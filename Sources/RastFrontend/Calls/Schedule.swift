@@ -71,7 +71,7 @@ struct TimeBudget {
     private(set) var isOver = false
 
     /// A client of HTTP/2 sends its next requests when it gets responses. If one iteration took all of them,
-    /// client, leader and disks would only take turns (write-path.md).
+    /// client, leader and disks would only take turns (architecture.md).
     private static let streamRequestsMax = 128
     /// A request takes about three steps.
     private static let stepsPerCheck = 8

@@ -287,6 +287,7 @@ public struct PeerExchanges: ~Copyable {
     }
 
     /// How long the connection to one address may take. Another address may be better.
+    /// A silent machine sends no refusal.
     public var dialTime: UInt64 { max(1_000_000_000, 2 * electionTimeout) }
 
     /// How long a response may take.

@@ -111,6 +111,7 @@ struct PeerLink: ~Copyable {
     }
 
     private static let backOffMin: UInt64 = 50_000_000
+    /// After another node has responded, the peer's DNS name needs time to change.
     private static let strangerBackOff: UInt64 = 1_000_000_000
     /// The most bytes that may wait for a connection or a slow peer. Beyond it the replica's requests are
     /// lost.

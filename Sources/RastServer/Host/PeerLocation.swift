@@ -18,6 +18,7 @@ package struct PeerLocation {
     package private(set) var failure: String?
 
     /// How long a connection waits for the addresses if earlier ones are known.
+    /// A slow resolver must not cut off a peer.
     package static let lookupTime: UInt64 = 200_000_000
     /// A name may be unknown for this long before the log has it: the peer may be starting, too.
     private static let unknownTime: UInt64 = 1_000_000_000

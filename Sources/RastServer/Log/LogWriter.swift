@@ -54,6 +54,7 @@ public final class LogWriter: Sendable {
     }
 
     /// Writes the lines in the queue, for half a second at most. To be called before the process ends.
+    /// A blocked reader must not keep the process alive.
     public func close() {
         lines.close()
         let deadline = monotonicNanoseconds() + 500_000_000

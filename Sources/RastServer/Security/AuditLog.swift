@@ -16,6 +16,7 @@ final class AuditLog: Sendable {
     private let hangUps = Mailbox<Bool>(capacity: 1)
     private let ended = Mailbox<Bool>()
 
+    /// The lines of this time share one write.
     private static let flushTime: UInt64 = 20_000_000
 
     /// - Throws: ``UsageError`` if the file cannot be opened, or `SystemError`.

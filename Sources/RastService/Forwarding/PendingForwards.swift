@@ -85,12 +85,12 @@ struct PendingForwards {
     }
 }
 
-/// The time constants of forwarding. timing.md lists them.
+/// The time constants of forwarding.
 enum ForwardingTimes {
     /// The leader observes the client's timeout. This node waits this much longer for its response.
     static let forwardingGrace = Interval.milliseconds(100)
     /// Deadlines of forwarded requests are checked this often, and writes with a broken connection resent.
     static let forwardingReview = Interval.milliseconds(10)
-    /// A write that could not be resent waits this long for its next attempt.
+    /// A write that could not be resent waits this long for its next attempt, or the loop would spin.
     static let resendPause = Interval.milliseconds(50)
 }

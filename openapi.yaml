@@ -5,7 +5,7 @@ info:
   summary: A small, replicated, strongly consistent key-value store over plain HTTP.
   license: { name: Apache-2.0, identifier: Apache-2.0 }
   description: |
-    Clients can use any node. If a node does not lead, it responds to writes and linearizable reads with `307` and the
+    Clients can use any node. A follower responds to writes and linearizable reads with `307` and the
     leader's address, which `curl -L` follows. With `?redirect=no`, it forwards the request to the leader. It also does
     so if the client may be unable to repeat the request: with a chunked body, `Expect`, `Authorization` or `Origin`.
 
@@ -21,7 +21,7 @@ info:
     - **Methods**: every path accepts `OPTIONS`, with `204` and `Allow`, and `HEAD` if it accepts `GET`. Other known
       methods get `405`, and unknown methods `501`. On etcd's paths, `OPTIONS` gets `200`, as in etcd.
     - **Compression**: lists of keys and leases, `/metrics`, `/openapi.yaml` and the dashboard are compressed with gzip
-      from 4 KiB on, if `Accept-Encoding` allows it (`Vary`). Values of keys are never compressed, because their `ETag`
+      at 4 KiB or more, if `Accept-Encoding` allows it (`Vary`). Values of keys are never compressed, because their `ETag`
       is strong and is their revision.
     - **Streams** are chunked. HTTP/1.0 clients get them without chunks, until the connection ends.
     - **Common headers**: all responses have `Date`, `Rast-Node` and `Cache-Control`.
@@ -44,7 +44,7 @@ tags:
   - { name: leases, description: 'Leases, which delete their keys when they expire.' }
   - { name: node, description: 'Health, state and documents of one node. They are available without a leader.' }
   - { name: cluster, description: 'Members, leadership, tokens, snapshots and backups.' }
-  - { name: etcd, description: 'The v3 JSON API of etcd, for its clients. Errors have its form.' }
+  - { name: etcd, description: 'The v3 JSON API of etcd, for its clients. Errors use its format.' }
   - { name: peers, description: Requests between the nodes of a cluster. Clients must not use them. }
 
 paths:
@@ -112,8 +112,8 @@ paths:
                       - { event: delete, revision: 3, time: '2027-01-04T09:31:12Z' }
                       - { event: put, time: '2027-01-04T09:30:05Z', key: app/a, value: '1', encoding: utf-8, contentType: text/plain, revision: 2, createdRevision: 2, version: 1 }
                     earliest:
-                      revert: { revision: 1, time: '2027-01-04T09:30:00Z', cause: start, detail: 'The cluster has no states from before it was created, restored or upgraded.' }
-                      read: { revision: 1, time: '2027-01-04T09:30:00Z', cause: start, detail: 'The cluster has no states from before it was created, restored or upgraded.' }
+                      revert: { revision: 1, time: '2027-01-04T09:30:00Z', cause: start, detail: 'The cluster has no history from before it was created, restored or upgraded.' }
+                      read: { revision: 1, time: '2027-01-04T09:30:00Z', cause: start, detail: 'The cluster has no history from before it was created, restored or upgraded.' }
             '*/*':
               schema: { type: string, format: binary }
               examples:
@@ -135,7 +135,7 @@ paths:
     head:
       tags: [keys]
       operationId: headKey
-      summary: Read a key's header fields
+      summary: Read a key's headers
       description: The response to `GET`, without a body.
       parameters:
         - $ref: '#/components/parameters/Format'
@@ -153,7 +153,7 @@ paths:
       responses:
         '200': { description: The key exists., headers: *entryHeaders }
         '304': { description: The client's copy is current., headers: *entryHeaders }
-        '307': { description: Another node leads., headers: { Location: { $ref: '#/components/headers/Location' }, Rast-Leader: { $ref: '#/components/headers/Rast-Leader' } } }
+        '307': { description: Another node is the leader., headers: { Location: { $ref: '#/components/headers/Location' }, Rast-Leader: { $ref: '#/components/headers/Rast-Leader' } } }
         '404': { description: The key is absent., headers: { Rast-Revision: { $ref: '#/components/headers/Rast-Revision' } } }
         '412': { description: A condition does not hold., headers: { ETag: { $ref: '#/components/headers/ETag' } } }
         default: { description: 'As for `GET`, without a body.' }
@@ -305,7 +305,7 @@ paths:
       operationId: listKeys
       summary: List keys in byte order
       description: |
-        Each page is read at its own revision. Following `next` never repeats or skips a key that exists all the time. A
+        Each page is read at its own revision. Following `next` never repeats or skips a key that exists throughout. A
         page ends at `limit` entries or at 4 MiB, and has at least one entry. With `Accept: application/x-ndjson`, the
         whole list is streamed at one revision. Each line has an entry or a folded prefix, and there is no default
         limit. With `wait`, the response is sent when a key between `start` and `end` with the `prefix` has changed.
@@ -377,8 +377,8 @@ paths:
                       - { revision: 3, time: '2027-01-04T09:31:12Z', put: 0, deleted: 1, keys: [app/a] }
                       - { revision: 2, time: '2027-01-04T09:30:05Z', put: 1, deleted: 0, keys: [app/a] }
                     earliest:
-                      revert: { revision: 1, time: '2027-01-04T09:30:00Z', cause: start, detail: 'The cluster has no states from before it was created, restored or upgraded.' }
-                      read: { revision: 1, time: '2027-01-04T09:30:00Z', cause: start, detail: 'The cluster has no states from before it was created, restored or upgraded.' }
+                      revert: { revision: 1, time: '2027-01-04T09:30:00Z', cause: start, detail: 'The cluster has no history from before it was created, restored or upgraded.' }
+                      read: { revision: 1, time: '2027-01-04T09:30:00Z', cause: start, detail: 'The cluster has no history from before it was created, restored or upgraded.' }
             application/x-ndjson:
               schema: { type: string }
               example: |
@@ -400,7 +400,7 @@ paths:
     head:
       tags: [keys]
       operationId: headKeys
-      summary: The header fields of a list
+      summary: The headers of a list
       parameters: *listParameters
       responses:
         '200': { description: 'As for `GET`, without a body.', headers: *listHeaders }
@@ -412,7 +412,7 @@ paths:
       summary: Delete a range of keys at one revision
       description: |
         The request needs a non-empty `prefix`, or a non-empty `start` and `end`. Otherwise, the response is `400`.
-        Other ranges, which may have all keys, need `all=true`. Then `prefix` and `start` may be empty, but `end` may
+        Other ranges, which may cover all keys, need `all=true`. Then `prefix` and `start` may be empty, but `end` may
         not. A request that would delete more than 10,000 keys is refused with `422`.
       parameters:
         - $ref: '#/components/parameters/Purge'
@@ -420,7 +420,7 @@ paths:
         - $ref: '#/components/parameters/Prefix'
         - $ref: '#/components/parameters/Start'
         - $ref: '#/components/parameters/End'
-        - { name: all, in: query, description: Allows ranges that may have all keys. It must not be empty., schema: { type: boolean, default: false } }
+        - { name: all, in: query, description: Allows ranges that may cover all keys. It must not be empty., schema: { type: boolean, default: false } }
         - $ref: '#/components/parameters/IdempotencyKey'
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
@@ -458,7 +458,7 @@ paths:
       description: |
         If all conditions in `if` hold, the operations in `then` are applied, and otherwise those in `else`. All changes
         have one revision. A transaction has at most 1,000 conditions, and 1,000 operations in both branches together.
-        Reads see the writes before them. Errors name their position: a byte, or a path such as `/then/3/put/key`.
+        Reads see the writes before them. Errors report their position: a byte, or a path such as `/then/3/put/key`.
         A transaction that cannot write is a linearizable read, and its `Idempotency-Key` has no effect.
       parameters:
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -530,10 +530,10 @@ paths:
     post:
       tags: [keys]
       operationId: revert
-      summary: Give a key or a prefix its past state
+      summary: Roll back a key or prefix
       description: |
-        Changed and deleted keys get their past values, and newer keys are deleted, at one new revision. Terraform's
-        locks, and keys that have a TTL or lease or had one then, are left alone.
+        Changed and deleted keys are restored, and newer keys are deleted, at one new revision. Terraform's
+        locks, and keys that have a TTL or lease or had one then, are skipped.
         Nothing changes after an error: `410` `compacted` if the past
         state is not known exactly, `400` `future_revision` for a future revision or time, `409` `format_not_active`
         during an upgrade, `422` `too_many_keys` above 100,000 changes, and `507` if the store is full.
@@ -551,7 +551,7 @@ paths:
               dryRun: { value: { key: app/a, to: 2, dryRun: true } }
       responses:
         '200':
-          description: The keys have their past state, or would have it without `dryRun`.
+          description: The keys were rolled back, or would be without `dryRun`.
           headers: *changedHeaders
           content:
             application/json:
@@ -573,10 +573,10 @@ paths:
     post:
       tags: [keys]
       operationId: undo
-      summary: Take back the changes of some revisions
+      summary: Undo one or more revisions
       description: |
-        The keys that these revisions have changed get their values from before them, at one new revision. No other
-        key changes. Locks, and keys with a TTL or lease, are left alone as by a revert. The token needs `write` for
+        The keys that these revisions changed are restored to their previous values, at one new revision. No other
+        key changes. Locks, and keys with a TTL or lease, are skipped as in a revert. The token needs `write` for
         the keys of these revisions, and for a dry run also `read`.
         Nothing changes after an error: `409` `changed_since` if another revision has written one of the keys since,
         `409` `wrong_cluster`, `409` `format_not_active` during an upgrade, `410` `compacted` if the change is not known
@@ -594,7 +594,7 @@ paths:
               change: { value: { revisions: [4] } }
       responses:
         '200':
-          description: The changes are taken back, or would be without `dryRun`.
+          description: The changes were undone, or would be without `dryRun`.
           headers: *changedHeaders
           content:
             application/json:
@@ -615,10 +615,10 @@ paths:
     post:
       tags: [keys]
       operationId: importKeys
-      summary: Store keys with the revisions of another store
+      summary: Import keys with their original revisions
       description: |
         `rast import --from-etcd` sends this, and needs an admin. All keys change or none, deletes first. The store's new
-        revision is above `after` and above its own. The changes have no events: all watches end, and so do the kept
+        revision is above `after` and above its own. The changes have no events: all watches end, and the store drops the old
         versions of these keys. Errors are `409` `format_not_active` during an upgrade, `412` if the store is not at
         `ifRevision`, and `409` `lease_not_found`.
       parameters:
@@ -682,11 +682,11 @@ paths:
       operationId: readyz
       summary: Check that this node can serve requests
       description: >-
-        The node is ready if it has had recent contact with a leader, is not behind with applying committed
+        The node is ready if it has had recent contact with a leader, is not behind in applying committed
         entries, and is not stopping. `/readyz/NAME` runs one of etcd's checks: `linearizable_read`,
         `serializable_read` or `data_corruption`. `/readyz/non_learner` fails on a learner. Probes ignore unknown parameters.
       parameters:
-        - { name: exclude, in: query, description: A check to leave out. It may be repeated., schema: { type: string } }
+        - { name: exclude, in: query, description: A check to skip. It may be repeated., schema: { type: string } }
         - name: verbose
           in: query
           description: Adds one line per check.
@@ -715,7 +715,7 @@ paths:
       tags: [node]
       operationId: status
       summary: The state of this node, and its view of the cluster
-      description: Responds immediately, also without a leader or a quorum.
+      description: Responds immediately, even without a leader or a quorum.
       responses:
         '200':
           description: The state.
@@ -799,7 +799,7 @@ paths:
     head:
       tags: [keys]
       operationId: headUsage
-      summary: The header fields of the sums
+      summary: The headers of the sums
       parameters: *usageParameters
       responses:
         '200': { description: 'As for `GET`, without a body.' }
@@ -812,7 +812,7 @@ paths:
       description: Needs an admin token. A node also answers without a leader, and beyond `--max-connections`.
       responses:
         '200':
-          description: The use of this node. Connections of peers are left out.
+          description: This node's usage, excluding peer connections.
           headers: *usageHeaders
           content:
             application/json:
@@ -834,7 +834,7 @@ paths:
     get:
       tags: [cluster]
       operationId: listQuotas
-      summary: List the quotas and their use
+      summary: List the quotas and their usage
       description: A token sees the quotas that cover keys of its grants.
       parameters:
         - $ref: '#/components/parameters/Consistency'
@@ -888,7 +888,7 @@ paths:
       tags: [cluster]
       operationId: removeQuota
       summary: Remove a quota
-      description: Needs an admin. The keys stay.
+      description: Needs an admin. The keys are kept.
       parameters: *quotaParameters
       responses:
         '200':
@@ -946,7 +946,7 @@ paths:
       tags: [node]
       operationId: dashboard
       summary: The dashboard page
-      description: A single page for people. It loads nothing from other servers.
+      description: A single-page web interface. It loads nothing from other servers.
       parameters: [{ $ref: '#/components/parameters/AcceptEncoding' }]
       responses:
         '200':
@@ -1050,7 +1050,7 @@ paths:
     head:
       tags: [cluster]
       operationId: headBackup
-      summary: The header fields of a backup
+      summary: The headers of a backup
       parameters: *backupParameters
       responses:
         '200': { description: 'As for `GET`, without a body.', headers: *backupHeaders }
@@ -1068,7 +1068,7 @@ paths:
         every 15 s. With `initial`, the current keys are sent before it. If the client is too slow, the last event is
         `lagging`.
 
-        An `EventSource` never reconnects after an error status. So if `Accept` names `text/event-stream`, the errors
+        An `EventSource` never reconnects after an error status. So if `Accept` includes `text/event-stream`, the errors
         `429`, `503` and `504` are a `200` with a stream that ends after `retry: 1000` and a comment with the error.
       parameters: &watchParameters
         - $ref: '#/components/parameters/Previous'
@@ -1088,7 +1088,7 @@ paths:
         - name: Last-Event-ID
           in: header
           description: >-
-            The last received event. It has precedence over `since` and `initial`, except for `0` with `initial`.
+            The last received event. It takes precedence over `since` and `initial`, except for `0` with `initial`.
             Browsers send it automatically.
           schema: { $ref: '#/components/schemas/EventID' }
         - $ref: '#/components/parameters/Timeout'
@@ -1126,8 +1126,8 @@ paths:
         '403': { $ref: '#/components/responses/CrossOrigin' }
         '410':
           description: >-
-            The events after `since` are no longer available, or `Last-Event-ID` is after the last revision: it is of
-            another cluster, or of the time before a restore.
+            The events after `since` are no longer available, or `Last-Event-ID` is after the last revision: it comes from
+            another cluster, or from before a restore.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
@@ -1138,7 +1138,7 @@ paths:
     head:
       tags: [keys]
       operationId: headWatch
-      summary: The header fields of a watch
+      summary: The headers of a watch
       parameters: *watchParameters
       responses:
         '200': { description: 'As for `GET`, without a body.', headers: *watchHeaders }
@@ -1186,7 +1186,7 @@ paths:
     head:
       tags: [leases]
       operationId: headLeases
-      summary: The header fields of the list
+      summary: The headers of the list
       parameters: *leasesParameters
       responses:
         '200': { description: 'As for `GET`, without a body.', headers: *leasesHeaders }
@@ -1249,7 +1249,7 @@ paths:
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
-              example: { type: 'about:blank', title: Conflict, status: 409, detail: There is a lease of this id., code: lease_exists }
+              example: { type: 'about:blank', title: Conflict, status: 409, detail: A lease with this id already exists., code: lease_exists }
         '411': { $ref: '#/components/responses/LengthRequired' }
         '413': { $ref: '#/components/responses/TooLarge' }
         '415': { $ref: '#/components/responses/UnsupportedEncoding' }
@@ -1290,7 +1290,7 @@ paths:
     head:
       tags: [leases]
       operationId: headLease
-      summary: The header fields of a lease
+      summary: The headers of a lease
       parameters: *leaseParameters
       responses:
         '200': { description: The lease exists., headers: *leaseHeaders }
@@ -1358,13 +1358,13 @@ paths:
                   - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 12, lag: 0, rttMs: 0.412, format: 7 }
                   - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, healthy: true, full: false, matchIndex: 12, lag: 0, rttMs: 0.371, format: 7 }
         default: { $ref: '#/components/responses/Problem' }
-    head: { tags: [node], operationId: headMembers, summary: The header fields of the list, parameters: [{ $ref: '#/components/parameters/Timeout' }, { $ref: '#/components/parameters/Redirect' }], responses: { '200': { description: The members. }, default: { description: 'As for `GET`, without a body.' } } }
+    head: { tags: [node], operationId: headMembers, summary: The headers of the list, parameters: [{ $ref: '#/components/parameters/Timeout' }, { $ref: '#/components/parameters/Redirect' }], responses: { '200': { description: The members. }, default: { description: 'As for `GET`, without a body.' } } }
     post:
       tags: [cluster]
       operationId: addMember
       summary: Add a member
       description: |
-        Adds a learner. With the role `voter`, it is promoted when it has caught up. Like all changes of the members, it
+        Adds a learner. With the role `voter`, it is promoted when it has caught up. Like all membership changes, it
         is answered when it is committed, and is harmless to repeat.
       parameters: &changeParameters
         - { name: force, in: query, description: Proposes the change even if too few voters are healthy to commit it., schema: { type: boolean, default: false } }
@@ -1386,7 +1386,7 @@ paths:
             example: { id: 4, url: 'http://127.0.0.1:8004' }
       responses:
         '200':
-          description: The member exists already, with these URLs.
+          description: The member already exists, with these URLs.
           content: &addedMember
             application/json:
               schema: { $ref: '#/components/schemas/Member' }
@@ -1425,7 +1425,7 @@ paths:
     post:
       tags: [cluster]
       operationId: promoteMember
-      summary: Make a learner a voter
+      summary: Promote a learner to a voter
       description: |
         The learner must have caught up.
       parameters: *changeParameters
@@ -1435,7 +1435,7 @@ paths:
     post:
       tags: [cluster]
       operationId: demoteMember
-      summary: Make a voter a learner
+      summary: Demote a voter to a learner
       description: |
         The member stays a learner until it is promoted.
       parameters: *changeParameters
@@ -1490,7 +1490,7 @@ paths:
       summary: Transfer leadership
       description: >-
         Transfers leadership to the given member, or else to any voter that has caught up. The response is sent when
-        another node leads.
+        another node is the leader.
       parameters:
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
@@ -1531,21 +1531,21 @@ paths:
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
-              example: { type: 'about:blank', title: Conflict, status: 409, detail: Leadership is being transferred already., code: change_in_progress }
+              example: { type: 'about:blank', title: Conflict, status: 409, detail: A leadership transfer is already in progress., code: change_in_progress }
         '503': { $ref: '#/components/responses/Unavailable' }
         '504':
           description: The transfer did not complete in time. It may still succeed.
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
-              example: { type: 'about:blank', title: Gateway Timeout, status: 504, detail: The write was not confirmed in time; it may yet be applied., code: timeout, outcome: unknown }
+              example: { type: 'about:blank', title: Gateway Timeout, status: 504, detail: The write was not confirmed in time; it may still be applied., code: timeout, outcome: unknown }
         default: { $ref: '#/components/responses/Problem' }
   /cluster/tokens:
     get:
       tags: [cluster]
       operationId: listTokens
       summary: List the cluster's tokens
-      description: The list has neither secrets nor hashes, and no tokens of `--tokens`.
+      description: The list omits secrets, hashes, and the tokens from `--tokens`.
       parameters:
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
@@ -1568,7 +1568,7 @@ paths:
       summary: Create a token
       description: >-
         The first token of a cluster without tokens must be an admin (`409` `admin_required`). From then on, every
-        member requires tokens. A name, hash or certificate that a token has already gets `409` `token_exists`.
+        member requires tokens. A name, hash or certificate that is already in use gets `409` `token_exists`.
         The names `.` and `..` get `400`. After `504`, the token may exist, and its secret is lost.
       parameters:
         - $ref: '#/components/parameters/Timeout'
@@ -1594,7 +1594,7 @@ paths:
       operationId: updateToken
       summary: Change the rights or the expiry of a token
       description: >-
-        Each given member replaces the old one. The others and the secret stay. A right that is taken away ends as in a
+        Replaces the given fields, and keeps the others and the secret. Removing a right takes effect like a
         revocation. An unknown name gets `404` `token_not_found`.
       parameters:
         - $ref: '#/components/parameters/Timeout'
@@ -1668,7 +1668,7 @@ paths:
       security: []
       tags: [etcd]
       operationId: etcdVersion
-      summary: The release of etcd whose answers are matched
+      summary: The etcd version that rast is compatible with
       responses:
         '200':
           description: rast's own version is in `/status`.
@@ -1679,7 +1679,7 @@ paths:
       security: []
       tags: [etcd]
       operationId: etcdHealth
-      summary: The result of /readyz in etcd's form
+      summary: The result of /readyz in etcd's format
       description: With one of the parameters, it also fails for alarms.
       parameters:
         - { name: serializable, in: query, description: 'With `true`, only alarms count.', schema: { type: string } }
@@ -1693,8 +1693,8 @@ paths:
     post:
       tags: [etcd]
       operationId: etcdCall
-      summary: Call a procedure of etcd
-      description: Also below `/v3beta` and `/v3alpha`. `docs/guide/etcd-api.md` lists the procedures and the differences.
+      summary: Call a method of etcd's API
+      description: Also below `/v3beta` and `/v3alpha`. `docs/guide/etcd-api.md` lists the methods and the differences.
       parameters:
         - { name: call, in: path, required: true, description: Its slashes are not encoded., schema: { type: string }, example: kv/range }
       requestBody:
@@ -1725,7 +1725,7 @@ paths:
 
         GitLab's forms mean the same. The path of a lock may have `/lock` appended. `POST` and `PUT` are `LOCK` if their
         body has `ID` or `Operation`, and neither `serial` nor `lineage`. `DELETE` is `UNLOCK` with such a body, with the
-        field `Content-MD5`, or at a path that ends in `/lock`.
+        header `Content-MD5`, or at a path that ends in `/lock`.
       responses:
         '200':
           description: The state.
@@ -1735,7 +1735,7 @@ paths:
     head:
       tags: [keys]
       operationId: headTerraformState
-      summary: The header fields of a state
+      summary: The headers of a state
       responses:
         '200': { description: 'As for `GET`, without a body.' }
         default: { description: 'As for `GET`, without a body.' }
@@ -1815,7 +1815,7 @@ paths:
 
 components:
   securitySchemes:
-    bearer: { type: http, scheme: bearer, description: 'A token of `rast token create`, for nodes with `--tokens`.' }
+    bearer: { type: http, scheme: bearer, description: 'A token from `rast token create`.' }
     basic: { type: http, scheme: basic, description: The same token as the password. The user name is ignored. }
   links:
     Read:
@@ -1854,7 +1854,7 @@ components:
       in: query
       description: |
         `linearizable` reads see every write that was acknowledged before the read began. `local` reads return this
-        node's state, which may be outdated. They work on any node, also without a quorum. `Rast-Applied-Index` and
+        node's state, which may be outdated. They work on any node, even without a quorum. `Rast-Applied-Index` and
         `Rast-Leader-Contact` show how current the state is.
       schema: { type: string, enum: [linearizable, local], default: linearizable }
     Timeout:
@@ -1972,20 +1972,20 @@ components:
       name: history
       in: query
       description: >-
-        Returns the last 10 versions of a key, also of a deleted one. For a list, returns the newest revisions that
+        Returns the last 10 versions of a key, even of a deleted one. For a list, returns the newest revisions that
         changed its keys, 100 unless `limit` is given. Not with `at` or `wait`.
       schema: { type: boolean, default: false }
     Purge:
       name: history
       in: query
       description: >-
-        Drops the past values instead of the current ones, and counts them in `deleted`. It also drops the watch events
+        Purges the old versions, not the current values, and counts them in `deleted`. It also drops the watch events
         of all keys up to the last change of these. It needs an admin.
       schema: { type: boolean, default: false }
     Previous:
       name: previous
       in: query
-      description: Adds the member `previous`, with the entries that are replaced or deleted.
+      description: Adds the field `previous`, with the entries that are replaced or deleted.
       schema: { type: boolean, default: false }
     Cursor:
       name: cursor
@@ -2057,7 +2057,7 @@ components:
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
-          example: { type: 'about:blank', title: Method Not Allowed, status: 405, detail: '/status takes GET, HEAD, OPTIONS.', code: method_not_allowed }
+          example: { type: 'about:blank', title: Method Not Allowed, status: 405, detail: '/status supports GET, HEAD, OPTIONS.', code: method_not_allowed }
     MembersChanged:
       description: The members after the change.
       content:
@@ -2083,7 +2083,7 @@ components:
           schema: { $ref: '#/components/schemas/Problem' }
           example: { type: 'about:blank', title: Conflict, status: 409, detail: 'Learner 4 is down or has not caught up: start it, or wait for it.', code: not_caught_up, blockers: [4] }
     NotLeader:
-      description: Another node leads. Repeat the request there.
+      description: Another node is the leader. Repeat the request there.
       headers: { Location: { $ref: '#/components/headers/Location' }, Rast-Leader: { $ref: '#/components/headers/Rast-Leader' } }
       content:
         application/problem+json:
@@ -2100,7 +2100,7 @@ components:
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
-          example: { type: 'about:blank', title: Forbidden, status: 403, detail: 'The Origin field "http://elsewhere" does not match the Host field "localhost". A proxy in between must keep the Host field of the client. To accept pages of another origin, start the nodes with --allow-origin.', code: cross_origin }
+          example: { type: 'about:blank', title: Forbidden, status: 403, detail: 'The Origin header "http://elsewhere" does not match the Host header "localhost". A proxy in between must keep the Host header of the client. To accept pages of another origin, start the nodes with --allow-origin.', code: cross_origin }
     KeyNotFound:
       description: The key is absent.
       headers: { Rast-Revision: { $ref: '#/components/headers/Rast-Revision' } }
@@ -2113,7 +2113,7 @@ components:
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
-          example: { type: 'about:blank', title: Not Found, status: 404, detail: 'There is no such lease: it has expired, was revoked, or never was.', code: lease_not_found }
+          example: { type: 'about:blank', title: Not Found, status: 404, detail: 'There is no such lease: it has expired, was revoked, or never existed.', code: lease_not_found }
     NoSuchLease:
       description: The lease of this write does not exist. The request had no effect.
       content:
@@ -2130,7 +2130,7 @@ components:
           schema: { $ref: '#/components/schemas/Problem' }
           examples:
             reused: { value: { type: 'about:blank', title: Unprocessable Content, status: 422, detail: This Idempotency-Key was used for another request; nothing was changed., code: idempotency_key_reused } }
-            tooMany: { value: { type: 'about:blank', title: Unprocessable Content, status: 422, detail: '11000 keys would change at once, and at most 10000 may: delete in parts. Nothing was changed.', code: too_many_keys, count: 11000 } }
+            tooMany: { value: { type: 'about:blank', title: Unprocessable Content, status: 422, detail: '11000 keys would change at once, and the limit is 10000: delete in batches. Nothing was changed.', code: too_many_keys, count: 11000 } }
     LengthRequired:
       description: >-
         The request has neither a `Content-Length` nor chunks. This prevents empty values if `-d` was forgotten.
@@ -2152,27 +2152,27 @@ components:
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
-          example: { type: 'about:blank', title: Content Too Large, status: 413, detail: The body is larger than the 1048576 bytes that this node takes., code: too_large }
+          example: { type: 'about:blank', title: Content Too Large, status: 413, detail: The body exceeds this node's limit of 1048576 bytes., code: too_large }
     UnsupportedEncoding:
       description: Values are stored unchanged, so requests must not have a `Content-Encoding`.
       headers: { Accept-Encoding: { schema: { type: string, const: identity } } }
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
-          example: { type: 'about:blank', title: Unsupported Media Type, status: 415, detail: 'Values are stored as they are: leave out Content-Encoding.', code: unsupported_encoding }
+          example: { type: 'about:blank', title: Unsupported Media Type, status: 415, detail: 'Values are stored as they are: omit Content-Encoding.', code: unsupported_encoding }
     BadExpect:
       description: The only supported expectation is `100-continue`.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
-          example: { type: 'about:blank', title: Expectation Failed, status: 417, detail: The only expectation that is known is 100-continue., code: bad_expect }
+          example: { type: 'about:blank', title: Expectation Failed, status: 417, detail: The Expect header supports only 100-continue., code: bad_expect }
     Overloaded:
       description: Too many requests are in progress. This one had no effect.
       headers: { Retry-After: { $ref: '#/components/headers/Retry-After' } }
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
-          example: { type: 'about:blank', title: Too Many Requests, status: 429, detail: Too many requests are under way; nothing was applied., code: overloaded }
+          example: { type: 'about:blank', title: Too Many Requests, status: 429, detail: Too many requests are in progress; nothing was applied., code: overloaded }
     Unavailable:
       description: No leader is known, or this node is starting, stopping or full. The request had no effect.
       headers: { Retry-After: { $ref: '#/components/headers/Retry-After' } }
@@ -2193,7 +2193,7 @@ components:
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
-          example: { type: 'about:blank', title: Gateway Timeout, status: 504, detail: The write was not confirmed in time; it may yet be applied., code: timeout, outcome: unknown }
+          example: { type: 'about:blank', title: Gateway Timeout, status: 504, detail: The write was not confirmed in time; it may still be applied., code: timeout, outcome: unknown }
     DiskFull:
       description: >-
         The write had no effect. Reads continue. `disk_full`: the disk is full, and deletes continue from its reserve.
@@ -2356,7 +2356,7 @@ components:
     Event:
       type: object
       description: >-
-        One line of a watch. Puts have the members of an entry. Other events have only the first four members.
+        One line of a watch. Puts have the fields of an entry. Other events have only the first four fields.
       required: [event, id, revision]
       additionalProperties: true
       properties:
@@ -2390,7 +2390,7 @@ components:
           maxItems: 10
           items:
             type: object
-            description: Only a `put` has the members of an `Entry`. Its time may be unknown, such as after a restore.
+            description: Only a `put` has the fields of an `Entry`. Its time may be unknown, such as after a restore.
             required: [event, revision]
             additionalProperties: true
             properties:
@@ -2426,10 +2426,10 @@ components:
         revision: { $ref: '#/components/schemas/Revision' }
         time: { $ref: '#/components/schemas/Time' }
         cause: { type: string, x-extensible-enum: [start, changes, dropped, import, expiring], description: Why the state before it is not known. }
-        detail: { type: string, description: The same for people. }
+        detail: { type: string, description: The cause as human-readable text. }
     RepeatedTimes:
       type: array
-      description: The periods whose times name no state, because a leader's clock went back or was ahead.
+      description: The periods whose times are ambiguous, because a leader's clock went back or was ahead.
       items:
         type: object
         required: [from, to, detail]
@@ -2461,14 +2461,14 @@ components:
         repeatedTimes: { $ref: '#/components/schemas/RepeatedTimes' }
     Revert:
       type: object
-      description: It has either `key` or `prefix`, and either `to` or `afterDelete`.
+      description: Requires either `key` or `prefix`, and either `to` or `afterDelete`.
       additionalProperties: false
       properties:
         key: { type: string, minLength: 1, maxLength: 4096 }
         prefix: { type: string }
         all: { type: boolean, default: false, description: Allows an empty prefix. }
         to: { $ref: '#/components/schemas/Moment' }
-        dryRun: { type: boolean, default: false, description: 'Names the keys that would change, and changes nothing.' }
+        dryRun: { type: boolean, default: false, description: 'Lists the keys that would change, and changes nothing.' }
         afterDelete: { type: boolean, default: false, description: 'With `dryRun`: plans the revert that would undo a deletion of the keys.' }
     Import:
       type: object
@@ -2483,7 +2483,7 @@ components:
           items:
             type: object
             description: |
-              It has `key` or `keyBase64`, and `value` or `base64`. The three numbers come together, and none is above
+              Requires `key` or `keyBase64`, and `value` or `base64`. The three numbers come together, and none is above
               `after`. Without them, the key is created at the new revision.
             additionalProperties: false
             properties:
@@ -2521,7 +2521,7 @@ components:
           minItems: 1
           maxItems: 1000
           items: { type: integer, format: int64, minimum: 2, maximum: 9007199254740991 }
-        dryRun: { type: boolean, default: false, description: 'Changes nothing, and names the keys.' }
+        dryRun: { type: boolean, default: false, description: 'Changes nothing, and lists the keys.' }
         cluster:
           type: string
           pattern: '^([0-9a-fA-F]{16}){1,2}$'
@@ -2543,7 +2543,7 @@ components:
         revision: { $ref: '#/components/schemas/Revision', description: 'The new revision, or the store''s if nothing has changed.' }
         restored: { $ref: '#/components/schemas/Count' }
         deleted: { $ref: '#/components/schemas/Count' }
-        skipped: { $ref: '#/components/schemas/Count', description: The changed keys that are left alone because of a TTL or lease. }
+        skipped: { $ref: '#/components/schemas/Count', description: The changed keys that are skipped because of a TTL or lease. }
         skippedKeys: { type: array, items: { type: string }, description: The first 8 KiB of their names. }
         restoredKeys: { type: array, maxItems: 1000, items: { type: string }, description: Only in a dry run. }
         deletedKeys: { type: array, maxItems: 1000, items: { type: string }, description: Only in a dry run. }
@@ -2799,7 +2799,7 @@ components:
         grants: { type: array, maxItems: 1000, items: { $ref: '#/components/schemas/Grant' } }
         admin: { type: boolean }
         backup: { type: boolean, description: It may take backups. }
-        certificate: { type: string, description: 'No secret: the rights belong to client certificates with this common name.' }
+        certificate: { type: string, description: 'Authenticates by a client certificate with this common name, instead of a secret.' }
         expires: { type: string, format: date-time }
         sha256: { type: string, pattern: '^[0-9a-fA-F]{64}$', description: Imports the token whose secret has this hash. }
     TokenUpdate:
@@ -2846,7 +2846,7 @@ components:
             url: { type: string }
             version: { type: string }
             uptimeSeconds: { $ref: '#/components/schemas/Count' }
-            time: { type: string, format: date-time, description: This node's clock. The leader's gives writes their times. }
+            time: { type: string, format: date-time, description: This node's clock. Writes are timestamped by the leader's clock. }
             role: { type: string, x-extensible-enum: [leader, follower, candidate, learner, removed] }
             condition:
               type: string
@@ -2862,7 +2862,7 @@ components:
             id: { type: string, description: 'The cluster''s id, if it has one already.' }
             name: { type: string, description: 'The value of this node''s `--cluster-name`, if it is given.' }
             leader: { $ref: '#/components/schemas/Place', description: Omitted if no leader is known. }
-            nextMemberId: { type: integer, format: int64, description: An id that no member has or had. }
+            nextMemberId: { type: integer, format: int64, description: A member id that was never used. }
             format:
               type: object
               required: [active, supported, heldBackBy]
@@ -2904,7 +2904,7 @@ components:
             memoryBytes: { $ref: '#/components/schemas/Count', description: 'The memory for keys and leases. `idempotencyBytes` has that of stored responses.' }
             maxBytes: { $ref: '#/components/schemas/Count', description: The limit of `memoryBytes` that a majority allows. }
             idempotencyBytes: { $ref: '#/components/schemas/Count', description: The memory of the responses that are stored for idempotency keys. }
-            idempotencyMaxBytes: { $ref: '#/components/schemas/Count', description: 'Their present limit. It falls as the store fills.' }
+            idempotencyMaxBytes: { $ref: '#/components/schemas/Count', description: 'Their current limit. It falls as the store fills.' }
             full: { type: boolean, description: 'Whether writes that need more memory are refused, or would be if this node led.' }
         disk:
           type: object
@@ -2944,7 +2944,7 @@ components:
               severity: { type: string, x-extensible-enum: [critical, warning, notice] }
               member: { type: integer, format: int64 }
               message: { type: string }
-              command: { type: string, description: The command that helps. }
+              command: { type: string, description: A suggested command. }
     Problem:
       type: object
       description: An error (RFC 9457). Programs should use `code`.
@@ -3026,8 +3026,8 @@ components:
           x-extensible-enum: [no_quorum, election, starting, disk_failed, wiped, damaged, wrong_state, states_differ, other_cluster, not_leading, leader_unreachable, removed, outdated_disk, behind, stalled, revoked]
         reachable: { type: array, items: { type: integer, format: int64 }, description: '`no_leader`: the members that this node can reach.' }
         missing: { type: array, items: { type: integer, format: int64 }, description: '`no_leader`: the members that this node cannot reach.' }
-        blockers: { type: array, items: { type: integer, format: int64 }, description: The members that prevent a change of the members. }
-        command: { type: string, description: The safe alternative to a refused change of the members. }
+        blockers: { type: array, items: { type: integer, format: int64 }, description: The members that block a membership change. }
+        command: { type: string, description: The safe alternative to a refused membership change. }
         lastLeader: { type: integer, format: int64, description: '`no_leader`: the last known leader.' }
         conflicts: { type: array, maxItems: 10, items: { $ref: '#/components/schemas/WriteOrigin' }, description: '`changed_since`: the first such keys, each with its last write.' }
         conflictCount: { type: integer, minimum: 1, description: '`changed_since`: the number of such keys.' }
@@ -3037,7 +3037,7 @@ components:
           minimum: 10001
           description: >-
             `too_many_keys`: the number of keys that would change at once, or that the lease would have. For a
-            transaction, it includes the keys up to the operation that `detail` names. For a revert that is no dry run,
+            transaction, it includes the keys up to the operation that `detail` names. For a revert that is not a dry run,
             it is a lower bound.
         memoryBytes: { type: integer, format: int64, description: '`store_full`: the memory of the store that counts toward its limit.' }
         maxBytes: { type: integer, format: int64, description: '`store_full`: the memory limit of the store.' }

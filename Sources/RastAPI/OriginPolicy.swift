@@ -43,7 +43,7 @@ public final class OriginPolicy: Sendable {
             throw Refusal(
                 403, .crossOrigin,
                 """
-                The Host field "\(OriginPolicy.text(bytes.extracting(host)))" is not a name of this node; \
+                The Host header "\(OriginPolicy.text(bytes.extracting(host)))" is not a name of this node; \
                 --allow-host adds names.
                 """)
         }
@@ -64,15 +64,15 @@ public final class OriginPolicy: Sendable {
             throw Refusal(
                 403, .crossOrigin,
                 """
-                The Origin field "\(text(origin))" is neither this node's own origin, "\(own)", \
-                nor in --allow-origin.
+                The Origin header "\(text(origin))" is neither this node's own origin, "\(own)", nor in \
+                --allow-origin.
                 """)
         }
         throw Refusal(
             403, .crossOrigin,
             """
-            The Origin field "\(text(origin))" does not match the Host field "\(host)". A proxy in between \
-            must keep the Host field of the client. To accept pages of another origin, start the nodes with \
+            The Origin header "\(text(origin))" does not match the Host header "\(host)". A proxy in between \
+            must keep the Host header of the client. To accept pages of another origin, start the nodes with \
             --allow-origin.
             """)
     }

@@ -88,13 +88,13 @@ public enum Permission: Equatable, Sendable {
         func quoted(_ key: [UInt8]) -> String { "\"\(String(decoding: key, as: UTF8.self))\"" }
         return switch self {
         case .key(let key, let use): "may not \(use.rawValue) the key \(quoted(key))"
-        case .prefix([], let use): "may not \(use.rawValue) all keys: name a prefix"
+        case .prefix([], let use): "may not \(use.rawValue) all keys: specify a prefix"
         case .prefix(let prefix, let use):
             "may not \(use.rawValue) all keys with the prefix \(quoted(prefix))"
         case .range(_, let use): "may not \(use.rawValue) all keys of this range"
         case .partOfPrefix(let prefix): "may not read any key with the prefix \(quoted(prefix))"
         case .leases: "needs a write grant to use leases"
-        case .backup: "is neither an admin token nor one for backups"
+        case .backup: "is neither an admin token nor a backup token"
         case .admin, .anyToken: "is not an admin token"
         }
     }

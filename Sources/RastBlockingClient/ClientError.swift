@@ -54,7 +54,7 @@ public struct NodeFailure: Error, Sendable {
             missing.isEmpty
             ? "Try again"
             : stopped.isEmpty
-                ? "The missing members run: check their connections"
+                ? "The missing members are running: check their connections"
                 : "Start the missing members (\(stopped))"
         return "\(endpoint) says: \(sentence(reason)) \(advice)"
     }
@@ -125,7 +125,7 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
                     + "RAST_ENDPOINTS."
             }
             return "no node answers (\(reasons.isEmpty ? "no endpoint is given" : reasons)): start one, or "
-                + "name others with --endpoints or RAST_ENDPOINTS."
+                + "specify others with --endpoints or RAST_ENDPOINTS."
         case .rejected(let failure): return "\(failure.endpoint): \(sentence(failure.reason))"
         case .timedOut(let failure, let isWrite, let timeout):
             let advice = "ry again, or wait longer with --timeout."
@@ -136,15 +136,16 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
                 + "\(failure.statement), or wait longer with --timeout."
         case .refused(let failure, let isWrite):
             let end = isWrite ? "Nothing was changed: try again later." : "Try again later."
-            return "\(failure.endpoint) refuses for now: \(sentence(failure.reason)) \(end)"
+            return "\(failure.endpoint) is temporarily unavailable: \(sentence(failure.reason)) \(end)"
         case .outcomeUnknown(let failure):
-            return "outcome unknown: \(failure.endpoint): \(sentence(failure.reason)) "
-                + "The change may have been made, or may yet be: check before you try again."
+            return
+                "outcome unknown: \(failure.endpoint): \(sentence(failure.reason)) The change may have been "
+                + "made, or may still be: check before you try again."
         case .interrupted(let failure):
-            return "cut short: \(failure.endpoint): \(sentence(failure.reason)) Try again."
+            return "incomplete response: \(failure.endpoint): \(sentence(failure.reason)) Try again."
         case .mixedClusters(let text):
-            return "\(text): name the nodes of one cluster with --endpoints or RAST_ENDPOINTS. "
-                + "`rast status` shows each cluster."
+            return "\(text): specify the nodes of one cluster with --endpoints or RAST_ENDPOINTS. `rast "
+                + "status` shows each cluster."
         }
     }
 }

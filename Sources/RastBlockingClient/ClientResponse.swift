@@ -67,13 +67,13 @@ public struct ClientResponse: Sendable {
     public var errorText: String {
         // A node cannot know the options of this program.
         if status == 401, !endpoint.credentials.hasToken {
-            let text = "A token is required (401 unauthorized): give it with --token-file or RAST_TOKEN."
+            let text = "A token is required (401 unauthorized): pass it with --token-file or RAST_TOKEN."
             guard endpoint.credentials.hasCertificate else { return text }
             return text + " The client certificate has no valid grants."
         }
         guard let problem else { return etcdMessage ?? "HTTP status \(status), without details" }
         if problem.code == "client_certificate_required", !endpoint.credentials.hasCertificate {
-            return "A client certificate is required (403): give it with --cert and --key."
+            return "A client certificate is required (403): pass it with --cert and --key."
         }
         let detail = printable(Array(problem.detail.utf8))
         if status == 403 { return detail.replacing("GET /token shows", with: "`rast whoami` shows") }

@@ -34,7 +34,7 @@ package struct ClusterAgreement: Sendable {
         package var description: String {
             switch self {
             case .ambiguous(let text), .otherCluster(let text): text
-            case .undecided: "it does not name its cluster yet"
+            case .undecided: "it does not report a cluster id yet"
             }
         }
     }

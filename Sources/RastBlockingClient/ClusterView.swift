@@ -247,7 +247,7 @@ public struct ClusterView: Sendable {
                 errorText =
                     status != nil
                     ? nil
-                    : response.isSuccess ? "its answer is no status of rast" : response.errorText
+                    : response.isSuccess ? "its response is not a rast status" : response.errorText
                 // A TLS port answers plain HTTP with 400.
                 if response.isDenied || response.status == 400 {
                     denial = ClientDenial(

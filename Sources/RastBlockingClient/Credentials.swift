@@ -95,7 +95,7 @@ public final class Credentials: Sendable {
             let isPath = path.hasPrefix("/") || path.hasPrefix(".") || access(path, F_OK) == 0
             return CredentialsError(
                 description: "the token file\(isPath ? " \(path)" : "") cannot be read "
-                    + "(\(String(cString: strerror(code)))); name a file that contains the token")
+                    + "(\(String(cString: strerror(code)))); specify a file that contains the token")
         }
         guard let file = fopen(path, "re") else { throw unreadable(errno) }
         defer { fclose(file) }
@@ -116,14 +116,15 @@ public final class Credentials: Sendable {
         } else if words[0].first == UInt8(ascii: "{") {
             problem = "it is JSON, like the nodes' file of hashes"
         } else if text.count > tokenBytesMax {
-            problem = "it has more than \(tokenBytesMax) bytes"
+            problem = "it is longer than \(tokenBytesMax) bytes"
         } else if words.count > 1 || !words[0].allSatisfy({ $0 > 0x20 && $0 < 0x7F }) {
             problem = "it is not one word in ASCII"
         } else {
             return Array(words[0])
         }
         throw CredentialsError(
-            description: "\(source): \(problem); it must have only the token that `rast token create` printed"
+            description:
+                "\(source): \(problem); it must contain only the token that `rast token create` printed"
         )
     }
 }

@@ -83,7 +83,7 @@ final class HTTPExchange {
         if !request.expectsContinue, let body = request.body { out += body }
         let host = HostPort(host: endpoint.host, port: endpoint.port)
         if endpoint.isDowngrade {
-            fail(.unreachable, "its URL is http, and this client does not leave https")
+            fail(.unreachable, "its URL is http, and this client does not downgrade from https")
         } else if let literal = host.literal {
             addresses = [literal]
             connectNext()
@@ -222,7 +222,7 @@ final class HTTPExchange {
             receive()
         case .failed(let reason) where session.isRejected:
             let needsCA = session.isUntrusted && !endpoint.credentials.hasCA
-            fail(.rejected, needsCA ? "\(reason). Name the CA file with --cacert or RAST_CACERT" : reason)
+            fail(.rejected, needsCA ? "\(reason). Specify the CA file with --cacert or RAST_CACERT" : reason)
         case .failed(let reason):
             lastError = reason
             connectNext()

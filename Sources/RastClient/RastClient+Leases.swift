@@ -68,7 +68,7 @@ extension RastClient {
         var call = ClusterCall(.POST, "/leases")
         call.body = ByteBuffer(bytes: try RastValue.json(["ttl": ttl.parameter]).bytes)
         guard let id = UInt64(try await transport.send(call).decoded(as: LeaseDocument.self).id) else {
-            throw RastError.invalidResponse("The id of a lease is not a number.")
+            throw RastError.invalidResponse("The lease id is not a number.")
         }
         return RastLease(id: id)
     }

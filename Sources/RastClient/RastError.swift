@@ -63,7 +63,7 @@ public enum RastError: Error, Hashable, CustomStringConvertible {
         case .leaseLost: "The lease has ended, or could not be renewed in time."
         case .lockHeld: "Another client holds the lock."
         case .lockLost: "The lock is lost: its key was deleted, or its lease could not be renewed."
-        case .invalidResponse(let text): "The response is not one of rast: \(text)"
+        case .invalidResponse(let text): "Unexpected response: \(text)"
         }
     }
 }

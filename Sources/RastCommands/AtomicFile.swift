@@ -92,7 +92,7 @@ final class AtomicFile {
         guard stat(path, &status) == 0 else { return path }
         guard status.st_mode & S_IFMT == S_IFREG else {
             throw StartFailure(
-                "\(path) exists and is not a regular file: name a file, or - for standard output.")
+                "\(path) exists and is not a regular file: specify a file, or - for standard output.")
         }
         guard let resolved = realpath(path, nil) else { throw failure("Cannot resolve \(path)", errno) }
         defer { free(resolved) }

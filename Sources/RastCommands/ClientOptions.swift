@@ -17,7 +17,7 @@ struct ClientOptions: ParsableArguments {
     var endpoints: String?
     @Option(
         name: .customLong("timeout"),
-        help: .time("The time limit, with all retries. (default: \(Self.timeoutDefault))"))
+        help: .time("The timeout, including retries. (default: \(Self.timeoutDefault))"))
     var givenTimeout: String?
     @OptionGroup var credentials: CredentialOptions
 
@@ -53,7 +53,7 @@ struct ClientOptions: ParsableArguments {
     /// The value of --timeout.
     static func nanoseconds(_ timeout: String) throws(UsageError) -> UInt64 {
         guard let time = interval(timeout), time.nanoseconds > 0, time.nanoseconds <= 3_600_000_000_000 else {
-            throw UsageError("--timeout expects a time such as 500ms or 5s, not \"\(timeout)\".")
+            throw UsageError("--timeout expects a duration such as 500ms or 5s, not \"\(timeout)\".")
         }
         return time.nanoseconds
     }
@@ -144,12 +144,12 @@ func argumentBytes(_ text: String, _ what: String) throws(UsageError) -> [UInt8]
 
 /// Refuses two arguments that exclude each other, if both are given.
 func refuse(_ one: String, with other: String, if areGiven: Bool) throws(UsageError) {
-    if areGiven { throw UsageError("\(one) and \(other) exclude each other: give one of them.") }
+    if areGiven { throw UsageError("\(one) and \(other) cannot be used together.") }
 }
 
 /// The key in an argument. Keys that are only read or deleted may be the longer ones of etcd's clients.
 func keyBytes(_ text: String, isWritten: Bool = false) throws(UsageError) -> [UInt8] {
-    guard !text.isEmpty else { throw UsageError("KEY expects at least one byte.") }
+    guard !text.isEmpty else { throw UsageError("KEY must not be empty.") }
     let bytes = try argumentBytes(text, "KEY")
     let bytesMax = isWritten ? Command.shortKeyBytesMax : Command.keyBytesMax
     guard bytes.count <= bytesMax else {
@@ -218,7 +218,7 @@ func fileContents(_ path: String, limit: (mebibytes: Int, of: String)? = nil) th
     } catch {
         if error.code == EFBIG, let limit {
             throw StartFailure(
-                "\(path == "-" ? "Standard input" : path) is too large: no node takes \(limit.of) of over "
+                "\(path == "-" ? "Standard input" : path) is too large: the limit for \(limit.of) is "
                     + "\(limit.mebibytes) MiB. Nothing was changed.")
         }
         throw StartFailure("\(path == "-" ? "Standard input" : "Cannot read \(path)"): \(error.reason).")

@@ -20,7 +20,9 @@ package enum CommandLineWords {
         "--context", "--endpoints", "--timeout", "--token-file", "--cacert", "--cert", "--cert-key", "--key",
         "--output",
     ]
-    private static let commandsWithSubcommands: Set = ["members", "token", "cert", "context", "lease"]
+    private static let commandsWithSubcommands: Set = [
+        "members", "token", "cert", "context", "lease", "quota",
+    ]
 
     /// Moves global options behind the command and its subcommand, and writes `-o` as `--output`.
     package static func withCommandFirst(_ words: [String]) -> [String] {
@@ -57,7 +59,7 @@ package enum CommandLineWords {
         }
         guard let command = words.first, !command.hasPrefix("-") else { return words }
         guard commands.contains(command) || command == "help" else {
-            let wrong = "There is no command \"\(command)\""
+            let wrong = "Unknown command \"\(command)\""
             guard let likely = likelyCommand(for: command, among: commands) else {
                 throw UsageError("\(wrong); see `rast --help`.")
             }
@@ -132,7 +134,7 @@ package enum CommandLineWords {
             let arguments = (isPlain ? words[1..<start].map(shellWord) : names).joined(separator: " ")
             return "Write -- before the command: rast \(name) \(arguments) -- \(command)"
         case let command? where ["diff", "watch"].contains(command) && isUnknown("--prefix"):
-            return "Give either --prefix or --key."
+            return "Specify either --prefix or --key."
         case "get" where isUnknown("--prefix"):
             return "`rast get` reads one key. For a folder: rast list PREFIX"
         case let command? where command != "serve" && isUnknown("--key"):

@@ -10,19 +10,21 @@ internal import Synchronization
 struct CredentialOptions: ParsableArguments {
     @Option(
         name: .customLong("context"),
-        help: .value("name", "A cluster of `rast context` (default: RAST_CONTEXT, or else the one in use)."))
+        help: .value("name", "The context to use (default: RAST_CONTEXT, or else the current context)."))
     var contextName: String?
     @Option(
         help: .file("A file with the token (default: the token in RAST_TOKEN, or else RAST_TOKEN_FILE)."),
         completion: .file())
     var tokenFile: String?
     @Option(
-        help: .file("The CAs for https (default: RAST_CACERT, or else the system's)."), completion: .file())
+        help: .file("The CA certificates for HTTPS (default: RAST_CACERT, or else the system's)."),
+        completion: .file())
     var cacert: String?
     @Option(help: .file("The client certificate (default: RAST_CERT)."), completion: .file())
     var cert: String?
     @Option(
-        help: .file("Or --key: the certificate's key (default: RAST_KEY, or else in its file)."),
+        help: .file(
+            "The certificate's private key (alias: --key; default: RAST_KEY, or else the --cert file)."),
         completion: .file())
     var certKey: String?
 
@@ -52,7 +54,7 @@ struct CredentialOptions: ParsableArguments {
         if nodes?.allSatisfy(own.contains) == true { return context }
         if option == nil, variable != nil, !Self.hasWarned.withLock({ exchange(&$0, with: true) }) {
             printError(
-                "warning: RAST_CONTEXT=\(name) is ignored, because RAST_ENDPOINTS names other nodes: "
+                "warning: RAST_CONTEXT=\(name) is ignored, because RAST_ENDPOINTS lists other nodes: "
                     + "\(printable(Array(given.utf8))). --context \(shellWord(name)) takes precedence.")
         }
         return nil

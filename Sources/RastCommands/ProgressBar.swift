@@ -1,5 +1,6 @@
-// A progress bar on standard error, if that is a terminal.
 internal import Glibc
+// A progress bar on standard error, if that is a terminal.
+internal import RastJSON
 
 /// A progress bar in one line. It is redrawn at most ten times per second.
 package struct ProgressBar {
@@ -33,15 +34,4 @@ package struct ProgressBar {
 
     /// Removes the line.
     package func clear() { if isTerminal { writeText("\r\u{1B}[K", to: STDERR_FILENO) } }
-}
-
-/// Formats a size: `17 B`, `1.5 KiB`, `177.0 MiB`.
-package func readable(bytes: UInt64) -> String {
-    guard bytes >= 1_024 else { return "\(bytes) B" }
-    var tenths = bytes * 10 / 1_024
-    for unit in ["KiB", "MiB", "GiB"] {
-        if tenths < 10_240 { return "\(tenths / 10).\(tenths % 10) \(unit)" }
-        tenths /= 1_024
-    }
-    return "\(tenths / 10).\(tenths % 10) TiB"
 }

@@ -34,7 +34,8 @@ public struct EtcdLimits: Sendable {
     func check(key: [UInt8], value: [UInt8]) throws(EtcdError) {
         guard !key.isEmpty else { throw .missingKey }
         guard key.count <= Command.keyBytesMax else {
-            throw EtcdError(.invalidArgument, "the key is too long: rast takes \(Command.keyBytesMax) bytes")
+            throw EtcdError(
+                .invalidArgument, "the key is too long: the limit is \(Command.keyBytesMax) bytes")
         }
         guard value.count <= valueBytesMax else { throw .tooLarge }
     }

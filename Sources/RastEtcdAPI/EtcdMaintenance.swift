@@ -43,7 +43,7 @@ extension EtcdReader {
             }
             guard reader.isField(1, "action", in: body) else { return false }
             guard try reader.choice([("GET", true), ("ACTIVATE", false), ("DEACTIVATE", true)], body) else {
-                throw .unsupported("alarms begin and end with their causes; see GET /status")
+                throw .unsupported("alarms are raised and cleared automatically; see GET /status")
             }
             return true
         }

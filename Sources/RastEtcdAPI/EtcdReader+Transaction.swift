@@ -58,7 +58,7 @@ extension EtcdReader {
             } else {
                 return false
             }
-            if isSecond { throw reader.invalid("an operation has one request") }
+            if isSecond { throw reader.invalid("an operation must have exactly one request") }
             return true
         }
         guard let step else { throw .keyNotFound }

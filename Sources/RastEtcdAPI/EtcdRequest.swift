@@ -129,7 +129,7 @@ extension EtcdReader {
             guard try nextMessage(body) else { return all }
             if let element = try read(&self) { all.append(element) }
         }
-        throw invalid("a body has at most \(EtcdLimits.messagesMax) messages")
+        throw invalid("a body can have at most \(EtcdLimits.messagesMax) messages")
     }
 
     /// Reads a message of which one field counts.
@@ -168,7 +168,7 @@ extension EtcdReader {
             throw EtcdError(.outOfRange, "etcdserver: too large lease TTL")
         }
         guard id == 0 || Lease.isValid(id: id) else {
-            throw invalid("rast has no lease ids below -2^63 + 2^54")
+            throw invalid("rast does not support lease ids below -2^63 + 2^54")
         }
         return .grant(
             lease: id == 0 ? nil : id,

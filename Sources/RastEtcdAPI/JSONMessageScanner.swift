@@ -107,7 +107,7 @@ struct JSONMessageScanner {
             magnitude = magnitude &* 10 &+ UInt64(digit)
         }
         guard isValid, magnitude <= (isNegative ? Int64.min : .max).magnitude else {
-            throw invalid("an integer of 64 bits was expected")
+            throw invalid("a 64-bit integer was expected")
         }
         return Int64(bitPattern: isNegative ? 0 &- magnitude : magnitude)
     }

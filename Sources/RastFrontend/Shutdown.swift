@@ -96,7 +96,9 @@ public struct Shutdown {
             }
             let milliseconds = drainTime.milliseconds
             let time = milliseconds % 1_000 == 0 ? "\(milliseconds / 1_000) s" : "\(milliseconds) ms"
-            let span = milliseconds > 0 ? "for another \(time) (--drain-time)" : "until the leader lets it go"
+            let span =
+                milliseconds > 0
+                ? "for another \(time) (--drain-time)" : "until the leader permits the shutdown"
             log(.notice, "\(asked): /readyz answers 503, and requests are served \(span)")
             frontend.phase.isLeaving = true
             stage = .announced(until: now + drainTime.nanoseconds)
@@ -167,7 +169,7 @@ public struct Shutdown {
         case .unsupported:
             log(.warning, "--wait-for-quorum needs format 6: upgrade all members, and remove --hold-format")
             return true
-        case .undecided: reason = "the leader has not let this node go yet"
+        case .undecided: reason = "the leader has not permitted the shutdown yet"
         case .needed(let others):
             let ids = others.map(\.description).joined(separator: ", ")
             let nodes = others.count == 1 ? "node \(ids) is" : "the nodes \(ids) are"

@@ -5,7 +5,7 @@
 /// One address may be many nodes behind a balancer, so the rule is the same for any number of endpoints.
 package struct Hedging: Sendable {
     /// With a timeout of 5 s, this allows eight attempts. If a balancer chooses among three nodes at random,
-    /// one request in 6,000 meets only the silent one.
+    /// one request in 6,561 meets only the silent one.
     package static let defaultPatience: UInt64 = 500_000_000
 
     private let start: UInt64

@@ -22,16 +22,16 @@ public enum JSONProblem: UInt8, Equatable, Sendable {
     /// A sentence for people.
     public var message: StaticString {
         switch self {
-        case .unexpectedEnd: "the text ends too early"
+        case .unexpectedEnd: "unexpected end of input"
         case .expectedValue: "a value was expected"
         case .expectedName: "a name in double quotes was expected"
         case .expectedColon: "a colon was expected"
         case .expectedCommaOrBracket: "a comma or a closing bracket was expected"
         case .expectedCommaOrBrace: "a comma or a closing brace was expected"
-        case .trailingBytes: "bytes follow the value"
+        case .trailingBytes: "unexpected data after the value"
         case .badNumber: "a digit was expected"
         case .badLiteral: "true, false or null was expected"
-        case .badEscape: "JSON does not have this escape"
+        case .badEscape: "invalid escape sequence"
         case .badUTF8: "these bytes are not UTF-8"
         case .loneSurrogate: "a surrogate pair is incomplete"
         case .controlCharacter: "a control character must be escaped"

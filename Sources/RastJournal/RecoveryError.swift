@@ -76,13 +76,13 @@ public enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
 extension RecoveryError {
     /// The advice for a folder or file that cannot be put back.
     private static var ifLost: String {
-        "If it is lost for good, a single node needs `rast recover` or a backup. Only if a majority of the "
-            + "members is healthy, empty the data directory instead: they restore this node"
+        "If it is permanently lost, a single node needs `rast recover` or a backup. Only if a majority of "
+            + "the members is healthy, empty the data directory instead: they restore this node"
     }
 
     private static var ifAlone: String {
-        "This node knows no other member that can repair it: if there are some, name them by --peers or "
-            + "--join. Otherwise `rast recover` reports and keeps the readable data"
+        "This node knows no other member that can repair it: if there are some, specify them with --peers "
+            + "or --join. Otherwise `rast recover` reports and keeps the readable data"
     }
 
     /// The result of a read from the data directory, whose failure ends the recovery.

@@ -31,11 +31,11 @@ public enum LoadFailure: Error, Sendable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .unreachable(let reasons):
-            return "no node answers (\(reasons.joined(separator: "; "))): start one, or name others with "
+            return "no node answers (\(reasons.joined(separator: "; "))): start one, or specify others with "
                 + "--endpoints or RAST_ENDPOINTS."
         case .denied(let denial): return denial.text
         case .notPreloaded(_, _, .some(.refused(403, "forbidden"))):
-            return "the token may not write these keys (403 forbidden): name a --prefix within its grants."
+            return "the token may not write these keys (403 forbidden): use a --prefix within its grants."
         case .noLeader(let reason?, let timeout):
             return ClientError.noLeader(reason, isWrite: false, timeoutNanoseconds: timeout).description
         case .noLeader(nil, let timeout):

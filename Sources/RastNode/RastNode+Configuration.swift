@@ -112,7 +112,9 @@ extension RastNode.Configuration {
         if !(1...1_000_000).contains(maxConnections) {
             throw UsageError("maxConnections expects 1 to 1000000.")
         }
-        if joinsAsLearner, join.isEmpty { throw UsageError("joinsAsLearner needs join: peers names voters.") }
+        if joinsAsLearner, join.isEmpty {
+            throw UsageError("joinsAsLearner needs join: peers lists only voters.")
+        }
         let members = peers.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }
         var checked = try NodeConfiguration(
             node: NodeConfiguration.nodeID("\(id ?? 1)", for: "id"), listen: HostPort(host: host, port: port),

@@ -1,6 +1,7 @@
-// The disk: its results go to the journal and the replica, and a lack of space is reported (rule 13).
 internal import RaftCore
 internal import RastAPI
+// The disk: its results go to the journal and the replica, and a lack of space is reported (rule 13).
+internal import RastJSON
 public import RastJournal
 internal import RastKeyValue
 internal import RastReplica
@@ -45,14 +46,16 @@ extension Service {
             replica.compacted(through: index)
             tasks.append(.measureDisk)
         case .notRemoved(let file, let failure):
-            log(.warning, "\(file) is not needed any more and stays (\(failure.message)): remove it")
+            log(
+                .warning,
+                "\(file) is no longer needed, but could not be deleted (\(failure.message)): remove it")
         case .stopped: end = .stopped
         case .failed(let failure):
             log(
                 .critical,
                 """
-                the disk failed (\(failure.message)): this node writes nothing more, leads and votes no \
-                more, and acknowledges nothing. It serves local reads until it is stopped. \
+                the disk failed (\(failure.message)): this node no longer writes, leads, votes or \
+                acknowledges entries. It serves local reads until it is stopped. \
                 \(DiskSpaceRecord.failureAdvice)
                 """)
             replica.diskFailed()
@@ -141,7 +144,7 @@ extension Service {
             .error,
             """
             \(fullDiskReason). Writes are refused with 507 where this node leads, and another takes over if \
-            it can; reads and deletes go on. \(DiskSpaceRecord.advice)
+            it can; reads and deletes continue. \(DiskSpaceRecord.advice)
             """)
     }
 
@@ -154,8 +157,9 @@ extension Service {
             return "the log cannot grow (\(refusal.message))"
         }
         return """
-            the disk is full: \(settings.dataPath) has \(usage.freeBytes ?? 0) bytes left, and \
-            \(diskReserve) are to stay free for a snapshot (--disk-reserve)
+            the disk is full: \(settings.dataPath) has \(RastJSON.readable(bytes: usage.freeBytes ?? 0)) \
+            left, and \(RastJSON.readable(bytes: diskReserve)) must stay free for a snapshot \
+            (--disk-reserve)
             """
     }
 }

@@ -43,7 +43,7 @@ extension Service {
             return Refusal(409, .notCaughtUp, "There is no other voter that could lead.")
         }
         if transfer != nil {
-            return Refusal(409, .changeInProgress, "Leadership is being transferred already.")
+            return Refusal(409, .changeInProgress, "A leadership transfer is already in progress.")
         }
         return nil
     }
@@ -55,7 +55,8 @@ extension Service {
             reply(.members(status.members), to: ticket)
         } else {
             let detail = """
-                The other member did not take over: it is not reached, or lacks entries. This node leads on.
+                The other member did not take over: it is unreachable or behind. This node remains the \
+                leader.
                 """
             reply(.failed(.refused(Refusal(409, .notCaughtUp, detail))), to: ticket)
         }

@@ -112,13 +112,13 @@ public struct BackupError: Error, Hashable, Sendable, CustomStringConvertible {
 
     public var description: String {
         switch problem {
-        case .compression where offset < 20 && member == 0: "not gzip, from its first bytes on"
+        case .compression where offset < 20 && member == 0: "not in gzip format"
         case .compression: "corrupted between byte \(member) and byte \(offset), at or after line \(line)"
         case .trailer: "corrupted after byte \(offset), in the padding or the SHA-256 of etcd's API"
         case .etcdSnapshot:
             "a snapshot of etcd. Restore it with etcd's tools, start etcd, and copy its keys with "
                 + "`rast import --from-etcd URL`"
-        case .end: "cut off after byte \(offset), in line \(line)"
+        case .end: "truncated after byte \(offset), in line \(line)"
         case .content(let error):
             "invalid at line \(line) of the inflated text, byte \(error.offset): \(error.problem.message) "
                 + "(in the file, between byte \(member) and byte \(offset))"

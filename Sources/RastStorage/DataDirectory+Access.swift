@@ -54,7 +54,7 @@ extension DataDirectory {
         }
         guard count > 0 else { return }
         warnings.logger?.notice(
-            "\(path) was open to other users: \(count) of its files and folders are closed to them now")
+            "\(path) was accessible to other users: restricted the permissions of \(count) files and folders")
     }
 
     /// Gives the node's files to the owner of the directory, so that the service can start after

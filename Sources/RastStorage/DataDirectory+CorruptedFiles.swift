@@ -68,7 +68,7 @@ extension DataDirectory {
         let (source, name) = file.location
         var status = stat()
         let found = calls.status(name, in: raw(of: source), &status)
-        if found < 0 { throw failure("look at", file, -found) }
+        if found < 0 { throw failure("inspect", file, -found) }
         // An earlier start may have kept it, and crashed afterwards.
         if before.contains(where: { $0.inode == UInt64(status.st_ino) }) { return }
         let number = (before.last?.number ?? 0) + 1

@@ -20,7 +20,7 @@ extension DataDirectory: Storage {
             let result = calls.status(name, in: raw(of: folder), &status)
             // The directory's running node has removed or renamed it since it was listed.
             if result == -ENOENT, try !names(in: folder).contains(name) { continue }
-            if result < 0 { throw failure("look at", file, -result) }
+            if result < 0 { throw failure("inspect", file, -result) }
             files.append((file, UInt64(max(0, status.st_size))))
         }
         return files
@@ -151,7 +151,7 @@ extension DataDirectory: Storage {
             limit.rlim_cur < UInt(Int.max)
         else { return "the file system allows no larger files" }
         return """
-            this process may write files of \(limit.rlim_cur) bytes at most: raise ulimit -f, or give a \
+            this process may write files of \(limit.rlim_cur) bytes at most: raise ulimit -f, or use a \
             smaller --segment-size
             """
     }

@@ -128,7 +128,7 @@ public final class DataDirectory: Sendable {
         let raw = calls.open(name, in: root.raw, O_RDONLY | O_DIRECTORY)
         if raw == -ENOENT || raw == -ENOTDIR {
             throw StartFailure(
-                "\(path) is no data directory of rast: it has no folder \(name) (\(errorText(-raw))).")
+                "\(path) is not a rast data directory: it has no folder \(name) (\(errorText(-raw))).")
         }
         if raw < 0 { throw failure("open \(path)/\(name)", -raw) }
         return Descriptor(owning: raw)
@@ -161,7 +161,7 @@ public final class DataDirectory: Sendable {
         _ path: String, _ calls: DirectoryCalls, _ warnings: OneTimeWarnings
     ) throws(StartFailure) {
         if path.isEmpty {
-            throw StartFailure("The data directory's name is empty: give one with --data DIR.")
+            throw StartFailure("The path of the data directory is empty: set --data DIR.")
         }
         var made = path.hasPrefix("/") ? "" : "."
         for part in path.split(separator: "/") {
@@ -215,8 +215,8 @@ public final class DataDirectory: Sendable {
         warnings.log(
             .foldersNotSynced,
             """
-            the file system of \(path) cannot sync folders (\(errorText(-result))): a new file may lose its \
-            name in a power failure
+            the file system of \(path) cannot sync folders (\(errorText(-result))): a new file may be lost \
+            in a power failure
             """)
         return 0
     }
@@ -244,7 +244,7 @@ public final class DataDirectory: Sendable {
         let line = Array("\(getpid())\n".utf8)
         if pwrite(file.raw, line, line.count, 0) != line.count {
             let reason = errorText(errno)
-            warnings.log(.lockWithoutProcess, "\(path)/lock does not name this process (\(reason))")
+            warnings.log(.lockWithoutProcess, "cannot write the process id to \(path)/lock (\(reason))")
             _ = ftruncate(file.raw, 0)
         } else {
             _ = ftruncate(file.raw, off_t(line.count))
@@ -263,8 +263,8 @@ public final class DataDirectory: Sendable {
             case ENOTDIR: ": a part of the path is a file"
             case EMFILE, ENFILE: ": raise ulimit -n"
             case ENOMEM: ": free some memory"
-            case ENOLCK, ENOSYS, EOPNOTSUPP: ": use a file system that can do this"
-            default: ": look at the disk, and start again"
+            case ENOLCK, ENOSYS, EOPNOTSUPP: ": use a file system that supports this"
+            default: ": check the disk, and start again"
             }
         return StartFailure("Cannot \(action): \(errorText(code))\(advice).")
     }

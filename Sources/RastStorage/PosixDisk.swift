@@ -90,7 +90,7 @@ package final class PosixDisk {
     private func checkUnshared(_ file: File) throws(DiskFailure) {
         let (folder, name) = file.location
         var status = stat()
-        try check(fstatat(directory.raw(of: folder), name, &status, AT_SYMLINK_NOFOLLOW), "look at", file)
+        try check(fstatat(directory.raw(of: folder), name, &status, AT_SYMLINK_NOFOLLOW), "inspect", file)
         guard status.st_nlink == 1, status.st_mode & S_IFMT == S_IFREG else {
             throw failure("reuse \(path)/\(file)", EMLINK)
         }

@@ -43,8 +43,8 @@ extension RecoveredNode {
             logger?.critical(
                 """
                 \(directory.path): \(corruption). This node keeps all its files, and does not vote or \
-                campaign until a leader has repaired it. If none can be elected, stop all members, \
-                and compare them by `rast recover`
+                campaign until a leader has repaired it. If none can be elected, stop all members, and \
+                compare them with `rast recover`
                 """)
         }
     }

@@ -181,7 +181,8 @@ public final class RestoredDirectory {
         }
         guard let first = others.min() else { return isInterrupted ? .interrupted : .empty }
         throw StartFailure(
-            "\(path) is not empty (it holds \(first)): give a new directory with --data; nothing was changed."
+            "\(path) is not empty (it contains \(first)): specify a new directory with --data; nothing was "
+                + "changed."
         )
     }
 

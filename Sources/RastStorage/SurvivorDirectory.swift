@@ -95,7 +95,7 @@ public final class SurvivorDirectory {
             let restored = try RestoredDirectory(replacing: files, in: directory)
             try restored.write(store, cluster: cluster, node: node, revision: revision) { _ in }
         } catch {
-            throw StartFailure("\(error) The data are safe in \(copyPath): run `rast recover` again.")
+            throw StartFailure("\(error) The data is safe in \(copyPath): run `rast recover` again.")
         }
     }
 

@@ -45,8 +45,8 @@ package final class UncachedStorage: Storage {
         directory.warnings.log(
             .notReadDirectly,
             """
-            the file system of \(directory.path) has no direct I/O: snapshots are read back as the page \
-            cache gives them, and cannot be verified from the disk
+            the file system of \(directory.path) does not support direct I/O: snapshots are read back \
+            through the page cache, and cannot be verified from the disk
             """)
     }
 

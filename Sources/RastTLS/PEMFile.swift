@@ -97,7 +97,7 @@ struct PEMFile {
             guard sections.contains(where: \.isCertificate) else {
                 throw missing("private key", converter: "pkey")
             }
-            throw TLSError("\(path): it has a certificate and no private key; name the file of the key")
+            throw TLSError("\(path): it has a certificate and no private key; specify the key file")
         }
         if section.hasHeaders || section.label.hasPrefix("ENCRYPTED") {
             throw TLSError(

@@ -49,7 +49,7 @@ public final class TLSContext: @unchecked Sendable {
         if let certificate {
             chain = try KeyedChain(certificate: certificate, key: key ?? certificate)
         } else if let key {
-            throw TLSError("\(key): a key needs its certificate; name that file too")
+            throw TLSError("\(key): a key needs its certificate; specify that file too")
         }
         let context = try TLSContext(chain: chain, caFile: ca, purpose: X509_PURPOSE_SSL_CLIENT)
         if let ca {

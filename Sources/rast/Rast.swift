@@ -13,12 +13,12 @@ struct Rast: ParsableCommand {
             EXAMPLES:
               rast dev                       run three nodes on this machine
               rast serve --data DIR          run one node on 127.0.0.1:8001
-              rast init prod kv1 kv2 kv3     write the files of a production cluster
+              rast init prod kv1 kv2 kv3     generate a production configuration
               rast put greeting hello        write a key; `rast get greeting` reads it
               rast watch app/ -- ./reload    run a command after each change
               rast lock nightly -- ./job     run a job on one machine at a time
               rast status --watch            show the leader and all members
-              rast backup FILE               save the store
+              rast backup FILE               back up the store
 
             Options that select a cluster, and -o json, may also come before the command.
 

@@ -51,7 +51,7 @@ struct FlagTests {
             let name =
                 line.split(separator: "?")[1].split(separator: "&").last?.split(separator: "=")[0] ?? ""
             #expect(refused?.code == .badRequest, "\(line)")
-            #expect(refused?.detail == "\(name) is true, yes, on or 1, or else false, no, off or 0.")
+            #expect(refused?.detail == "\(name) must be true, yes, on or 1, or else false, no, off or 0.")
         }
     }
 

@@ -199,7 +199,7 @@ struct TransactionTests {
             let name = String(repeating: part, count: count)
             let detail = problem(#"{"\#(name)":[]}"#)?.detail ?? ""
             let scalars = String(repeating: shown, count: 64).unicodeScalars.prefix(64)
-            #expect(detail == "At /\(String(scalars)): the name is unknown; allowed are if, then, else.")
+            #expect(detail == "At /\(String(scalars)): unknown field; expected one of if, then, else.")
         }
     }
 
@@ -210,10 +210,10 @@ struct TransactionTests {
         for part in [#"\n"#, #"\u0000"#, "ü"] {
             let key = #"{"then":[{"get":{"key":"\#(long(4_100, part))\u{1}"#
             #expect(problem(key)?.code == .badKey)
-            #expect(problem(key)?.detail == "At /then/0/get/key: a string has more than 4096 bytes.")
+            #expect(problem(key)?.detail == "At /then/0/get/key: a string is longer than 4096 bytes.")
             let value = #"{"then":[{"put":{"key":"a","value":"\#(long(30, part))\u{1}"#
             #expect(problem(value)?.code == .tooLarge && problem(value)?.status == 413)
-            #expect(problem(value)?.detail == "At /then/0/put/value: a string has more than 10 bytes.")
+            #expect(problem(value)?.detail == "At /then/0/put/value: a string is longer than 10 bytes.")
         }
         #expect(problem(#"{"\#(long(4_100))\u{1}"#)?.code == .badJSON)
         // A key of 1,024 bytes may have six times as many in JSON; prefixes and compared values may be long.
@@ -327,10 +327,10 @@ struct TransactionTests {
     func places() throws {
         typealias OperationPosition = Transaction.OperationPosition
         let missing = "there is no such lease: it has expired, or was revoked. Nothing was changed."
-        let full = "the lease holds 10000 keys already; nothing was changed."
+        let full = "the lease already has the maximum of 10000 keys; nothing was changed."
         let many =
-            "12345 keys would change at once, and at most 10000 may: delete in parts. Nothing was changed."
-        let large = "the answer would be larger than 16777216 bytes. Nothing was changed."
+            "12345 keys would change at once, and the limit is 10000: delete in batches. Nothing was changed."
+        let large = "the response would exceed 16.0 MiB. Nothing was changed."
         for (reply, status, detail, count): (Reply, Int, String, Int?) in [
             (.tooManyKeys(count: 12_345, at: nil), 422, many, 12_345),
             (

@@ -20,7 +20,7 @@ struct ParsingTests {
             (#"{"name":"a","sha256":"HASH","expires":null}"#, "1 tokens"), ("", "0 tokens"),
             ("\r\n  {\"name\":\"a\"}", "line 2, column 3: add \"sha256\""),
             (#"{"sha256":"HASH"}"#, "add a \"name\""),
-            (#"{"name":"a","sha256":"hunter2"}"#, "64 hexadecimal"), (#"{"hunter2":1}"#, "unknown name"),
+            (#"{"name":"a","sha256":"hunter2"}"#, "64 hexadecimal"), (#"{"hunter2":1}"#, "unknown field"),
             (#"{"name":"a\n"}"#, "control characters"), (#"{"name":1}"#, "expects a string"),
             (#"{"admin":false,"admin":true}"#, "twice"), (#"{"admin":"no"}"#, "true or false"),
             (#"{"expires":"hunter2"}"#, "expects a time"), (#"{"grants":{}}"#, "expects an array"),
@@ -37,7 +37,7 @@ struct ParsingTests {
     @Test("an empty, cut or oversized file is refused, and a byte order mark is not")
     func files() {
         #expect(problem("").contains("rast token create") && problem("{}").contains("rast token create"))
-        #expect(problem(#"{"tokens":["#).contains("ends too early"))
+        #expect(problem(#"{"tokens":["#).contains("unexpected end"))
         #expect((try? TokenSet(Array("\u{FEFF}{\"tokens\":[]}".utf8)))?.tokens.count == 0)
         let grants = String(repeating: #"{"prefix":""},"#, count: 1_001)
         #expect(problem(#"{"tokens":[{"grants":[\#(grants)"#).contains("at most 1000 grants"))

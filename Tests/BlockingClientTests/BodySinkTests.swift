@@ -90,7 +90,8 @@ struct BodySinkTests {
                 Issue.record("\(failure)")
                 return
             }
-            #expect(failure.description.hasPrefix("cut short: \(server.url): it closed the connection"))
+            #expect(
+                failure.description.hasPrefix("incomplete response: \(server.url): it closed the connection"))
             #expect(failure.exitStatus == 3)
             #expect(server.requests.count == 1)
             #expect("hello world".hasPrefix(text(sink.bytes)))

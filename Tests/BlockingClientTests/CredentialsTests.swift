@@ -94,7 +94,7 @@ final class CredentialsTests {
         let endpoints = try client(server(ScriptedServer.answer("200 OK", status))).endpoints
         let first = ClusterView(of: endpoints, timeoutNanoseconds: 30_000_000_000)
         let next = ClusterView(of: endpoints + first.members, timeoutNanoseconds: 30_000_000_000)
-        #expect(plain.requests.isEmpty && next.rows.last?.errorText?.contains("does not leave https") == true)
+        #expect(plain.requests.isEmpty && next.rows.last?.errorText?.contains("not downgrade") == true)
     }
 
     @Test("a wrong certificate ends the request at once, unless another node serves it")

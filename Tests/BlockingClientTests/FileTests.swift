@@ -18,7 +18,7 @@ struct FileTests {
             ("{\n  \"é\": 1,\n  \"b\": x\n}", "a.json, line 3, column 8: "),
             ("{\"é\" 1}", "a.json, line 1, column 6: a colon was expected."),
             ("", "a.json, line 1, column 1: "),
-            ("{}\r\n{}", "a.json, line 2, column 1: bytes follow the value."),
+            ("{}\r\n{}", "a.json, line 2, column 1: unexpected data after the value."),
         ])
     func syntax(body: String, start: String) throws {
         let error = try #require(JSONFile(bytes(body), name: "a.json").syntaxError)
@@ -40,8 +40,8 @@ struct FileTests {
                 "a.json, line 3, column 11: at /then/1/put: key is missing."
             ),
             (
-                "At /then/0/put/kex: the name is unknown.",
-                "a.json, line 2, column 17: at /then/0/put/kex: the name is unknown."
+                "At /then/0/put/kex: unknown field.",
+                "a.json, line 2, column 17: at /then/0/put/kex: unknown field."
             ),
             ("At /if: an array was expected.", "a.json, line 1, column 1: at /if: an array was expected."),
             ("Too many keys.", "a.json: Too many keys."),

@@ -107,7 +107,7 @@ struct JSONValueTests {
             #expect(view.rows.map(\.id) == [nil, nil] && view.leader == nil)
             #expect(
                 view.rows.compactMap(\.errorText) == [
-                    "Connection refused", "its answer is no status of rast",
+                    "Connection refused", "its response is not a rast status",
                 ])
         }
     }

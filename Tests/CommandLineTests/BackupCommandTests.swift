@@ -141,9 +141,9 @@ extension CLI {
                     (corrupted, " between byte 0 and byte "),
                     (
                         Array(complete[..<(complete.count * 2 / 3)]),
-                        "cut off after byte \(complete.count * 2 / 3)"
+                        "truncated after byte \(complete.count * 2 / 3)"
                     ),
-                    (Array("{\"not\":\"a backup\"}\n".utf8), "not gzip"), ([], "cut off after byte 0"),
+                    (Array("{\"not\":\"a backup\"}\n".utf8), "not in gzip"), ([], "truncated after byte 0"),
                 ]
                 let data = cluster.folder.path + "/restored"
                 for (bytes, words) in bad {
@@ -168,7 +168,7 @@ extension CLI {
 
         @Test(
             "a backup outlasts a pause of 7 s, unless --timeout is shorter",
-            arguments: [("", 1, "not a backup"), ("--timeout 2s", 3, "cut short")]
+            arguments: [("", 1, "not a backup"), ("--timeout 2s", 3, "incomplete response")]
                 as [(String, Int32, String)])
         func pause(option: String, status: Int32, words: String) throws {
             let server = try CannedServer([(200, "this text is not gzip")], bodyDelay: 7)

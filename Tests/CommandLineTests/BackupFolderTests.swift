@@ -59,7 +59,7 @@ extension CLI {
                 [ $(jq -r .cluster report) = $(node /status | jq -r .cluster.id) ]
                 time=$(jq '.time | fromdate' report); [ $time -ge $before ]; [ $time -le $(last) ]
                 """)
-            try shell.run("head -c -1 b.gz | rast backup --verify -", 1, "cut off")
+            try shell.run("head -c -1 b.gz | rast backup --verify -", 1, "truncated")
             try shell.run(
                 "LC_ALL=C sed '1s/taken 2/taken 3/' b.gz >c.gz; rast backup --verify c.gz", 1, "corrupt")
             let release =

@@ -65,7 +65,7 @@ extension CLI {
                     rast("get", "b", "--consistency", "local", "--endpoints", lone), 0, "line\nend")
                 cluster.kill(cluster.ids[0])
                 let nobody = try rast("health", lone)
-                try #require(nobody.end == 1 && nobody.output.contains("is not reached"), "\(nobody)")
+                try #require(nobody.end == 1 && nobody.output.contains("is unreachable"), "\(nobody)")
             }
         }
 

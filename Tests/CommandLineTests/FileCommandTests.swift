@@ -78,9 +78,9 @@ extension CLI {
                 (#""value":"!","encoding":"base64""#, "not base64"),
                 (#""value":"","encoding":"x""#, "utf-8 or"),
                 (#""value":"","revision":3"#, "belongs in if"),
-                (#""base64":"","encoding":"utf-8""#, "goes with"),
+                (#""base64":"","encoding":"utf-8""#, "applies to"),
                 (#""value":"","keyBase64":"""#, "bad_key"),
-                (#""value":"","keyBase64":"/w==","contentType":"a/b""#, "no content type"),
+                (#""value":"","keyBase64":"/w==","contentType":"a/b""#, "have a content type"),
             ] {
                 try shell.run(#"api /txn -d '{"then":[{"put":{"key":"k",\#(members)}}]}'"#, 0, words)
             }
@@ -125,9 +125,9 @@ extension CLI {
                 ("import before --select c/", 1, "no key that begins"), ("import missing", 1, "Cannot read"),
                 ("import e --replace", 2, "need --from-etcd"), ("import", 2, "is missing"),
                 ("import --from-etcd \(node.url) --dry-run", 2, "need SOURCE"),
-                ("import \(node.url)", 2, "is no URL"), ("import e --format consul", 1, "e, line 1"),
+                ("import \(node.url)", 2, "cannot be a URL"), ("import e --format consul", 1, "e, line 1"),
                 ("backup e", 1, "is not a backup"),
-                ("bench --prefix b/ --keys 100 --no-preload", 1, "is no key of"),
+                ("bench --prefix b/ --keys 100 --no-preload", 1, "was not written by"),
             ]
             for (command, status, words) in cases { try shell.run("rast \(command)", status, words) }
             try shell.run("rast export | cmp - before; grep x=2 e")
@@ -217,7 +217,7 @@ extension CLI {
             try shell.run("rast export x/ --format yaml 2>&1 | cmp - v.yaml")
             #expect(try shell.run("rast get x/a/80; rast get x/a/b.c/d; rast get x/f") == "0755~false")
             try shell.run("rast export x/ --format json", 0, #""x/a/80" has a scalar"#, #""b.c/d": null"#)
-            try shell.run("rast exec x/a/b.c/ -- true", 0, "is a null")
+            try shell.run("rast exec x/a/b.c/ -- true", 0, "JSON null")
             try shell.run(
                 """
                 echo '{"f": "false", "g": 1}' | rast import - --prefix x/ --prune
@@ -275,14 +275,14 @@ extension CLI {
             try shell.run("printf 'a: !x 1\\n---\\n---\\na: 3\\n' >d.yaml; rast import d.yaml --document 3")
             #expect(try shell.run("rast get a") == "3")
             try shell.run("rast import d.yaml --document 4", 1, "the file has 3")
-            try shell.run("mkdir f; echo 1 >f/one; truncate -s 1T f/large; rast import f", 1, "over 64 MiB")
+            try shell.run("mkdir f; echo 1 >f/one; truncate -s 1T f/large; rast import f", 1, "64 MiB")
             try shell.run("rast import f --select one", 0, "1 added")
-            try shell.run("rast put a --file f/large", 1, "over 64 MiB")
+            try shell.run("rast put a --file f/large", 1, "64 MiB")
             try shell.run("rast txn f/large", 1, "over 4 MiB")
             try shell.run("rast import /dev/zero", 1, "UTF-8")
             try shell.run(
                 "seq 2000 | sed s/^/#/ >long; truncate -s 65M long; rast import long --format env", 1,
-                "line 2001: this line has over 64 MiB")
+                "line 2001: this line exceeds the value limit of 64 MiB")
             let lines = #"for k in a b c s/1 d; do echo "{\"key\":\"$k\",\"value\":\"v\"}"; done >l"#
             try shell.run("\(lines); rast import l --select s/", 0, "1 added, 0 changed")
             try shell.run(#"echo '{"key":"e"}' >>l; rast import l --select s/"#, 1, "l, line 6")

@@ -78,7 +78,7 @@ extension CLI {
             try shell.run("for value in {1..12}; do rast put hot $value; done")
             try shell.run("rast revert hot --to 6", 1, "nothing was changed", "rast history hot")
             try shell.run(
-                "rast get hot --at 6", 1, "at revision 6 exactly", "The key hot has changed more often",
+                "rast get hot --at 6", 1, "incomplete at revision 6", "The key hot has changed more often",
                 "works is revision 7,")
             try shell.run("rast get hot --at 7")
             #expect(try shell.run("rast get hot; rast get a/b --at 3") == "122")
@@ -171,7 +171,7 @@ extension CLI {
             shell.profile += "; export RAST_TOKEN=$(cat 'my token')"
             try shell.run("rast token create writer --grant a/:w --to writer && rast put a/b 1")
             let text = try shell.run(
-                "rast delete --prefix a/ --token-file writer", 0, "not known whether", "not read them",
+                "rast delete --prefix a/ --token-file writer", 0, "not known whether", "or read them",
                 "to try it: rast undo"
             )
             #expect(!text.contains("to undo this"))
@@ -181,7 +181,7 @@ extension CLI {
         func partialUndo() throws {
             let shell = try session()
             try shell.run("rast put a/1 x; rast put a/2 x --ttl 10m")
-            try shell.run("rast delete --prefix a/", 0, "the undo leaves out 1 key: ", "to undo this")
+            try shell.run("rast delete --prefix a/", 0, "the undo skips 1 key: ", "to undo this")
         }
 
         @Test("a transaction that changes several keys prints the command that undoes it")
@@ -225,8 +225,8 @@ extension CLI {
         @Test(
             "an import that has lost a response prints no undo that silently lacks a revision",
             arguments: [
-                (10, 1...1, Int32(0), "to undo this: rast undo 2 "), (1_000, 1...1, 0, "no undo is known"),
-                (1_001, 2...Int.max, 3, "the undo leaves out the last step"),
+                (10, 1...1, Int32(0), "to undo this: rast undo 2 "), (1_000, 1...1, 0, "no undo command"),
+                (1_001, 2...Int.max, 3, "the undo skips the last step"),
             ])
         func lostResponse(keys: Int, lost: ClosedRange<Int>, status: Int32, words: String) throws {
             try withProgramShell { shell, cluster in
@@ -253,13 +253,13 @@ extension CLI {
             shell.profile += "; export RAST_TOKEN=$(cat 'my token')"
             try shell.run("rast put a good; rast put a bad; rast put t x --ttl 1h")
             try shell.run("rast undo 3 --cluster 0123456789abcdef", 1, "another cluster")
-            try shell.run("rast undo 3 --dry-run", 0, "restore\ta\n", "would take back revision 3 by root")
-            try shell.run("rast undo 3", 0, "taking back revision 3 by root")
+            try shell.run("rast undo 3 --dry-run", 0, "restore\ta\n", "would undo revision 3 by root")
+            try shell.run("rast undo 3", 0, "undoing revision 3 by root")
             try shell.run("rast undo 3", 1, #""a" has changed since: revision 5 by root"#)
             try shell.run("rast undo 4", 1, "TTL or lease: t")
             try shell.run("rast undo 9", 1, "future")
             try shell.run(
-                "rast revert a --dry-run", 0, "is revision 5 by root", "itself taken back revision 3")
+                "rast revert a --dry-run", 0, "is revision 5 by root", "itself undone revision 3")
             try shell.run("rast undo 2-3 5 && rast list --keys", 0, "deleted 1")
         }
 

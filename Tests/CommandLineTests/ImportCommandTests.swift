@@ -122,7 +122,7 @@ extension CLI {
             }
             try shell.run("rast delete lock/b --endpoints \(source.url)")
             try source.put(["lock/b"], lease: 11)
-            try shell.run("\(command) --finish", 0, "Revisions start anew")
+            try shell.run("\(command) --finish", 0, "Revisions are renumbered")
             #expect(try source.contents(by: "CREATE") == target.contents(by: "CREATE"))
             let long = String(repeating: "k", count: 1_025)
             try source.put([long])

@@ -53,7 +53,7 @@ extension CLI {
                 [at(5), at(5), page, compacted, at(9)], 0, "Finished at etcd's revision 9")
             #expect(requests[3].contains(#""revision":"5""#) && requests[5].contains(#""revision":"9""#))
             #expect(try target.contents() == [])
-            try run([at(5), compacted], 1, "again and again")
+            try run([at(5), compacted], 1, "repeatedly")
         }
 
         @Test("an expired token is replaced, and an oversized page is read in smaller ones")

@@ -36,7 +36,7 @@ extension CLI {
                 try #require(Clock.poll(seconds: 30, until: isLedByPreferred))
                 let run = try ProgramRun(
                     TestCluster.program, ["transfer-leader", "1", "--endpoints", cluster[3].url])
-                #expect(run.end == 0 && run.output.contains("will not last: node 3 has a higher"), "\(run)")
+                #expect(run.end == 0 && run.output.contains("is temporary: node 3 has a higher"), "\(run)")
                 #expect(
                     Clock.poll(seconds: 30) {
                         cluster.logs(1, "to node 3: it has a higher --leader-priority")
@@ -49,13 +49,13 @@ extension CLI {
             "flags that cannot work together are refused",
             arguments: [
                 ("--role learner", "needs --join"), ("--role boss", "learner or voter"),
-                ("--hold-format 0", "from 1 on"), ("--join nowhere", "expects a URL"),
-                ("--auto-join --join http://127.0.0.1:1", "leave out --join"),
+                ("--hold-format 0", "at least 1"), ("--join nowhere", "expects a URL"),
+                ("--auto-join --join http://127.0.0.1:1", "omit --join"),
                 ("--auto-join --peers 2=http://127.0.0.1:1", "needs --id"),
                 ("--id 4 --peers 1=http://127.0.0.1:1", "--auto-join"),
-                ("--wait-for-quorum soon", "expects a time"),
+                ("--wait-for-quorum soon", "expects a duration"),
                 ("--leader-priority 101", "from 0 to 100"),
-                ("--join http://127.0.0.1:1 --peers 1=http://127.0.0.1:2", "leave out --peers"),
+                ("--join http://127.0.0.1:1 --peers 1=http://127.0.0.1:2", "omit --peers"),
             ])
         func usage(flags: String, message: String) throws {
             let arguments = ["serve", "--data", "/dev/null/none"] + flags.components(separatedBy: " ")

@@ -56,7 +56,7 @@ extension CLI {
                 (#"{"max-store-bytes":"1,5GB"}"#, "such as 64MiB"), (#"{"peers":[1]}"#, "array of strings"),
                 (#"{"peers":" ,"}"#, "--peers expects"), (#"{"audit-log":false}"#, "a path"),
                 (#"{"max-value-size":"65Mi"}"#, "1 to 67108864 bytes"),
-                (#"{"wait-for-quorum":"soon"}"#, "--wait-for-quorum expects a time"),
+                (#"{"wait-for-quorum":"soon"}"#, "--wait-for-quorum expects a duration"),
             ])
         func wrongFile(text: String, word: String) throws {
             let folder = try TemporaryFolder()

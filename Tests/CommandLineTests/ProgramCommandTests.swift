@@ -92,7 +92,7 @@ extension CLI {
                     ("a/ b/ env", "rast exec a/ b/ -- env"), ("a/ --settle 1s -- env", "needs --restart"),
                     ("a/ --stop-signal STOP -- env", "--stop-signal expects"),
                     ("a/ --stop-timeout soon -- env", "--stop-timeout expects"),
-                    ("'' --restart --one-at-a-time -- env", "without its lock's keys"),
+                    ("'' --restart --one-at-a-time -- env", "include its lock's keys"),
                 ] {
                     try shell.run("rast exec \(words)", 2, message)
                 }

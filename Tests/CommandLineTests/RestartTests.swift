@@ -72,7 +72,7 @@ extension CLI {
                 try cluster.start(1)
                 let starts = try shell.run(
                     #"""
-                    await grep 'another cluster' output-0; await grep 'none of the keys' output-2
+                    await grep 'different cluster' output-0; await grep 'none of the keys' output-2
                     put e/a other; await grep '"other"' output-2; test $(grep -cF '{}' output-2) = 0
                     put f/b 2; put e/a 1; await eval '[ $(grep -c "follows the keys" output-0) = 2 ]'
                     put e/a 5; await grep 52 starts; cat starts
@@ -118,7 +118,7 @@ extension CLI {
                     touch fail; await rast get lock-queue/restart/e/failed; await are '1 down down'
                     kill -CONT $(pgrep -P $(cat c.pid) exec-runner); await has 1 'keeps its old'
                     kill $(cat a.pid b.pid); wait $(cat a.pid b.pid) || true
-                    start a 2s; await has 3 'has ended'; await rast get lock/restart/e
+                    start a 2s; await has 3 'exited with'; await rast get lock/restart/e
                     put e/B 1; await has 2 'keeps its old'; cat c.state
                     rast revert --prefix e/ --to 2 &>/dev/null; await are '1 1 down'
                     await eval '[ -z "$(rast list lock-queue/)" ]'; cat a.state
@@ -158,7 +158,7 @@ extension CLI {
                     begin
                     for crash in $(seq \#(count)); do
                         [ $crash = 1 ] || { start a; await is a 2; }
-                        echo 1 >a.end; await eval "[ \$(grep -c 'has ended' a.log) = $crash ]"
+                        echo 1 >a.end; await eval "[ \$(grep -c 'exited with' a.log) = $crash ]"
                         await rast get lock/restart/e; kill $(cat a.pid); wait $(cat a.pid) || true
                     done
                     pause b CONT; await grep 'keeps its old' b.log; is b 1
@@ -358,7 +358,7 @@ extension CLI {
                 try shell.start(
                     "rast exec e/ --restart --settle 0s --stop-timeout 1s \(inner)", until: "ready")
                 try shell.run("put e/A 2; await grep 'ready 2' output-0; grep -x TERM output-0")
-                try shell.run("cat output-1", 0, "Raise --stop-timeout", "they get SIGKILL")
+                try shell.run("cat output-1", 0, "Raise --stop-timeout", "sending SIGKILL")
             }
         }
 
@@ -388,7 +388,7 @@ extension CLI {
                     done
                     await has 3 1 starts; put e/A bad1; await has 2 'keeps its old' '*.log'
                     put e/A bad2; await has 4 'keeps its old' '*.log'
-                    failed=$(grep -l 'has ended' *.log); has 2 'has ended' $failed
+                    failed=$(grep -l 'exited with' *.log); has 2 'exited with' $failed
                     kill $(cat ${failed%log}pid); await eval '! rast get lock/restart/e'
                     start=$(date +%s%N); put e/A 2; await has 2 ^2 starts
                     test $(($(date +%s%N) - start)) -ge 1500000000

@@ -37,7 +37,8 @@ extension CLI {
                 ("lock nightly ls -l", "Write -- before the command: rast lock nightly -- ls -l"),
                 ("register k v ls -l", "Write -- before the command: rast register k v -- ls -l"),
                 ("get --prefix a", "`rast get` reads one key. For a folder: rast list PREFIX"),
-                ("watch --key a --prefix", "Give either --prefix or --key."),
+                ("watch --key a --prefix", "Specify either --prefix or --key."),
+                ("--timeout 1s quota set a/ x", "SIZE expects a size such as 100MiB, not \"x\"."),
                 ("put k --value y", "The value needs no option: rast put KEY VALUE"),
                 ("put k y --tll 5s", "Unknown option '--tll'. Did you mean '--ttl'? See `rast put --help`."),
             ])

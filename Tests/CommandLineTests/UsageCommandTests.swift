@@ -60,7 +60,7 @@ extension CLI {
             try shell.run("rast put --token-file shop shopping 1", 1, "may not")
             try shell.run("rast token update root --no-admin", 1, "last admin")
             try shell.run("rast quota set shop/ 200 && rast put shop/a 1")
-            try shell.run("rast put shop/b 1", 1, "112 of 200 bytes")
+            try shell.run("rast put shop/b 1", 1, "112 B of 200 B")
             try shell.run("rast usage --token-file shop", 0, "56%")
             try shell.run("rast quota remove shop", 1, "has no quota")
             try shell.run("rast quota remove shop/ && rast put shop/b 1 && rast token revoke shop")

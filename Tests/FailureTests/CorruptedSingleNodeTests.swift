@@ -79,7 +79,7 @@ extension Failures {
                 let log = try ProgramRun(TestCluster.program, ["log", data])
                 #expect(log.end == 1 && log.output.contains(#""key":"new20""#))
                 let report = try ProgramRun(TestCluster.program, ["recover", "--data", data])
-                #expect(report.end == 1 && report.output.contains("Behind it: 9 valid entries, 9 keys."))
+                #expect(report.end == 1 && report.output.contains("After it: 9 valid entries, 9 keys."))
                 let json = try ProgramRun(TestCluster.program, ["recover", "--data", data, "-o", "json"])
                 #expect(json.end == 1 && json.output.contains(#""entriesBehind":9,"keysBehind":9}]}"#))
                 let arguments = ["recover", "--data", data, "--yes", "--keep-after-gaps", "-o", "json"]

@@ -11,7 +11,7 @@ extension Failures {
             var progress: [Int] = []
             let isReady = Clock.poll(seconds: 20, every: 1_000) {
                 guard let answer = cluster.get(1, "/readyz") else { return false }
-                let words = answer.text.components(separatedBy: "has come to ")
+                let words = answer.text.components(separatedBy: "loading data (")
                 if answer.status == 503, words.count > 1 {
                     progress.append(Int(words[1].prefix { $0.isNumber }) ?? -1)
                     // A request may fail once at the moment when the server takes over the port.

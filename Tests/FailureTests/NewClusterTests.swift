@@ -37,7 +37,7 @@ extension Failures {
                 for number in 1...80 { try put(cluster, "n", "new \(number)") }
                 let isContinued = Clock.poll(seconds: 20) { output().contains("\tput\tn\tnew 80\n") }
                 try #require(isContinued, "\(output())")
-                #expect(output().components(separatedBy: "the nodes are another cluster").count == 2)
+                #expect(output().components(separatedBy: "now belong to a different").count == 2)
                 if options.isEmpty { #expect(output().contains("2\tput\tn\tnew 1\n"), "\(output())") }
             }
         }

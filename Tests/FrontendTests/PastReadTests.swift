@@ -41,7 +41,7 @@ extension LocalNode {
             [
                 ("GET /kv/a?at=11", 400, "future_revision"), ("GET /kv/a?at=2&wait=1s", 400, "not both"),
                 ("GET /kv?prefix=k1&count=true", 200, #""count":112"#),
-                ("GET /kv?count&limit=1", 400, "leave out"),
+                ("GET /kv?count&limit=1", 400, "omit"),
                 (
                     #"POST /v3/kv/range {"key":"AA==","range_end":"AA==","revision":5}"#, 200,
                     #""count":"1000""#

@@ -89,9 +89,9 @@ struct QuotaTests {
     func nested() throws {
         try node.ask("PUT /quotas?prefix=d/a", #"{"bytes":9999}"#)
         try node.ask("PUT /quotas?prefix=d/aa", #"{"bytes":0}"#)
-        #expect(try node.ask("PUT /kv/d/aaa", "").text.contains(#"\"d/aa\", whose keys use 0 of 0"#))
+        #expect(try node.ask("PUT /kv/d/aaa", "").text.contains(#"\"d/aa\", whose keys use 0 B of 0 B"#))
         try fill()
-        #expect(try node.ask("PUT /kv/d/ab", "").text.contains(#"\"d/\", whose keys use 1024 of 1024"#))
+        #expect(try node.ask("PUT /kv/d/ab", "").text.contains(#"\"d/\", whose keys use 1.0 KiB of 1.0 KiB"#))
     }
 
     @Test("usage, metrics and a warning show a full quota, and Terraform gets no lock for an apply")

@@ -168,7 +168,7 @@ struct TerraformTests {
         #expect(try client.ask("POST /terraform/a", filler(7_500)).status == 200)
         #expect(warnings == [])
         #expect(try client.ask("POST /terraform/a", filler(9_500)).status == 200)
-        #expect(warnings.last?.contains("/terraform/a nears its limit: it has 9500 of at most 10000") == true)
+        #expect(warnings.last?.contains("/terraform/a nears its limit: 9.2 KiB of 9.7 KiB") == true)
         #expect(try client.ask("LOCK /terraform/a", apply).status == 200)
         #expect(try client.ask("POST /terraform/a?ID=a", filler(9_501)).status == 200)
         #expect(try client.ask("LOCK /terraform/a", apply).status == 200, "the holder's repetition")
@@ -176,8 +176,8 @@ struct TerraformTests {
         for line in ["LOCK /terraform/a", "POST /terraform/a/lock"] {
             let refused = try client.ask(line, apply)
             #expect(refused.status == 409 && refused.text.contains(#""code":"too_large""#))
-            #expect(refused.text.contains(#""ID":"none. The state has 9501 of at most 10000 bytes"#))
-            #expect(warnings.last?.contains("gets no lock: The state has 9501") == true)
+            #expect(refused.text.contains(#""ID":"none. The state is 9.2 KiB and the limit is 9.7 KiB"#))
+            #expect(warnings.last?.contains("refused the lock: The state is 9.2 KiB") == true)
         }
         #expect(
             try client.ask("LOCK /terraform/a", #"{"ID":"b","Operation":"OperationTypePlan"}"#).status == 200)

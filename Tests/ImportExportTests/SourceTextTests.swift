@@ -144,9 +144,9 @@ struct SourceTextTests {
         let cases = [
             ("A=1\nB='x\nC=2", "not closed"), ("\nB=\"x\nC=\"y\"", "its end in line 3"),
             ("\nB='x' y", "text follows"), ("\nB=${HOME}", "no earlier line"), ("A=1\nB=$A", "${NAME}"),
-            ("A=1\nB=${A:?}", "only ${NAME}"), ("A=\nB=${A:-x}", "readers differ"),
+            ("A=1\nB=${A:?}", "only ${NAME}"), ("A=\nB=${A:-x}", "parsers disagree"),
             ("A=1\nB: 1", "NAME=value"),
-            ("\nB = #fff", "comment"), ("\nB=\"\\'\"", "readers differ"), ("\nB\0=\0", "UTF-8"),
+            ("\nB = #fff", "comment"), ("\nB=\"\\'\"", "parsers disagree"), ("\nB\0=\0", "UTF-8"),
             ("a: 1\na: 2", "twice, first in line 1"), ("a: 1\n---\nb: 2", "--document 2"),
             ("a:\n\tb: 1", "tabs"), ("a: 1\nb: *c", "no complete anchor"), ("a: &a 1\nb: &a [*a]", "anchor"),
             ("a:\n\u{A0} b: 1", "no-break"), ("a:\n  b:\u{A0}1", "no-break"),
@@ -162,7 +162,8 @@ struct SourceTextTests {
             ("{\n\"\":1}", "empty"), ("{\"a\":1,\n}", "column 1"),
             ("\n" + entry, "--format"), ("\n[\(entry)]", "--format"), (entry + entry, "twice"),
             (entry + #"{"key":"b","valu"#, "column"), (entry + #"{"key":"b"}"#, "is missing"),
-            (entry + #"{"key":"","value":""}"#, "0 bytes"), (entry + #"{"key":"b","Value":""}"#, "no member"),
+            (entry + #"{"key":"","value":""}"#, "0 bytes"),
+            (entry + #"{"key":"b","Value":""}"#, "not a field"),
             (entry + #"{"key":"b","value":"!","encoding":"base64"}"#, "must be base64"),
         ]
         for (text, words) in cases {

@@ -40,7 +40,7 @@ import Testing
     func lowLimit() throws {
         let node = try TestNode(descriptors: 200)
         let count = 72 - 3 * ioThreads
-        #expect(node.log.contains("only 200 files may be open here: \(count) connections are served"))
+        #expect(node.log.contains("open files are limited to 200: \(count) connections are served"))
         // One client leaves a sixteenth to the others.
         let held = try (0..<count - count / 16).map { _ in
             let caller = try TestClient(node.port)
@@ -82,7 +82,7 @@ import Testing
             #expect(try old.ask("PUT", "/kv/a", Array("\(number)".utf8)).status == 200)
             #expect(try old.ask("GET", "/kv/a").text == "\(number)")
         }
-        try until { leader.log.contains("out of descriptors") }
+        try until { leader.log.contains("out of file descriptors") }
         // The log needs further files.
         let value = [UInt8](repeating: 1, count: 1 << 20)
         for _ in 0..<4 { #expect(try old.ask("PUT", "/kv/big", value).status < 300) }

@@ -73,7 +73,7 @@ private final class Root {
         #expect(try bytes([:]) == 1 << 30)
         #expect(try Root([:]).limit == nil, "where nothing is said, nothing is known")
         let own = try #require(MemoryLimit.ofMemory())
-        #expect(own.bytes > 64 << 20 && own.description.contains("bytes, which is what "))
+        #expect(own.bytes > 64 << 20 && own.description.contains("iB, which is what "))
     }
 
     @Test("the lowest limit of a service's cgroup and those above it counts")

@@ -22,7 +22,7 @@ import Testing
         try file.write(#"{"slow-request":"10ms","log-level":"debug","log-format":"json"}"#)
         kill(node.process, SIGHUP)
         try until { node.log.contains("New values: --log-level, --slow-request.") }
-        #expect(node.log.contains("After a restart only: --log-format node="))
+        #expect(node.log.contains("Restart required for: --log-format node="))
         #expect(!node.log.contains("slow request: "))
         // The message of the log precedes the change by an iteration.
         try until {
@@ -45,7 +45,7 @@ import Testing
         let node = try TestNode(waitsUntilReady: false)
         for _ in 0..<5 { kill(node.process, SIGHUP) }
         try node.waitUntilReady()
-        try until { node.log.contains("Nothing has changed that a running node can take over") }
+        try until { node.log.contains("No reloadable option has changed") }
         #expect(node.end(SIGTERM) == 0)
     }
 }

@@ -166,7 +166,7 @@ private final class RestoreFolder {
                 _ = try RestoredDirectory(at: place.data)
                 Issue.record("taken though it holds \(name)")
             } catch {
-                #expect(error.description.contains("is not empty (it holds \(name))"))
+                #expect(error.description.contains("is not empty (it contains \(name))"))
             }
             #expect(access("\(place.data)/\(name)", F_OK) == 0)
         }

@@ -224,7 +224,7 @@ struct BackupTests {
         #expect(backupRefusal(file + [0x00])?.problem == .end)
         #expect(backupRefusal(file + [0x01, 0x00])?.problem == .compression)
         #expect(
-            backupRefusal(Array("{\"snapshot\":".utf8))?.description == "not gzip, from its first bytes on")
+            backupRefusal(Array("{\"snapshot\":".utf8))?.description == "not in gzip format")
         #expect(backupRefusal([]) != nil)
     }
 

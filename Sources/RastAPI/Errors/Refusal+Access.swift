@@ -37,20 +37,21 @@ extension Refusal {
                 exists("Token \"\(name)\" already exists: choose another name, or use `rast token update`.")
             case .otherCertificate:
                 .badRequest("The certificate of a token cannot change: create another token.")
-            case .hashTaken: exists("The cluster has this token already, with another name or other rights.")
+            case .hashTaken:
+                exists("This token already exists, with a different name or different permissions.")
             case .certificateTaken:
-                exists("Another token has the grants of this certificate: remove it first.")
+                exists("Another token already uses this certificate: remove that token first.")
             case .wasRevoked:
                 Refusal(
                     409, .tokenExists, "This token was revoked, and cannot be imported again.",
                     reason: .revoked)
             case .tooMany:
-                Refusal(409, .tooManyTokens, "A cluster has at most \(limits): remove unused ones.")
+                Refusal(409, .tooManyTokens, "A cluster can have at most \(limits): remove unused ones.")
             // The name is not repeated, because it may be the token itself.
             case .notFound:
                 Refusal(
                     404, .tokenNotFound,
-                    "The cluster has no token of this name. Those of --tokens are in that file.")
+                    "Token not found in the cluster. To change a token from --tokens, edit that file.")
             }
     }
 

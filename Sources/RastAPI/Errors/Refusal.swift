@@ -1,5 +1,6 @@
-// Errors of requests, which are sent as problem objects (RFC 9457, http-api.md §5).
 public import RastHTTP
+// Errors of requests, which are sent as problem objects (RFC 9457, http-api.md §5).
+internal import RastJSON
 internal import RastKeyValue
 
 /// The error codes of problem objects, for programs (http-api.md §5).
@@ -124,10 +125,10 @@ public struct Refusal: Error, Equatable, Sendable {
     public static let requestTimeout = Refusal(408, .requestTimeout, "The request did not arrive in time.")
     /// A limit of the queue or of memory is reached. The request was not applied.
     public static let overloaded = Refusal(
-        429, .overloaded, "Too many requests are under way; nothing was applied.")
+        429, .overloaded, "Too many requests are in progress; nothing was applied.")
     /// The connections together use the maximum memory. The request was not applied.
     public static let bodyMemoryFull = Refusal(
-        429, .overloaded, "Request and response bodies use the maximum memory; nothing was applied.")
+        429, .overloaded, "The memory limit for requests and responses is reached; nothing was applied.")
     /// The maximum number of backups is in progress.
     public static let tooManyBackups = Refusal(
         429, .overloaded, "This node is already sending four backups; try again when one has ended.")
@@ -149,7 +150,9 @@ public struct Refusal: Error, Equatable, Sendable {
     public static let diskFull = Refusal(507, .diskFull, "The disk is full; nothing was applied.")
 
     public static func keyTooLong(_ count: Int) -> Refusal {
-        Refusal(400, .badKey, "The key has \(count) bytes; at most \(Command.shortKeyBytesMax) are taken.")
+        Refusal(
+            400, .badKey, "The key is too long: \(count) bytes, and the limit is \(Command.shortKeyBytesMax)."
+        )
     }
 
     /// A range delete or a transaction would change too many keys.
@@ -157,43 +160,43 @@ public struct Refusal: Error, Equatable, Sendable {
         let most = Transaction.changesMax
         return Refusal(
             422, .tooManyKeys,
-            "\(count) keys would change at once, and at most \(most) may: delete in parts. "
-                + "Nothing was changed.")
+            "\(count) keys would change at once, and the limit is \(most): delete in batches. Nothing was "
+                + "changed.")
     }
     /// A transaction was not applied, because its response would be too large.
     public static let answerTooLarge = Refusal(
         400, .answerTooLarge,
-        "The answer would be larger than \(Transaction.answerBytesMax) bytes. Nothing was changed.")
+        "The response would exceed \(readable(bytes: Transaction.answerBytesMax)). Nothing was changed.")
 
     /// A transaction with an idempotency key was not applied, because its response is too large to store.
     public static let answerTooLargeToKeep = Refusal(
         400, .answerTooLarge,
         """
-        With an Idempotency-Key an answer has at most \(IdempotencyKey.answerBytesMax) bytes. Nothing was \
-        changed.
+        With an Idempotency-Key, a response is limited to \(readable(bytes: IdempotencyKey.answerBytesMax)). \
+        Nothing was changed.
         """)
     /// The lease has the maximum number of keys.
     public static let leaseFull = Refusal(
-        422, .tooManyKeys, "The lease holds \(Lease.keysMax) keys already; nothing was changed.")
+        422, .tooManyKeys, "The lease already has the maximum of \(Lease.keysMax) keys; nothing was changed.")
     /// `409`: the lease that a write names does not exist.
     public static let noSuchLease = Refusal(
         409, .leaseNotFound, "There is no such lease: it has expired, or was revoked. Nothing was changed.")
     /// `404`: the lease in the request's path does not exist.
     public static let leaseAbsent = Refusal(
-        404, .leaseNotFound, "There is no such lease: it has expired, was revoked, or never was.")
-    public static let leaseExists = Refusal(409, .leaseExists, "There is a lease of this id.")
+        404, .leaseNotFound, "There is no such lease: it has expired, was revoked, or never existed.")
+    public static let leaseExists = Refusal(409, .leaseExists, "A lease with this id already exists.")
     /// The idempotency key was used for another request.
     public static let keyReused = Refusal(
         422, .idempotencyKeyReused, "This Idempotency-Key was used for another request; nothing was changed.")
     /// The maximum number of idempotency keys is stored.
     public static let keysFull = Refusal(
         429, .idempotencyFull,
-        "The maximum number of idempotency keys of the last ten minutes is stored; nothing was applied.",
+        "Too many idempotency keys were used in the last ten minutes; nothing was applied.",
         retryAfterSeconds: 60)
 
     /// `413`: the body is too large.
     public static func tooLarge(bytesMax: Int) -> Refusal {
-        Refusal(413, .tooLarge, "The body is larger than the \(bytesMax) bytes that this node takes.")
+        Refusal(413, .tooLarge, "The body exceeds this node's limit of \(bytesMax) bytes.")
     }
 
     /// `409`: a peer's message that is meant for another cluster or another receiver.

@@ -138,7 +138,8 @@ public struct Metrics: Sendable {
             text.sample(error, 0)
         }
         text.family(
-            "rast_http_request_duration_seconds", "Time from a request's head to its response.", "histogram")
+            "rast_http_request_duration_seconds", "Time from a request's headers to its response.",
+            "histogram")
         for (labels, row) in zip(labels, rows) { text.series(labels, row.durations) }
     }
 
@@ -181,7 +182,7 @@ public struct Metrics: Sendable {
         text.family("rast_cluster_info", "Id of this node's cluster, as a label.", "gauge")
         if let clusterID { text.sample("id=\"\(clusterID)\"", 1) }
         text.gauge("rast_raft_term", "The term this node is in.", term)
-        text.gauge("rast_raft_is_leader", "1 while this node leads.", isLeader ? 1 : 0)
+        text.gauge("rast_raft_is_leader", "1 while this node is the leader.", isLeader ? 1 : 0)
         text.gauge("rast_raft_has_leader", "1 while this node knows a leader.", hasLeader ? 1 : 0)
         text.counter(
             "rast_raft_leader_changes_total", "Changes of the leader that this node has seen.", leaderChanges)
@@ -202,7 +203,8 @@ public struct Metrics: Sendable {
         text.gauge("rast_versions_memory_bytes", "Memory of the kept versions of keys.", versionsMemoryBytes)
         text.gauge("rast_idempotency_bytes", "Memory of the responses for idempotency keys.", replyBytes)
         text.gauge(
-            "rast_idempotency_max_bytes", "Memory that idempotency keys may take now; then they get 429.",
+            "rast_idempotency_max_bytes",
+            "Current memory limit for idempotency keys; writes beyond it get 429.",
             replyBytesMax)
         text.gauge("rast_leases", "Number of leases.", leases)
         text.gauge("rast_watchers", "Number of open watches on this node.", watchers)

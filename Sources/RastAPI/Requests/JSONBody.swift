@@ -35,9 +35,9 @@ extension JSONScanner {
         while case .name(let name) = try nextToken(ofBody: body) {
             let nameStart = name.range.lowerBound
             guard name.equals(member, in: body) else {
-                throw .badJSON(at: nameStart, "the only name allowed here is \(member)")
+                throw .badJSON(at: nameStart, "the only field allowed here is \(member)")
             }
-            guard found == nil else { throw .badJSON(at: nameStart, "the name \(member) is given twice") }
+            guard found == nil else { throw .badJSON(at: nameStart, "the field \(member) is given twice") }
             let offset = position
             guard case .number(let digits) = try nextToken(ofBody: body),
                 let number = integer(digits, in: body), number >= least

@@ -24,11 +24,11 @@ extension KeyImport {
         // The scanner throws if anything follows the object.
         _ = try reader.next(body)
         guard let after else { throw reader.bad("after is missing") }
-        guard after <= Self.afterMax else { throw .badRequest("after is at most \(Self.afterMax).") }
+        guard after <= Self.afterMax else { throw .badRequest("after must be at most \(Self.afterMax).") }
         if let index = puts.firstIndex(where: { $0.numbers?.isPossible(at: after) == false }) {
             throw .badRequest(
-                "At /put/\(index): createdRevision is 2 to revision, version is 1 to revision, "
-                    + "and revision is at most after.")
+                "At /put/\(index): createdRevision must be 2 to revision, version 1 to revision, and "
+                    + "revision at most after.")
         }
         self.init(after: after, condition: condition, keys: deletes + puts)
     }
@@ -59,16 +59,16 @@ extension TransactionReader {
         while let name = try nextName(body, of: names, &seen) {
             switch name {
             case 0, 1:
-                guard copied.key.isEmpty else { throw bad("key or keyBase64 is given, not both") }
+                guard copied.key.isEmpty else { throw bad("specify key or keyBase64, not both") }
                 copied.key = name == 0 ? try key(body) : try exactKey(body)
             case 2, 3:
-                guard copied.value == nil else { throw bad("value or base64 is given, not both") }
+                guard copied.value == nil else { throw bad("specify value or base64, not both") }
                 copied.value = name == 2 ? try text(body, atMost: valueBytesMax) : try base64(body)
                 try checkValue(copied.value?.count ?? 0)
             case 4:
                 // etcd's negative ids have all 64 bits.
                 guard case let text = try string(body), let id = Lease.storedID(decimal: text.span) else {
-                    throw bad("a lease's id was expected: a string of digits")
+                    throw bad("a lease id was expected: a string of digits")
                 }
                 copied.lease = id
             default: numbers[name - 5] = try number(body)

@@ -84,16 +84,16 @@ extension Refusal {
         switch failure {
         case .keyNotFound, .keyAndLeaseNotFound: self.init(404, .keyNotFound, "The key is absent.")
         case .notANumber:
-            self.init(409, .notANumber, "The value is not an integer of 64 bits. Nothing was changed.")
+            self.init(409, .notANumber, "The value is not a 64-bit integer. Nothing was changed.")
         case .counterOverflow:
-            self.init(409, .counterOverflow, "The sum does not fit into 64 bits. Nothing was changed.")
-        case .compacted: self.init(410, .compacted, "The history does not reach back to that revision.")
+            self.init(409, .counterOverflow, "The sum overflows a 64-bit integer. Nothing was changed.")
+        case .compacted: self.init(410, .compacted, "That revision is no longer in the history.")
         case .futureRevision: self.init(400, .futureRevision, "The store has not reached that revision.")
         case .tooManyScans:
             self.init(
                 422, .tooManyKeys,
-                "The ranges of a transaction cover at most \(Transaction.scansMax) keys, and fewer if they "
-                    + "are read, sorted or of a past revision. Nothing was changed."
+                "The ranges of a transaction may cover at most \(Transaction.scansMax) keys, and fewer if "
+                    + "they are read, sorted or of a past revision. Nothing was changed."
             )
         }
     }

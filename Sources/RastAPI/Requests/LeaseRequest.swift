@@ -42,7 +42,7 @@ extension TransactionReader {
     private mutating func leaseTime(_ body: Span<UInt8>) throws(Refusal) -> UInt64 {
         let token = try next(body)
         guard let time = duration(token, in: body, in: Lease.ttlMilliseconds) else {
-            throw bad("a time from 1s to a day was expected, as \"30s\", or a number of seconds")
+            throw bad("a duration from 1s to a day was expected, such as \"30s\", or a number of seconds")
         }
         return time
     }

@@ -109,13 +109,13 @@ struct ListParameters: Sendable, Equatable {
 
     /// Refuses a range delete that is probably a mistake.
     func checkDeletion() throws(Refusal) {
-        guard end != [] else { throw Refusal.badRequest("end is empty, and no key lies before that.") }
+        guard end != [] else { throw Refusal.badRequest("end must not be empty.") }
         // A single bound may cover almost all keys, and an empty one may be an unset variable of a script.
         let isPart = !hasEmptyBound && (!prefix.isEmpty || !start.isEmpty && end != nil)
         let hasBound = hasEmptyBound || !prefix.isEmpty || !start.isEmpty || end != nil
         guard isPart || isForAll && (hasBound || isAllSpelledOut) else {
             throw Refusal.badRequest(
-                "Give a prefix, or start and end, none of them empty. To delete more, add all=true.")
+                "Specify a non-empty prefix, or both start and end. To delete more, add all=true.")
         }
     }
 

@@ -24,7 +24,7 @@ public struct MemberBody: Sendable, Equatable {
             let name = String(decoding: string.unescaped(in: body), as: UTF8.self)
             guard allowed.contains(name), !seen.contains(name) else {
                 let names = allowed.joined(separator: ", ")
-                throw .badJSON(at: string.range.lowerBound, "the names allowed here are \(names), each once")
+                throw .badJSON(at: string.range.lowerBound, "the fields allowed here are \(names), each once")
             }
             seen.append(name)
             let offset = scanner.position
@@ -33,7 +33,7 @@ public struct MemberBody: Sendable, Equatable {
         // The scanner throws if anything follows the object.
         _ = try scanner.nextToken(ofBody: body)
         for name in isReplacement ? ["url"] : ["id", "url"] where !seen.contains(name) {
-            throw .badJSON(at: 0, "the object lacks \(name)")
+            throw .badJSON(at: 0, "the field \(name) is missing")
         }
     }
 
@@ -42,12 +42,12 @@ public struct MemberBody: Sendable, Equatable {
     ) throws(Refusal) {
         if name == "id" {
             guard case .number(let digits) = value, let number = integer(digits, in: body), number > 0 else {
-                throw .badJSON(at: offset, "a member's id was expected: an integer from 1")
+                throw .badJSON(at: offset, "a member id was expected: an integer from 1")
             }
             id = number
             return
         }
-        guard case .string(let string) = value else { throw .badJSON(at: offset, "\(name) is a string") }
+        guard case .string(let string) = value else { throw .badJSON(at: offset, "\(name) must be a string") }
         let text = String(decoding: string.unescaped(in: body), as: UTF8.self)
         if name == "url" {
             url = text
@@ -55,7 +55,7 @@ public struct MemberBody: Sendable, Equatable {
             peerURL = text
         } else {
             guard text == "voter" || text == "learner" else {
-                throw .badJSON(at: offset, "role is learner or voter")
+                throw .badJSON(at: offset, "role must be learner or voter")
             }
             isVoter = text == "voter"
         }

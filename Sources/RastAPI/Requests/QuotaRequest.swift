@@ -12,7 +12,7 @@ public struct QuotaRequest: Sendable {
     public init(prefix: [UInt8], body: [UInt8]?) throws(Refusal) {
         guard Quota.isValid(prefix: prefix) else {
             throw .badRequest(
-                "prefix is UTF-8 of 1 to \(Command.shortKeyBytesMax) bytes, as in prefix=data/.")
+                "prefix must be 1 to \(Command.shortKeyBytesMax) bytes of UTF-8, as in prefix=data/.")
         }
         self.prefix = prefix
         if let body { bytes = try Self.limit(in: body.span) } else { bytes = nil }
@@ -22,7 +22,7 @@ public struct QuotaRequest: Sendable {
         var scanner = try JSONScanner(body: body)
         guard
             let bytes = try scanner.onlyNumber(named: "bytes", in: body, from: 0, "a size", example: 1 << 20)
-        else { throw .badJSON(at: 0, "the name bytes is missing") }
+        else { throw .badJSON(at: 0, "the field bytes is missing") }
         return Int(bytes)
     }
 }

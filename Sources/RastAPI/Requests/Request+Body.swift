@@ -12,10 +12,10 @@ extension Request {
         }
         guard head[.contentEncoding] == nil else {
             throw Refusal(
-                415, .unsupportedEncoding, "Values are stored as they are: leave out Content-Encoding.")
+                415, .unsupportedEncoding, "Values are stored as they are: omit Content-Encoding.")
         }
         guard head[.contentRange] == nil else {
-            throw Refusal.badRequest("Values cannot be written in parts: leave out Content-Range.")
+            throw Refusal.badRequest("Values cannot be written in parts: omit Content-Range.")
         }
         guard let range = head[.contentType] else { return }
         let type = bytes.extracting(range)
@@ -46,7 +46,8 @@ extension Request {
             throw Refusal(411, .lengthRequired, "\(what) needs a body, with Content-Length or chunked.")
         }
         guard head[.contentEncoding] == nil else {
-            throw Refusal(415, .unsupportedEncoding, "\(what) is JSON: leave out Content-Encoding.")
+            throw Refusal(
+                415, .unsupportedEncoding, "\(what) must be uncompressed JSON: omit Content-Encoding.")
         }
     }
 
@@ -57,7 +58,7 @@ extension Request {
                 || bytes.extracting(range).equalsIgnoringCase("application/json")
         else {
             throw Refusal.badRequest(
-                "A peer's message has the Content-Type application/x-ndjson or application/json.")
+                "A peer's message must have the Content-Type application/x-ndjson or application/json.")
         }
     }
 }

@@ -33,7 +33,8 @@ extension Request {
         guard head.method == .post, let route = Route.route(of: call, at: path) else {
             throw Refusal(
                 501, .noMethod,
-                "rast does not have this method: use those in etcd-api.md, or the routes in GET /openapi.yaml"
+                "rast does not implement this method: use those in etcd-api.md, or the routes in GET "
+                    + "/openapi.yaml"
             )
         }
         self.init(.etcd, route)

@@ -38,12 +38,12 @@ extension Request {
 
     private static func refusal(of method: Method, at route: Route) -> Refusal {
         if method == .other {
-            return Refusal(501, .noMethod, "This server does not know the method.", allowing: route)
+            return Refusal(501, .noMethod, "This HTTP method is not supported.", allowing: route)
         }
         if method == .lock || method == .unlock {
-            return Refusal(501, .noMethod, "Only /terraform/{key} takes LOCK and UNLOCK.", allowing: route)
+            return Refusal(501, .noMethod, "Only /terraform/{key} supports LOCK and UNLOCK.", allowing: route)
         }
-        var detail = "\(route.name) takes \(route.allow)."
+        var detail = "\(route.name) supports \(route.allow)."
         if route == .key {
             detail +=
                 " PUT stores a value. POST needs the parameter add, as in ?add=1, and adds to a counter."
@@ -63,7 +63,7 @@ extension Request {
         case .authority: throw Refusal(501, .noMethod, "This server is not a proxy.", allowing: .server)
         case .origin, .absolute:
             guard let route = Route.find(bytes.extracting(head.path)) else {
-                throw Refusal(404, .noRoute, "There is nothing at this path; keys are at /kv/{key}.")
+                throw Refusal(404, .noRoute, "Unknown path; keys are at /kv/{key}.")
             }
             if case .etcd = route, EtcdCall.find(bytes.extracting(head.path)) == nil {
                 throw Refusal(404, .noRoute, "etcd's v3 API has no such path; rast's keys are at /kv/{key}.")
@@ -256,7 +256,7 @@ extension Request {
         }
         guard !parameters.isCount || cursor == nil && parameters.limit == nil && parameters.delimiter.isEmpty
         else {
-            throw Refusal.badRequest("count is of the whole range: leave out limit, cursor and delimiter.")
+            throw Refusal.badRequest("count applies to the whole range: omit limit, cursor and delimiter.")
         }
         var position: ListPosition?
         if let cursor {
@@ -285,7 +285,7 @@ extension Request {
     private mutating func readMember(_ head: borrowing RequestHead, in bytes: Span<UInt8>) throws(Refusal) {
         let rest = bytes.extracting(head.path).extracting(droppingFirst: "/cluster/members/".utf8.count)
         guard let id = Lease.id(decimal: rest.extracting(first: rest.prefixWithoutSlash)) else {
-            throw Refusal(404, .memberNotFound, "A member's id is an integer from 1.")
+            throw Refusal(404, .memberNotFound, "A member id must be a positive integer.")
         }
         details = .member(id)
     }
@@ -307,7 +307,7 @@ extension Request {
         for offset in key where bytes[offset] < 0x20 || bytes[offset] > 0x7E { isPrintable = false }
         guard (1...IdempotencyKey.keyBytesMax).contains(key.count), isPrintable else {
             throw Refusal.badRequest(
-                "Idempotency-Key has 1 to \(IdempotencyKey.keyBytesMax) printable ASCII characters.")
+                "Idempotency-Key must be 1 to \(IdempotencyKey.keyBytesMax) printable ASCII characters.")
         }
         idempotencyKeyStart = UInt32(key.lowerBound)
         idempotencyKeyCount = UInt32(key.count)
@@ -315,7 +315,7 @@ extension Request {
 
     private func checkContent(_ head: borrowing RequestHead) throws(Refusal) {
         guard head.expectation != .other else {
-            throw Refusal(417, .badExpect, "The only expectation that is known is 100-continue.")
+            throw Refusal(417, .badExpect, "The Expect header supports only 100-continue.")
         }
         if case .length(let length) = head.framing, length > bodyBytesMax {
             throw Refusal.tooLarge(bytesMax: bodyBytesMax)

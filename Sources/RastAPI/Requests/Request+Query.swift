@@ -121,12 +121,12 @@ extension Request {
                 try read(name, value, into: &list)
             case .wait:
                 guard let time = milliseconds(value.span), time <= WaitRequest.millisecondsMax else {
-                    throw Refusal.badRequest("wait is a time up to 10m, as in wait=30s.")
+                    throw Refusal.badRequest("wait must be a duration of up to 10m, as in wait=30s.")
                 }
                 wait = time
             case .after:
                 guard let revision = unsignedInteger(0..<value.count, in: value.span) else {
-                    throw Refusal.badRequest("after is a revision, a number up to 9007199254740991.")
+                    throw Refusal.badRequest("after must be a revision, a number up to 9007199254740991.")
                 }
                 after = Revision(revision)
             case .timeout, .redirect, .format, .consistency, .ttl, .lease, .minRevision,
@@ -138,24 +138,25 @@ extension Request {
         if let wait {
             details = .wait(WaitRequest(milliseconds: wait, after: after))
         } else if after != nil {
-            throw Refusal.badRequest("after goes with wait, as in wait=30s&after=7.")
+            throw Refusal.badRequest("after requires wait, as in wait=30s&after=7.")
         }
         return cursor
     }
 
     private func checkCombination(_ list: ListParameters, waits: Bool, _ method: Method) throws(Refusal) {
         if stalenessMax != nil, consistency != .local {
-            throw Refusal.badRequest("max-staleness goes with consistency=local.")
+            throw Refusal.badRequest("max-staleness requires consistency=local.")
         }
         let isPlain =
             !waits && list.point == nil && !list.hasPrevious && !list.isCount && precondition.isEmpty
         if list.isHistory, !isPlain || !list.delimiter.isEmpty || list.isReverse {
             throw Refusal.badRequest(
-                "history does not go with at, wait, previous, count, delimiter, reverse or a condition.")
+                "history cannot be combined with at, wait, previous, count, delimiter, reverse or a "
+                    + "condition.")
         }
-        if waits, list.point != nil { throw Refusal.badRequest("at or wait is given, not both.") }
+        if waits, list.point != nil { throw Refusal.badRequest("Specify at or wait, not both.") }
         if list.amount != nil, method != .post {
-            throw Refusal(400, .unknownParameter, "add goes with POST.")
+            throw Refusal(400, .unknownParameter, "add requires POST.")
         }
     }
 
@@ -198,40 +199,41 @@ extension Request {
         switch name {
         case .timeout:
             guard let time = milliseconds(value), time >= 1, time <= Request.timeoutMillisecondsMax else {
-                throw Refusal.badRequest("timeout is a time from 1ms to 60s, as in timeout=2s.")
+                throw Refusal.badRequest("timeout must be a duration from 1ms to 60s, as in timeout=2s.")
             }
             timeoutMilliseconds = time
         case .redirect:
             let isAllowed = try flag(value, of: name)
             mayRedirect = mayRedirect && isAllowed
         case .format:
-            guard value.equals("json") else { throw Refusal.badRequest("format is json, or left out.") }
+            guard value.equals("json") else { throw Refusal.badRequest("format must be json, or omitted.") }
             wantsJSON = true
         case .consistency:
             if value.equals("local") {
                 consistency = .local
             } else if !value.equals("linearizable") {
-                throw Refusal.badRequest("consistency is linearizable or local.")
+                throw Refusal.badRequest("consistency must be linearizable or local.")
             }
         case .force: isForced = try flag(value, of: name)
         case .maxStaleness:
             guard let time = milliseconds(value) else {
-                throw Refusal.badRequest("max-staleness is a time up to 24h, as in max-staleness=500ms.")
+                throw Refusal.badRequest(
+                    "max-staleness must be a duration of up to 24h, as in max-staleness=500ms.")
             }
             stalenessBits = UInt32(time)
         case .minRevision:
             guard let revision = unsignedInteger(0..<value.count, in: value) else {
-                throw Refusal.badRequest("min-revision is a revision, a number up to 9007199254740991.")
+                throw Refusal.badRequest("min-revision must be a revision, a number up to 9007199254740991.")
             }
             revisionMin = Revision(revision)
         case .ttl:
             guard let time = milliseconds(value, atMost: Lifetime.ttlMilliseconds.upperBound),
                 Lifetime.ttlMilliseconds.contains(time)
-            else { throw Refusal.badRequest("ttl is a time from 1s to ten years, as in ttl=30s.") }
+            else { throw Refusal.badRequest("ttl must be a duration from 1s to ten years, as in ttl=30s.") }
             try setExpiry(time | Request.ttlBit)
         case .lease:
             guard let id = Lease.id(decimal: value) else {
-                throw Refusal.badRequest("lease is a lease's id, as returned by POST /leases.")
+                throw Refusal.badRequest("lease must be a lease id, as returned by POST /leases.")
             }
             try setExpiry(id)
         case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .cursor, .all, .wait, .after, .key,
@@ -253,48 +255,48 @@ extension Request {
         case .key:
             guard isUTF8(value.span), !value.isEmpty, value.count <= Command.keyBytesMax else {
                 throw Refusal(
-                    400, .badKey, "key is UTF-8 of 1 to \(Command.keyBytesMax) bytes.")
+                    400, .badKey, "key must be 1 to \(Command.keyBytesMax) bytes of UTF-8.")
             }
             list.watchedKey = value
         case .since:
             guard let id = EventID(text: value.span) else {
                 throw Refusal.badRequest(
-                    "since is a revision, or an id that a watch has sent, as 11 or 11.0.")
+                    "since must be a revision or an event id, such as 11 or 11.0.")
             }
             list.since = id
         case .at:
             list.point = PastPoint(value)
-            if list.point == nil { throw Refusal.badRequest("at is \(PastPoint.forms).") }
+            if list.point == nil { throw Refusal.badRequest("at must be \(PastPoint.forms).") }
         case .history: list.isHistory = try flag(value.span, of: name)
         case .add:
             list.amount = counterValue(value.span)
-            if list.amount == nil { throw Refusal.badRequest("add is an integer of 64 bits, as in add=-5.") }
+            if list.amount == nil { throw Refusal.badRequest("add must be a 64-bit integer, as in add=-5.") }
         case .previous: list.hasPrevious = try flag(value.span, of: name)
         case .count: list.isCount = try flag(value.span, of: name)
         case .lockID: list.lockID = value
         case .creator:
             // A script's unset variable must not select all leases.
-            guard !value.isEmpty else { throw Refusal.badRequest("by is the name of a token.") }
+            guard !value.isEmpty else { throw Refusal.badRequest("by must be the name of a token.") }
             list.creator = value
         case .start: list.start = value
         case .end: list.end = value
         case .all:
             // As with empty bounds: a script's unset variable must not delete everything.
             guard !value.isEmpty else {
-                throw Refusal.badRequest("all is empty; to delete all keys, say all=true.")
+                throw Refusal.badRequest("all is empty; to delete all keys, use all=true.")
             }
             list.isForAll = try flag(value.span, of: name)
         case .limit:
             guard let limit = unsignedInteger(0..<value.count, in: value.span), limit >= 1,
                 limit <= UInt64(ListRequest.limitMax)
-            else { throw Refusal.badRequest("limit is a number from 1 to \(ListRequest.limitMax).") }
+            else { throw Refusal.badRequest("limit must be a number from 1 to \(ListRequest.limitMax).") }
             list.limit = Int(limit)
         case .keys: list.hasValues = !(try flag(value.span, of: name))
         case .reverse: list.isReverse = try flag(value.span, of: name)
         case .initial: list.isInitial = try flag(value.span, of: name)
         case .delimiter:
             guard !value.isEmpty, isUTF8(value.span) else {
-                throw Refusal.badRequest("delimiter is text of at least one character, such as /.")
+                throw Refusal.badRequest("delimiter must be at least one character, such as /.")
             }
             list.delimiter = value
         case .timeout, .redirect, .format, .consistency, .ttl, .lease, .wait, .after, .minRevision,
@@ -305,7 +307,7 @@ extension Request {
     }
 
     private mutating func setExpiry(_ leaseOrTTL: UInt64) throws(Refusal) {
-        guard self.leaseOrTTL == 0 else { throw Refusal.badRequest("ttl or lease is given, not both.") }
+        guard self.leaseOrTTL == 0 else { throw Refusal.badRequest("Specify ttl or lease, not both.") }
         self.leaseOrTTL = leaseOrTTL
     }
 
@@ -318,7 +320,7 @@ extension Request {
     static func flag(_ value: Span<UInt8>, named name: StaticString) throws(Refusal) -> Bool {
         if value.isEmpty { return true }
         if let isOn = Notation.isOn(value) { return isOn }
-        throw Refusal.badRequest("\(name) is true, yes, on or 1, or else false, no, off or 0.")
+        throw Refusal.badRequest("\(name) must be true, yes, on or 1, or else false, no, off or 0.")
     }
 }
 

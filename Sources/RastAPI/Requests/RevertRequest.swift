@@ -36,13 +36,13 @@ public struct RevertRequest: Sendable {
         // The scanner throws if anything follows the object.
         _ = try reader.next(body)
         guard !isAfterDelete || isDryRun && point == nil else {
-            throw reader.bad("afterDelete goes with dryRun, and without to")
+            throw reader.bad("afterDelete requires dryRun, and cannot be combined with to")
         }
         guard let point = isAfterDelete ? .revision(.empty) : point else { throw reader.bad("to is missing") }
-        guard key == nil || prefix == nil else { throw reader.bad("key or prefix is given, not both") }
+        guard key == nil || prefix == nil else { throw reader.bad("specify key or prefix, not both") }
         // A script's unset variable must not revert everything.
         guard key != nil || prefix?.isEmpty == false || isForAll else {
-            throw .badRequest("A key or a prefix says what is reverted; for all keys, say \"all\":true.")
+            throw .badRequest("Specify the key or prefix to revert, or \"all\":true for all keys.")
         }
         keys = key.map(WatchedKeys.key) ?? .prefix(prefix ?? [])
         range = key.map { KeyRange(key: $0) } ?? KeyRange(prefix: prefix ?? [])

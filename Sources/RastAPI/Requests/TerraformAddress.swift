@@ -36,7 +36,7 @@ public struct TerraformAddress: Sendable {
         guard max(key.count, lockKey.count) > Command.shortKeyBytesMax || root.key.ends(with: Self.lockSuffix)
         else { return }
         let most = Command.shortKeyBytesMax - Self.lockSuffix.count
-        throw Refusal(400, .badKey, "A state's key has at most \(most) bytes, and does not end in .lock.")
+        throw Refusal(400, .badKey, "A state's key must be at most \(most) bytes, and must not end in .lock.")
     }
 }
 

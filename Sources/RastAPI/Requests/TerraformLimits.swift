@@ -1,5 +1,6 @@
-// Finds out early that a run of Terraform could not store its state, and words the warnings (terraform.md).
 public import RastHTTP
+// Finds out early that a run of Terraform could not store its state, and words the warnings (terraform.md).
+internal import RastJSON
 public import RastKeyValue
 
 /// A node's limits, as they concern states.
@@ -27,8 +28,8 @@ public struct TerraformLimits: Sendable {
         if bytes * 100 > valueBytesMax * Self.refusalPercent {
             return Refusal(
                 409, .tooLarge,
-                "The state has \(bytes) of at most \(valueBytesMax) bytes, so the run might be unable to "
-                    + "store it. Raise --max-value-size on all nodes.")
+                "The state is \(readable(bytes: bytes)) and the limit is \(readable(bytes: valueBytesMax)), "
+                    + "so the run might be unable to store it. Raise --max-value-size on all nodes.")
         }
         // With a small store or a high limit of values, the largest state would hardly ever fit.
         let growth = min(valueBytesMax - bytes, storeBytesMax / 16)
@@ -40,15 +41,16 @@ public struct TerraformLimits: Sendable {
             if use.usedBytes + lock.bytes + min(growth, quota.bytes / 16) <= quota.bytes { continue }
             return Refusal(
                 409, .quotaExceeded,
-                "The keys of \(use.quotedPrefix) use \(use.usedBytes) of a quota of \(quota.bytes) bytes, "
-                    + "so the run might be unable to store its state. Delete keys, or raise the quota.")
+                "The keys of \(use.quotedPrefix) use \(readable(bytes: use.usedBytes)) of a quota of "
+                    + "\(readable(bytes: quota.bytes)), so the run might be unable to store its state. "
+                    + "Delete keys, or raise the quota.")
         }
         if store.dataMemoryBytes + lock.bytes + growth <= storeBytesMax { return nil }
         return Refusal(
             409, .storeFull,
-            "The store takes \(store.dataMemoryBytes) bytes of memory and has a limit of \(storeBytesMax), "
-                + "so the run might be unable to store its state. `rast usage` shows the largest folders. "
-                + "Delete keys, or raise --max-store-bytes.")
+            "The store uses \(readable(bytes: store.dataMemoryBytes)) of its limit of "
+                + "\(readable(bytes: storeBytesMax)), so the run might be unable to store its state. `rast "
+                + "usage` shows the largest folders. Delete keys, or raise --max-store-bytes.")
     }
 
     /// The operator's warning about a response to a client; nil if there is nothing to say.
@@ -66,8 +68,8 @@ public struct TerraformLimits: Sendable {
         let name = String(decoding: path.prefix(200), as: UTF8.self)
         if status == 200 {
             guard let body, body.count * 100 > valueBytesMax * Self.warningPercent else { return nil }
-            return "the Terraform state at \(name) nears its limit: it has \(body.count) of at most "
-                + "\(valueBytesMax) bytes. Raise --max-value-size on all nodes"
+            return "the Terraform state at \(name) nears its limit: \(readable(bytes: body.count)) of "
+                + "\(readable(bytes: valueBytesMax)). Raise --max-value-size on all nodes"
         }
         let reason =
             switch status {

@@ -33,7 +33,7 @@ struct TerraformLock {
                 if name.equals("ID", in: body) {
                     let offset = scanner.position
                     guard id == nil, case .string(let text) = try scanner.nextToken(ofBody: body) else {
-                        throw .badJSON(at: offset, "ID is one string")
+                        throw .badJSON(at: offset, "ID must be a single string")
                     }
                     id = text.unescaped(in: body)
                     continue

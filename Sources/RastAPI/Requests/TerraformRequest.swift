@@ -51,7 +51,8 @@ public struct TerraformRequest: Sendable {
         beginsApply = kind == .lock && lock?.isApply == true
         if let lockID, !(1...Self.idBytesMax).contains(lockID.count) || lockID.contains(where: { $0 < 0x20 })
         {
-            throw .badRequest("A lock's ID has 1 to \(Self.idBytesMax) bytes, without control characters.")
+            throw .badRequest(
+                "A lock's ID must be 1 to \(Self.idBytesMax) bytes, without control characters.")
         }
         // Terraform would take it for an absent state, and create all resources again.
         if kind == .store, body.isEmpty { throw .badRequest("The state is empty. DELETE removes a state.") }

@@ -19,7 +19,7 @@ extension TransactionReader {
         var subject: Comparison.Subject?
         while let name = try nextName(body, of: Self.names, &seen) {
             guard name == 0 || name > 6 || subject == nil else {
-                throw bad("a condition has one comparison; this is its second")
+                throw bad("a condition must have only one comparison")
             }
             switch name {
             case 0: key = try self.key(body)
@@ -31,7 +31,7 @@ extension TransactionReader {
             }
         }
         guard (key == nil) != (range == nil) else {
-            throw bad(key == nil ? "the key is missing" : "a key or a range is given, not both")
+            throw bad(key == nil ? "the key is missing" : "specify a key or a range, not both")
         }
         guard let subject else {
             throw bad(
@@ -72,12 +72,12 @@ extension TransactionReader {
         case .objectStart:
             return try bounds(body, ["eq", "ne"]) { reader throws(Refusal) in
                 guard case .string(let text) = try reader.next(body) else {
-                    throw reader.bad("a lease's id is a string of digits")
+                    throw reader.bad("a lease id must be a string of digits")
                 }
                 return try reader.lease(text, body)
             }
         case .objectEnd, .arrayStart, .arrayEnd, .name, .number, .boolean, .null, .end:
-            throw bad("a lease's id is a string of digits")
+            throw bad("a lease id must be a string of digits")
         }
     }
 
@@ -87,7 +87,7 @@ extension TransactionReader {
         let isCanonical = !digits.isEmpty && (digits[0] != UInt8(ascii: "0") || digits.count == 1)
         guard isCanonical, digits.allSatisfy({ $0 &- 0x30 < 10 }),
             let id = Int64(String(decoding: digits, as: UTF8.self))
-        else { throw bad("a lease's id is a string of digits, at most 9223372036854775807") }
+        else { throw bad("a lease id must be a string of digits, at most 9223372036854775807") }
         return UInt64(id)
     }
 

@@ -30,12 +30,12 @@ extension TransactionReader {
             switch name {
             case 0: put.key = try key(body)
             case 1, 2:
-                guard put.value == nil else { throw bad("value or base64 is given, not both") }
+                guard put.value == nil else { throw bad("specify value or base64, not both") }
                 put.value = name == 1 ? try text(body, oversize: &put.oversize) : try base64(body)
                 if name == 2 { try checkValue(put.value?.count ?? 0) }
             case 3: put.contentType = try contentType(body)
             case 4, 5:
-                if put.lifetime != .unbounded { throw bad("ttl or lease is given, not both") }
+                if put.lifetime != .unbounded { throw bad("specify ttl or lease, not both") }
                 put.lifetime = try lifetime(body, isLease: name == 5)
             case 6: put.hasPrevious = try boolean(body)
             case 7:
@@ -49,7 +49,7 @@ extension TransactionReader {
             }
             if let key = name == 0 ? put.key : name == 8 ? put.exactKey : nil { try checkWritten(key) }
         }
-        if seen.has(2), seen.has(7) { throw bad("encoding goes with value, not with base64") }
+        if seen.has(2), seen.has(7) { throw bad("encoding applies to value, not to base64") }
         // A lone revision is no entry of a list. Its sender expects a condition.
         if seen.has(9) != seen.has(10) || seen.has(9) != seen.has(11) {
             throw bad("revision, createdRevision and version are ignored together; a condition belongs in if")
@@ -73,7 +73,7 @@ extension TransactionReader {
         if put.exactKey == nil || isUTF8(key.span) {
             return .put(key: key, value: value, contentType: put.contentType, lifetime: put.lifetime)
         }
-        guard put.contentType.isEmpty else { throw bad("a key that is not UTF-8 has no content type") }
+        guard put.contentType.isEmpty else { throw bad("a key that is not UTF-8 cannot have a content type") }
         return .update(key: key, value: value, lifetime: put.lifetime)
     }
 
@@ -81,7 +81,7 @@ extension TransactionReader {
     mutating func exactKey(_ body: Span<UInt8>) throws(Refusal) -> [UInt8] {
         let key = try base64(body)
         guard (1...Command.keyBytesMax).contains(key.count) else {
-            throw bad("a key has 1 to \(Command.keyBytesMax) bytes, not \(key.count)", .badKey)
+            throw bad("a key must be 1 to \(Command.keyBytesMax) bytes, not \(key.count)", .badKey)
         }
         return key
     }
@@ -113,6 +113,7 @@ extension TransactionReader {
     func checkValue(_ count: Int) throws(Refusal) {
         guard count > valueBytesMax else { return }
         throw bad(
-            "the value has \(count) bytes; at most \(valueBytesMax) are taken", .tooLarge, status: 413)
+            "the value is too large: \(count) bytes, and the limit is \(valueBytesMax)", .tooLarge,
+            status: 413)
     }
 }

@@ -9,7 +9,7 @@ extension TransactionReader {
         var seen = SeenNames()
         var step: Transaction.Step?
         while let name = try nextName(body, of: ["put", "get", "list", "delete", "add", "count"], &seen) {
-            guard step == nil else { throw bad("an operation has one name; this is its second") }
+            guard step == nil else { throw bad("each operation needs its own object") }
             switch name {
             case 0: step = try put(body)
             case 1: step = try get(body)
@@ -37,10 +37,10 @@ extension TransactionReader {
             case 1:
                 guard case .number(let digits) = try next(body),
                     let number = signedInteger(digits, in: body)
-                else { throw bad("an integer of 64 bits was expected") }
+                else { throw bad("a 64-bit integer was expected") }
                 amount = number
             default:
-                if lifetime != .unbounded { throw bad("ttl or lease is given, not both") }
+                if lifetime != .unbounded { throw bad("specify ttl or lease, not both") }
                 lifetime = try self.lifetime(body, isLease: name == 3)
             }
         }
@@ -64,7 +64,7 @@ extension TransactionReader {
         if isLease { return .lease(try leaseID(body)) }
         let token = try next(body)
         guard let time = duration(token, in: body, in: Lifetime.ttlMilliseconds) else {
-            throw bad("a time from 1s to ten years was expected, as \"30s\", or a number of seconds")
+            throw bad("a duration from 1s to ten years was expected, such as \"30s\", or a number of seconds")
         }
         return .ttl(milliseconds: time)
     }
@@ -72,7 +72,7 @@ extension TransactionReader {
     mutating func leaseID(_ body: Span<UInt8>) throws(Refusal) -> UInt64 {
         let text = try string(body)
         guard let id = Lease.id(decimal: text.span) else {
-            throw bad("a lease's id was expected: a string of digits")
+            throw bad("a lease id was expected: a string of digits")
         }
         return id
     }
@@ -122,7 +122,7 @@ extension TransactionReader {
         try expectObject(body, "{\"key\":\"a\"}")
         var hasPrevious = false
         while let name = try nextName(body, of: ["key", "prefix", "previous", "keyBase64"], &seen) {
-            guard step == nil || name == 2 else { throw bad("key or prefix is given, not both") }
+            guard step == nil || name == 2 else { throw bad("specify key or prefix, not both") }
             if name == 2 {
                 hasPrevious = try boolean(body)
             } else if name == 0 {

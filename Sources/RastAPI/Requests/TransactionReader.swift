@@ -119,7 +119,7 @@ struct TransactionReader {
             return try scanner.next(in: body)
         } catch {
             if error.problem == .stringTooLong {
-                throw bad("a string has more than \(bytesMax) bytes", code, status: status)
+                throw bad("a string is longer than \(bytesMax) bytes", code, status: status)
             }
             throw .badJSON(at: error.offset, "\(error.problem.message)")
         }
@@ -141,7 +141,7 @@ struct TransactionReader {
         guard case .name(let text) = try next(body) else { return nil }
         for index in names.indices where text.equals(names[index], in: body) {
             path.append(.name(names[index]))
-            guard !seen.has(index) else { throw bad("the name is given twice") }
+            guard !seen.has(index) else { throw bad("the field is given twice") }
             seen.add(index)
             return index
         }
@@ -150,7 +150,7 @@ struct TransactionReader {
         text.prefix(64 * 12).append(from: body, to: &name)
         path.append(.unknown(String(String(decoding: name, as: UTF8.self).unicodeScalars.prefix(64))))
         let known = names.map { "\($0)" }.joined(separator: ", ")
-        throw bad("the name is unknown; allowed are \(known)")
+        throw bad("unknown field; expected one of \(known)")
     }
 
     /// Parses an array of objects. The first one beyond `countMax` is refused before it is read. `bound`
@@ -169,7 +169,7 @@ struct TransactionReader {
                 return elements
             case .objectStart:
                 guard elements.count < countMax else {
-                    throw bad("a transaction has at most \(bound)", .badRequest)
+                    throw bad("a transaction can have at most \(bound)", .badRequest)
                 }
                 elements.append(try read(&self))
             case .objectEnd, .arrayStart, .name, .string, .number, .boolean, .null, .end:
@@ -202,14 +202,16 @@ struct TransactionReader {
     /// Refuses to write a key that only etcd's API may write.
     func checkWritten(_ key: [UInt8]) throws(Refusal) {
         guard key.count > Command.shortKeyBytesMax else { return }
-        throw bad("the key has \(key.count) bytes; at most \(Command.shortKeyBytesMax) are taken", .badKey)
+        throw bad(
+            "the key is too long: \(key.count) bytes, and the limit is \(Command.shortKeyBytesMax)", .badKey)
     }
 
     mutating func key(_ body: Span<UInt8>) throws(Refusal) -> [UInt8] {
         let key = try string(body, orElse: .badKey)
         guard !key.isEmpty else { throw bad("the key is empty", .badKey) }
         guard key.count <= Command.keyBytesMax else {
-            throw bad("the key has \(key.count) bytes; at most \(Command.keyBytesMax) are taken", .badKey)
+            throw bad(
+                "the key is too long: \(key.count) bytes, and the limit is \(Command.keyBytesMax)", .badKey)
         }
         return key
     }

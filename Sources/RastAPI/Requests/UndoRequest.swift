@@ -36,10 +36,10 @@ extension TransactionReader {
         var revisions: [Revision] = []
         while case let token = try next(body), token != .arrayEnd {
             guard case .number(let digits) = token, let number = integer(digits, in: body), number > 1 else {
-                throw bad("the revision of a change was expected, from 2 on")
+                throw bad("a revision of at least 2 was expected")
             }
             guard revisions.count < Undo.revisionsMax else {
-                throw bad("an undo has at most \(Undo.revisionsMax) revisions", .badRequest)
+                throw bad("at most \(Undo.revisionsMax) revisions can be undone at once", .badRequest)
             }
             revisions.append(Revision(number))
         }

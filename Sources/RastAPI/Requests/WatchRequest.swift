@@ -93,10 +93,10 @@ extension Request {
         var parameters = ListParameters()
         _ = try readQuery(head, in: bytes, list: &parameters)
         guard !(parameters.hasPrefix && parameters.watchedKey != nil) else {
-            throw Refusal.badRequest("key or prefix is given, not both.")
+            throw Refusal.badRequest("Specify key or prefix, not both.")
         }
         guard !parameters.isInitial || parameters.since == nil else {
-            throw Refusal.badRequest("initial or since is given, not both.")
+            throw Refusal.badRequest("Specify initial or since, not both.")
         }
         var start = parameters.isInitial ? WatchStart.currentKeys : .now
         if let since = parameters.since { start = .after(since) }
@@ -105,7 +105,7 @@ extension Request {
             !parameters.isInitial || !bytes.extracting(field).equals("0")
         {
             guard let id = EventID(text: bytes.extracting(field)) else {
-                throw Refusal.badRequest("Last-Event-ID is an id that a watch has sent, as 11 or 11.0.")
+                throw Refusal.badRequest("Last-Event-ID must be an event id, such as 11 or 11.0.")
             }
             start = .resume(after: id)
         }

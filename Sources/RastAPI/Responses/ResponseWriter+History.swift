@@ -11,7 +11,7 @@ extension ResponseWriter {
         let versions = store.lastVersions(of: key)
         var body = PartedText()
         guard let newest = versions.first else {
-            let refusal = Refusal(404, .keyNotFound, "No version of the key is known.")
+            let refusal = Refusal(404, .keyNotFound, "The key has no recorded versions.")
             return HTTPParts { append(refusal, storeRevision: store.revision, to: &$0) }
         }
         body.bytes.append(literal: "{\"key\":")
@@ -108,14 +108,15 @@ extension Refusal {
     init(revertFailure failure: OperationFailure) {
         if failure == .tooManyScans {
             self.init(
-                422, .tooManyKeys, "The prefix has too many keys to revert it so far. Revert it in parts.")
+                422, .tooManyKeys,
+                "The prefix has too many keys to revert it that far back. Revert it in parts.")
         } else if failure == .futureRevision {
-            self.init(400, .futureRevision, "That revision or time lies in the future. Nothing was changed.")
+            self.init(400, .futureRevision, "That revision or time is in the future. Nothing was changed.")
         } else if failure == .compacted {
             self.init(
                 410, .compacted,
                 "The state of these keys at that point is not known exactly, or is older than the cluster. "
-                    + "Nothing was changed. A dry run names the cause, and the earliest known state.")
+                    + "Nothing was changed. A dry run shows the cause, and the earliest known state.")
         } else {
             self.init(failure)
         }
@@ -128,7 +129,7 @@ extension Refusal {
         if case .time(let time) = point, store.versions.isAmbiguous(time, at: store.clusterTime) {
             text =
                 store.versions.repeatedPeriod(at: time).map(cause(ofRepeated:))
-                ?? "A leader's clock went back over that time: name a revision."
+                ?? "That time is ambiguous, because a leader's clock was set back: specify a revision."
         }
         self.init(
             410, .compacted,
@@ -150,8 +151,10 @@ private func cause(ofRepeated times: Range<UInt64>) -> String {
         Timestamp.text(milliseconds: times.lowerBound), Timestamp.text(milliseconds: times.upperBound)
     )
     return times.lowerBound == 0
-        ? "Versions from before the upgrade to format 5 can have wrong times, up to \(to): name a revision."
-        : "A leader's clock went back over the times from \(from) to \(to): name a revision."
+        ? "Versions from before the upgrade to format 5 can have wrong times, up to \(to): specify a "
+            + "revision."
+        : "Times from \(from) to \(to) are ambiguous, because a leader's clock was set back: specify a "
+            + "revision."
 }
 
 extension EarliestState {
@@ -159,11 +162,11 @@ extension EarliestState {
     fileprivate var detail: String {
         let name = key.map { "The key \(String(decoding: $0.prefix(200), as: UTF8.self))" }
         return switch cause {
-        case .start: "The cluster has no states from before it was created, restored or upgraded."
+        case .start: "The cluster has no history from before it was created, restored or upgraded."
         case .changes: "\(name ?? "A key") has changed more often than its 10 kept versions show."
         case .dropped:
             "\(name ?? "A key") has lost versions: they were purged, or did not fit into --versions-bytes."
-        case .imported: "An import from etcd has replaced keys, and ended their past."
+        case .imported: "An import from etcd has replaced keys, and discarded their history."
         case .expiring: "Keys with a TTL or lease have changed there, and they have no kept versions."
         }
     }

@@ -127,7 +127,7 @@ extension ResponseWriter {
             case .stalled: "The leader's writes do not commit; nothing was applied. See /readyz."
             case .unreachable: "The leader cannot be reached from this node; nothing was applied."
             case .removed: "This node was removed from the cluster: ask another one. Nothing was applied."
-            case .notLeading: "This node does not lead; nothing was applied."
+            case .notLeading: "This node is not the leader; nothing was applied."
             }
         return appendProblem(Refusal(503, .noLeader, detail), to: &out) {
             $0.field("reason", noLeader.reason.rawValue)
@@ -142,7 +142,7 @@ extension ResponseWriter {
     public func appendTimeout(_ outcome: WriteOutcome?, to out: inout [UInt8]) -> Int {
         let detail =
             switch outcome {
-            case .unknown: "The write was not confirmed in time; it may yet be applied."
+            case .unknown: "The write was not confirmed in time; it may still be applied."
             case .notApplied: "The write was not applied, and will not be."
             case nil: "The read could not be confirmed in time."
             }
@@ -161,9 +161,9 @@ extension ResponseWriter {
     @discardableResult
     public func appendStoreFull(bytes: UInt64, bytesMax: UInt64, to out: inout [UInt8]) -> Int {
         let detail = """
-            This write does not fit into the store, which takes \(bytes) bytes of memory and has a limit of \
-            \(bytesMax); nothing was applied. `rast usage` shows the largest folders. Delete keys, revoke \
-            leases, or raise --max-store-bytes on nodes that have more memory.
+            This write does not fit into the store, which uses \(readable(bytes: bytes)) of its limit of \
+            \(readable(bytes: bytesMax)); nothing was applied. `rast usage` shows the largest folders. \
+            Delete keys, revoke leases, or raise --max-store-bytes on nodes that have more memory.
             """
         return appendProblem(Refusal(507, .storeFull, detail), to: &out) {
             $0.field("memoryBytes", bytes)

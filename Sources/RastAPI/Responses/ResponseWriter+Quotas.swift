@@ -12,7 +12,7 @@ extension ResponseWriter {
     @discardableResult
     public func append(_ reply: Reply, for request: QuotaRequest, to out: inout [UInt8]) -> Int {
         guard case .deleted(let count, _) = reply else {
-            let detail = "A cluster has at most \(Quota.countMax) quotas: remove one first."
+            let detail = "A cluster can have at most \(Quota.countMax) quotas: remove one first."
             return append(Refusal(422, .tooManyKeys, detail), to: &out)
         }
         let body = JSONWriter.line {
@@ -37,8 +37,8 @@ extension Refusal {
     public static func quotaExceeded(_ use: QuotaUse) -> Refusal {
         Refusal(
             507, .quotaExceeded,
-            "The write would exceed the quota of \(use.quotedPrefix), whose keys use \(use.usedBytes) of "
-                + "\(use.quota.bytes) bytes; nothing was applied. "
-                + "Delete keys there, or raise it with `rast quota set`.")
+            "The write would exceed the quota of \(use.quotedPrefix), whose keys use "
+                + "\(readable(bytes: use.usedBytes)) of \(readable(bytes: use.quota.bytes)); nothing was "
+                + "applied. Delete keys there, or raise it with `rast quota set`.")
     }
 }

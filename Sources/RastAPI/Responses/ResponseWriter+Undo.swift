@@ -32,8 +32,8 @@ extension Refusal {
         case .futureRevision: self.init(revertFailure: .futureRevision)
         case .forbidden:
             self = .forbidden(
-                "The token may not write all keys of that change, or for a dry run not read them. "
-                    + "GET /token shows its grants.")
+                "The token may not write all keys of that change (or read them, for a dry run). GET /token "
+                    + "shows its grants.")
         case .changed(let writes, let count):
             let first = writes.first.map {
                 "The key \"\(String(decoding: $0.key, as: UTF8.self))\" has changed since: \($0.origin.text)."
@@ -44,9 +44,9 @@ extension Refusal {
         case .unknown(let revision):
             self.init(
                 410, .compacted,
-                "The keys of revision \(revision) and their values before it are not all known. They have "
-                    + "changed more than 10 times since, have lost their versions, or had a TTL or lease. "
-                    + "Nothing was changed. \(revert)")
+                "The values from before revision \(revision) are not all known. The keys have changed more "
+                    + "than 10 times since, have lost their versions, or had a TTL or lease. Nothing was "
+                    + "changed. \(revert)")
         case .tooManyScans(let revision):
             self.init(
                 422, .tooManyKeys,

@@ -42,8 +42,8 @@ extension ResponseWriter {
         id.append(to: &event)
         let detail = """
             Event \(String(decoding: event, as: UTF8.self)) is after revision \(storeRevision), the last of \
-            this cluster: Last-Event-ID is of another cluster, or of the time before a restore. List the \
-            keys, and watch from the list's revision.
+            this cluster: Last-Event-ID comes from another cluster, or from before a restore. List the keys, \
+            and watch from the list's revision.
             """
         return append(
             Refusal(410, .compacted, detail), oldest: oldest, storeRevision: storeRevision, to: &out)

@@ -24,7 +24,7 @@ extension ClusterTransport {
             timeout: time(deadline).since(start),
             patience: UInt64(max(patience / .nanoseconds(1), 0)))
         terms.isForwardable = !call.isStream
-        if terms.timeout == 0 { throw RastError.unavailable("the time ended before the request was sent") }
+        if terms.timeout == 0 { throw RastError.unavailable("the request timed out before it was sent") }
         return try await withThrowingTaskGroup(of: AttemptEvent.self) { [terms] tasks in
             defer { tasks.cancelAll() }
             var run = CallRun(

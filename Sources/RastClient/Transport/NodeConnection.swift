@@ -24,7 +24,7 @@ final class NodeConnection: Sendable {
         let pipeline = channel.pipeline.syncOperations
         if endpoint.isSecure {
             guard let session = endpoint.credentials.session(on: -1, host: endpoint.host) else {
-                throw TLSFailure(description: "no certificate can name this host", isRejection: true)
+                throw TLSFailure(description: "this host name is not valid for TLS", isRejection: true)
             }
             try pipeline.addHandler(TLSLayer(session))
         }
@@ -70,7 +70,7 @@ final class NodeConnection: Sendable {
     private static func explained(_ error: any Error) -> any Error {
         guard let attempts = error as? NIOConnectionError else { return error }
         guard let cause = attempts.connectionErrors.last?.error else {
-            return AttemptFailure(description: "the name is not known")
+            return AttemptFailure(description: "the host name cannot be resolved")
         }
         guard let code = (cause as? IOError)?.errnoCode else { return cause }
         return AttemptFailure(description: String(cString: strerror(code)))

@@ -25,11 +25,11 @@ struct HealthCommand: ParsableCommand {
             "url",
             "The node (default: the first of RAST_ENDPOINTS, or else \(endpointDefault))."))
     var url: String?
-    @Option(help: .value("url,url", "As for other commands; the first URL counts."))
+    @Option(help: .value("url,url", "Node URLs, as for other commands. Only the first is checked."))
     var endpoints: String?
     @Flag(help: "Check that the node knows a leader and has applied nearly all entries.")
     var ready = false
-    @Option(help: .time("The time limit for the response."))
+    @Option(help: .time("How long to wait for the response."))
     var timeout = "2s"
     @Option(help: "text: a sentence; json: an object, also for a node that fails the check.")
     var output = OutputFormat.text
@@ -47,7 +47,7 @@ struct HealthCommand: ParsableCommand {
             case .failure(let failure) where failure.cause == .rejected:
                 ClientError.rejected(failure).description
             case .failure(let failure):
-                "\(endpoint) is not reached: \(failure.reason). Start that node, or give another URL."
+                "\(endpoint) is unreachable: \(failure.reason). Start that node, or specify another URL."
             }
         if output == .json {
             let report = JSONWriter.line {
@@ -62,7 +62,7 @@ struct HealthCommand: ParsableCommand {
     }
 
     private func chosenEndpoint() throws(UsageError) -> Endpoint {
-        if url != nil, endpoints != nil { throw UsageError("URL and --endpoints exclude each other.") }
+        if url != nil, endpoints != nil { throw UsageError("URL and --endpoints cannot be used together.") }
         // Never empty: parsing rejects an empty list.
         return try credentials.endpoints(url ?? endpoints, in: url == nil ? "--endpoints" : "URL")[0]
     }

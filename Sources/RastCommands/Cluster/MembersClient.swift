@@ -4,7 +4,7 @@ internal import RastBlockingClient
 internal import RastStartup
 
 struct MembersOptions: ParsableArguments {
-    @Option(help: "text: for people; json: the node's response.")
+    @Option(help: "text: human-readable; json: the node's response.")
     var output = OutputFormat.text
     @OptionGroup(title: "Cluster") var cluster: ClientOptions
 }

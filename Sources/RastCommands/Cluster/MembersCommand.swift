@@ -11,7 +11,7 @@ struct MembersCommand: ParsableCommand {
         commandName: "members",
         abstract: "List or change the members of the cluster.",
         discussion: """
-            The leader refuses a change that would lose the quorum, and names the safe alternative. \
+            The leader refuses a change that would lose the quorum, and suggests a safe alternative. \
             Repeating a command is harmless. With tokens, all of them need an admin token.
 
             EXAMPLES:
@@ -39,7 +39,7 @@ struct MembersListCommand: ParsableCommand {
         let response = try client.send(.get)
         try client.report(nil, response)
         if response.members.allSatisfy({ $0.isHealthy == nil }) {
-            printError("\(response.endpoint) has no report of a leader, so the list may be out of date.")
+            printError("\(response.endpoint) has not heard from a leader, so the list may be out of date.")
         }
     }
 }
@@ -94,7 +94,7 @@ struct MemberChangeOptions: ParsableArguments {
 
 struct MembersPromoteCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "promote", abstract: "Make a learner that has caught up a voter.")
+        commandName: "promote", abstract: "Promote a learner that has caught up to a voter.")
 
     @OptionGroup var change: MemberChangeOptions
 
@@ -103,7 +103,7 @@ struct MembersPromoteCommand: ParsableCommand {
 
 struct MembersDemoteCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "demote", abstract: "Make a voter a learner.")
+        commandName: "demote", abstract: "Demote a voter to a learner.")
 
     @OptionGroup var change: MemberChangeOptions
 
@@ -144,7 +144,7 @@ struct MembersReplaceCommand: ParsableCommand {
     func run() throws {
         let (old, new) = (try memberID(change.id), try member.checked())
         guard let limit = interval(wait)?.nanoseconds else {
-            throw UsageError("--wait expects a time such as 0 or 10m, not \"\(wait)\".")
+            throw UsageError("--wait expects a duration such as 0 or 10m, not \"\(wait)\".")
         }
         var client = try MembersClient(change.options)
         try client.discoverMembers()

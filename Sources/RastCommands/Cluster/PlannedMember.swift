@@ -62,7 +62,7 @@ struct PlannedMember {
 /// The member id in an argument.
 func memberID(_ text: String) throws(UsageError) -> UInt64 {
     guard let number = UInt64(text), number > 0, number < 1 << 53 else {
-        throw UsageError("ID expects a member's id, a positive integer, not \"\(text)\".")
+        throw UsageError("ID expects a member id, a positive integer, not \"\(text)\".")
     }
     return number
 }

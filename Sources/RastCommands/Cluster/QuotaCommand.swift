@@ -60,14 +60,14 @@ private struct SetQuota: ParsableCommand {
         }
         try QuotaCommand.show([quota])
         if quota["usedBytes"]?.number ?? 0 > UInt64(bytes) {
-            printError("warning: the keys already exceed this quota. They stay, but cannot grow.")
+            printError("warning: the keys already exceed this quota. They are kept, but cannot grow.")
         }
     }
 }
 
 private struct ListQuotas: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "Show the quotas that concern your token, and their use.")
+        commandName: "list", abstract: "List the quotas that apply to your token, and their usage.")
 
     @OptionGroup var read: ReadOptions
     @Option(help: "text: a table; json: an object for each quota.")
@@ -87,7 +87,7 @@ private struct ListQuotas: ParsableCommand {
 
 private struct RemoveQuota: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Remove the quota of a prefix. Its keys stay.")
+        commandName: "remove", abstract: "Remove the quota of a prefix. Its keys are kept.")
 
     @Argument(help: "The prefix, as `rast quota list` shows it.")
     var prefix: String

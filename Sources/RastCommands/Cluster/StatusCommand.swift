@@ -82,7 +82,7 @@ struct StatusCommand: ParsableCommand {
         }
         guard view.leaderID == nil else { return }
         if view.rows.allSatisfy({ $0.status == nil }) {
-            printError("no member answers: start one, or name others with --endpoints or RAST_ENDPOINTS.")
+            printError("no member answers: start one, or specify others with --endpoints or RAST_ENDPOINTS.")
         } else if view.warnings.contains(where: { $0.code == "majority_lost" }) {
             printError("no member leads, because a majority has lost its data.")
         } else {

@@ -49,7 +49,7 @@ struct TransferLeaderCommand: ParsableCommand {
             best.leaderPriority > own.leaderPriority
         else { return }
         printError(
-            "this will not last: node \(best.id) has a higher --leader-priority, and leads when it is healthy"
+            "this is temporary: node \(best.id) has a higher --leader-priority, and leads when it is healthy"
         )
     }
 

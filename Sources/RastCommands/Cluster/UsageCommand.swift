@@ -1,6 +1,7 @@
-// `rast usage`: shows the largest folders, or the clients of each node.
 internal import ArgumentParser
 internal import RastBlockingClient
+// `rast usage`: shows the largest folders, or the clients of each node.
+internal import RastJSON
 internal import RastStartup
 
 struct UsageCommand: ParsableCommand {

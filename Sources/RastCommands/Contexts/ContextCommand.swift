@@ -8,11 +8,11 @@ internal import RastStartup
 struct ContextCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "context",
-        abstract: "Name clusters, and switch between them.",
+        abstract: "Save connection settings, and switch between clusters.",
         discussion: """
-            A context has a cluster's endpoints, and the paths of its token and certificates. Commands use \
-            the context of --context, or else of RAST_CONTEXT, or else the one in use. Options win over \
-            variables, and those over the context in use. The file is rast/contexts.json in \
+            A context stores a cluster's endpoints, and the paths of its token and certificates. Commands \
+            use the context of --context, or else of RAST_CONTEXT, or else the one in use. Options override \
+            environment variables, which override the context in use. The file is rast/contexts.json in \
             XDG_CONFIG_HOME, or else in ~/.config.
 
             EXAMPLES:
@@ -26,7 +26,7 @@ struct ContextCommand: ParsableCommand {
 
 private struct AddContext: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add", abstract: "Give a name to a cluster's endpoints and credentials.")
+        commandName: "add", abstract: "Save a cluster's endpoints and credentials under a name.")
 
     @Argument(help: "The context's name.")
     var name: String
@@ -34,13 +34,13 @@ private struct AddContext: ParsableCommand {
     var endpoints: String
     @Option(help: .file("A file with the token."), completion: .file())
     var tokenFile: String?
-    @Option(help: .file("The CAs for https."), completion: .file())
+    @Option(help: .file("The CA certificates for HTTPS."), completion: .file())
     var cacert: String?
     @Option(help: .file("The client certificate."), completion: .file())
     var cert: String?
-    @Option(help: .file("Or --key: the certificate's key."), completion: .file())
+    @Option(help: .file("The client certificate's private key (alias: --key)."), completion: .file())
     var certKey: String?
-    @Flag(help: "Replace a context of this name.")
+    @Flag(help: "Replace an existing context.")
     var force = false
 
     func run() throws {
@@ -63,7 +63,7 @@ private struct AddContext: ParsableCommand {
         try ContextFile.change { file in
             guard force || !file.contexts.contains(where: { $0.name == name }) else {
                 throw StartFailure(
-                    "The context \(name) exists: choose another name, or replace it with --force.")
+                    "The context \(name) already exists: choose another name, or replace it with --force.")
             }
             file.contexts = (file.contexts.filter { $0.name != name } + [context]).sorted {
                 $0.name < $1.name
@@ -78,10 +78,12 @@ private struct AddContext: ParsableCommand {
         guard let path else { return nil }
         var status = stat()
         guard stat(path, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
-            throw UsageError("A context keeps only the path, and \(path) is no regular file.")
+            throw UsageError("A context stores only the path, and \(path) is not a regular file.")
         }
         if path.hasPrefix("/") { return path }
-        guard let folder = getcwd(nil, 0) else { throw StartFailure("The current folder has no path.") }
+        guard let folder = getcwd(nil, 0) else {
+            throw StartFailure("Cannot determine the current directory.")
+        }
         defer { free(folder) }
         return "\(String(cString: folder))/\(path)"
     }
@@ -93,11 +95,11 @@ private struct UseContext: ParsableCommand {
 
     @Argument(help: "The context's name.")
     var name: String?
-    @Flag(help: "Use no context.")
+    @Flag(help: "Unset the current context.")
     var none = false
 
     func run() throws {
-        guard (name == nil) == none else { throw UsageError("Give either NAME or --none.") }
+        guard (name == nil) == none else { throw UsageError("Specify either NAME or --none.") }
         var chosen: ClusterContext?
         try ContextFile.change { file in
             if let name { chosen = try file.context(named: name) }
@@ -110,14 +112,16 @@ private struct UseContext: ParsableCommand {
         ]
         .filter { environmentValue($0) != nil }
         if !variables.isEmpty {
-            printError("variables win over the context in use: unset \(variables.joined(separator: " "))")
+            printError(
+                "environment variables override the context in use: unset \(variables.joined(separator: " "))"
+            )
         }
     }
 }
 
 private struct ListContexts: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "Print the contexts. * marks the selected one.")
+        commandName: "list", abstract: "List the contexts. * marks the selected one.")
 
     @Option(help: "text: a table; json: an object for each context.")
     var output = OutputFormat.text
@@ -146,7 +150,7 @@ private struct ListContexts: ParsableCommand {
 
 private struct RemoveContext: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Forget a context. Its token and certificates stay.")
+        commandName: "remove", abstract: "Remove a context. Its token and certificate files are kept.")
 
     @Argument(help: "The context's name.")
     var name: String

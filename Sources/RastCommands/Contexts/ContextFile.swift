@@ -40,7 +40,7 @@ package struct ContextFile {
     package static func read() throws(UsageError) -> ContextFile {
         guard let path, access(path, F_OK) == 0 else { return ContextFile() }
         let file = JSONFile(
-            try contents(of: path, for: "The file of contexts", bytesMax: 1 << 20), name: path)
+            try contents(of: path, for: "The contexts file", bytesMax: 1 << 20), name: path)
         if let error = file.syntaxError { throw UsageError(error) }
         let invalid = UsageError(
             "\(path) is not a list of contexts with names and endpoints: correct or remove it.")

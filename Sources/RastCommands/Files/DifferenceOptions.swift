@@ -9,7 +9,7 @@ struct DifferenceOptions: ParsableArguments {
     var exitCode = false
     @Flag(help: "Exit with 4 if there is a difference.")
     var detailedExitCode = false
-    @Flag(help: "Print no values that look like secrets.")
+    @Flag(help: "Hide values that look like secrets.")
     var maskSecrets = false
 
     var isGiven: Bool { exitCode || detailedExitCode || maskSecrets }

@@ -7,11 +7,12 @@ internal import RastStartup
 struct ExportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "export",
-        abstract: "Write keys as JSON lines, variables, JSON, YAML or files.",
+        abstract: "Export keys as JSON lines, .env, JSON, YAML or files.",
         discussion: """
-            All keys are of one revision. Nothing is written unless all of them were read and have valid \
-            names. JSON lines have whole keys, content types and TTLs, and `rast import` stores them again. \
-            The other forms name the keys without PREFIX. For a cluster, use `rast backup`.
+            All keys are read at one revision. Nothing is written unless all of them were read and have \
+            valid names. JSON lines contain full key names, content types and TTLs, and `rast import` stores \
+            them again. The other formats strip PREFIX from the names. To save a whole cluster, use `rast \
+            backup`.
 
             EXAMPLES:
               rast export app/ > app.jsonl
@@ -31,13 +32,13 @@ struct ExportCommand: ParsableCommand {
         help: "jsonl (the default): an object for each key; env: NAME='value'; json, yaml: one nested object."
     )
     var format: ExportFormat?
-    @Flag(help: "With env: name the key db/host or db-host DB_HOST.")
+    @Flag(help: "With env: convert names such as db/host or db-host to DB_HOST.")
     var upper = false
     @Option(help: .value("name", "With env: write this variable, although it can control which code runs."))
     var allow: [String] = []
     @Flag(help: "Exit with 1 if no key has the prefix.")
     var failIfEmpty = false
-    @Option(help: .value("dir", "Write a file for each key. Other files stay."), completion: .directory)
+    @Option(help: .value("dir", "Write a file for each key. Other files are kept."), completion: .directory)
     var to: String?
     @Option(help: PastMoment.help("Export a past state"))
     var at: String?
@@ -48,7 +49,7 @@ struct ExportCommand: ParsableCommand {
         try refuse("--format", with: "--to", if: format != nil && to != nil)
         if to == "" { throw UsageError("--to expects the name of a folder.") }
         if upper || !allow.isEmpty, format != .env {
-            throw UsageError("--upper and --allow go with --format env.")
+            throw UsageError("--upper and --allow require --format env.")
         }
         let prefix = try argumentBytes(prefix ?? "", "PREFIX")
         let moment = try at.map { try PastMoment($0, option: "--at", options) }

@@ -26,11 +26,11 @@ struct FileImport: ParsableArguments {
         }
     }
 
-    @Option(help: .value("prefix", "Put this before each name. It replaces the part that --select names."))
+    @Option(help: .value("prefix", "Add this prefix to each name, in place of the --select prefix."))
     var prefix: String?
-    @Option(help: .value("prefix", "Only the names in SOURCE that begin with this."))
+    @Option(help: .value("prefix", "Import only the names in SOURCE with this prefix."))
     var select: String?
-    @Flag(help: "Delete the other keys below --prefix, or else below --select.")
+    @Flag(help: "Delete keys under --prefix (or else --select) that are not in SOURCE.")
     var prune = false
     @Flag(help: "Also write unchanged keys that lack their type from YAML or JSON.")
     var retype = false
@@ -39,11 +39,11 @@ struct FileImport: ParsableArguments {
     @Flag(help: "With --dry-run: print a unified diff of the values.")
     var diff = false
     @OptionGroup var differences: DifferenceOptions
-    @Option(help: .value("number", "Which of the documents in a YAML file, from 1."))
+    @Option(help: .value("number", "The document to import from a YAML file, counting from 1."))
     var document: Int?
     @Option(help: "The format of SOURCE, if its content is ambiguous.")
     var format: SourceFormat?
-    @Option(help: .value("yes|no", "Whether to take a folder's hidden files, and the backups of editors."))
+    @Option(help: .value("yes|no", "Whether to import hidden files and editor backups from a folder."))
     var hidden: String?
     @Option(help: "text: a summary; json: an object with the keys of each kind of change.")
     var output = OutputFormat.text
@@ -57,7 +57,7 @@ struct FileImport: ParsableArguments {
     func run(_ source: String, into options: ClientOptions) throws {
         if source.isEmpty { throw UsageError("SOURCE expects a file, a folder, or - for standard input.") }
         if source.contains("://"), access(source, F_OK) != 0 {
-            throw UsageError("SOURCE is no URL: name etcd with --from-etcd, and rast with --endpoints.")
+            throw UsageError("SOURCE cannot be a URL: use --from-etcd for etcd, and --endpoints for rast.")
         }
         try checkOptions()
         let selected = try argumentBytes(select ?? "", "--select")
@@ -94,7 +94,8 @@ struct FileImport: ParsableArguments {
         }
         defer {
             if store.mayLackRevisions {
-                printError("no undo is known, as a transaction was sent twice. See `rast history`.")
+                printError(
+                    "there is no undo command, because a transaction was sent twice. See `rast history`.")
             } else if prune || plan.changes.count > 1, var client = try? options.client() {
                 UndoLine.print(for: store.revisions, options, with: &client)
             }
@@ -111,12 +112,12 @@ struct FileImport: ParsableArguments {
     private func checkOptions() throws(UsageError) {
         if diff || differences.isGiven, !dryRun {
             throw UsageError(
-                "--diff, --exit-code, --detailed-exit-code and --mask-secrets go with --dry-run.")
+                "--diff, --exit-code, --detailed-exit-code and --mask-secrets require --dry-run.")
         }
         try differences.check()
         guard let document else { return }
-        if document < 1 { throw UsageError("--document expects a number from 1 on, not \(document).") }
-        if format ?? .yaml != .yaml { throw UsageError("--document goes with YAML.") }
+        if document < 1 { throw UsageError("--document expects a positive number, not \(document).") }
+        if format ?? .yaml != .yaml { throw UsageError("--document applies only to YAML.") }
     }
 
     /// A script can have an unset variable, and `app` also begins the keys of `apple/`.
@@ -146,14 +147,14 @@ struct FileImport: ParsableArguments {
         }
         if contents.isDumpAsSettings {
             try suspect(
-                "\(name) is a saved list, and --format takes it for settings. Leave --format out.")
+                "\(name) is a saved list, and --format would read it as settings. Omit --format.")
         }
         if contents.hasWholeKeys, select == nil, !target.isEmpty,
             entries.contains(where: { $0.key.starts(with: target) })
         {
             try suspect(
-                "\(name) has whole keys below \(folder), and --prefix puts \(folder) before them again. "
-                    + "Write --select \(folder) instead.")
+                "\(name) already has keys under \(folder), and --prefix would add \(folder) again. Use "
+                    + "--select \(folder) instead.")
         }
     }
 
@@ -168,13 +169,13 @@ struct FileImport: ParsableArguments {
         var status = stat()
         if source != "-", stat(source, &status) == 0, status.st_mode & S_IFMT == S_IFDIR {
             if format != nil || document != nil {
-                throw UsageError("--format and --document go with a file, and \(source) is a folder.")
+                throw UsageError("--format and --document require a file, and \(source) is a folder.")
             }
             var folder = KeyFolder(path: source)
             folder.selection = selected
             return try folder.contents(hidden: try hidden.map { try isOn($0, for: "--hidden") })
         }
-        if hidden != nil { throw UsageError("--hidden goes with a folder, and \(name) is none.") }
+        if hidden != nil { throw UsageError("--hidden requires a folder, and \(name) is not one.") }
         let file = try SourceFile(source, named: name)
         if format == .backup || format == nil && document == nil && file.isCompressed {
             return SourceContents(try file.backupEntries(below: selected), hasWholeKeys: true)
@@ -188,7 +189,7 @@ struct FileImport: ParsableArguments {
     private func carryOut(_ plan: ImportPlan, in store: inout EntryStore) throws {
         if !plan.leasedKeys.isEmpty {
             printError(
-                "left alone \(keyCount(plan.leasedKeys.count)) with a lease: \(keyNames(plan.leasedKeys))")
+                "skipped \(keyCount(plan.leasedKeys.count)) with a lease: \(keyNames(plan.leasedKeys))")
         }
         if !plan.untypedKeys.isEmpty {
             printError(
@@ -262,7 +263,8 @@ struct FileImport: ParsableArguments {
         } catch {
             if done > 0 {
                 printError(
-                    "\(done) of \(changes.count) changes were written. The same command writes the rest.")
+                    "\(done) of \(changes.count) changes were written. Run the command again to write the "
+                        + "rest.")
                 warnOfUnknownStep(after: error)
             }
             throw error

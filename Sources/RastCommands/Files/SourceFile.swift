@@ -62,7 +62,7 @@ final class SourceFile {
                 ? 0 : lineBytes + chunk.count
             // Twice the limit, because the file may be UTF-16.
             if hasShortLines, lineBytes > 2 * (64 << 20) {
-                throw EntryError("\(name) has a line of over 64 MiB.")
+                throw EntryError("\(name) has a line longer than 64 MiB.")
             }
             selection.append(chunk)
             if isBinary { break }

@@ -10,8 +10,8 @@ struct DiffCommand: ParsableCommand {
         commandName: "diff",
         abstract: "Show what has changed in a folder or a key, as a unified diff.",
         discussion: """
-            Compares the values at --from with those at --to, by default the present ones. Binary values are \
-            named, not printed, and control characters are escaped. A time without a zone is a local one.
+            Compares the values at --from with those at --to, by default the current ones. Binary values are \
+            listed, not printed, and control characters are escaped. A time without a zone is local time.
 
             EXAMPLES:
               rast diff config/ --from 1h
@@ -22,7 +22,7 @@ struct DiffCommand: ParsableCommand {
             differ, 2 usage, 3 no leader or unreachable, 4 they differ, with --detailed-exit-code.
             """)
 
-    @Argument(help: .value("prefix", "The beginning of the keys; '' compares all."))
+    @Argument(help: .value("prefix", "The key prefix; '' compares all keys."))
     var prefix: String?
     @Option(help: .value("key", "Compare one key."))
     var key: String?
@@ -45,7 +45,7 @@ struct DiffCommand: ParsableCommand {
         } else if let prefix {
             keys = .prefix(try argumentBytes(prefix, "PREFIX"))
         } else {
-            throw UsageError("PREFIX is missing: give the beginning of keys, or --key KEY.")
+            throw UsageError("PREFIX is missing: specify a key prefix, or --key KEY.")
         }
         let older = try PastMoment(from, option: "--from", options)
         let newer = try to.map { try PastMoment($0, option: "--to", options) }

@@ -8,16 +8,15 @@ struct HistoryCommand: ParsableCommand {
         commandName: "history",
         abstract: "Show the versions of a key, or the recent changes of a folder.",
         discussion: """
-            The cluster keeps the last 10 versions of each key without a TTL or lease, also of a deleted \
-            one. The table has the newest first, with the first 60 characters of each value. Times are those \
-            of the leader's clock, in UTC. BY is the name of the token that made the change.
+            The cluster keeps the last 10 versions of each key without a TTL or lease, even after it is \
+            deleted. The table shows the newest first, with the first 60 characters of each value. Times are \
+            those of the leader's clock, in UTC. BY is the name of the token that made the change.
 
-            With --prefix, each line is a revision that changed such keys. `rast undo REVISION` takes it \
-            back.
+            With --prefix, each line is a revision that changed such keys. `rast undo REVISION` undoes it.
 
-            --purge drops the past values for good, and prints their number. It needs an admin. The current \
-            value stays, so replace or delete a secret first. Each node then writes a snapshot, and removes \
-            its older files. Backups keep the values.
+            --purge permanently deletes the old versions, and prints their number. It needs an admin token. \
+            The current value stays, so replace or delete a secret first. Each node then writes a snapshot, \
+            and removes its older files. Backups keep the values.
 
             EXAMPLES:
               rast history config/app
@@ -29,15 +28,15 @@ struct HistoryCommand: ParsableCommand {
             unreachable or outcome unknown.
             """)
 
-    @Argument(help: .value("key", "The key, or with --prefix the beginning of keys."))
+    @Argument(help: .value("key", "The key, or a key prefix with --prefix."))
     var name: String?
-    @Flag(help: "The changes of all keys that begin with KEY.")
+    @Flag(help: "Show the changes of all keys that begin with KEY.")
     var prefix = false
-    @Flag(help: "The changes of all keys of the cluster.")
+    @Flag(help: "Show the changes of all keys.")
     var all = false
     @Option(help: .count("With --prefix or --all: the maximum number of changes. (default: 100)"))
     var limit: Int?
-    @Flag(help: "Drop the past values. This cannot be undone.")
+    @Flag(help: "Permanently delete the old versions. This cannot be undone.")
     var purge = false
     @Option(help: "text: a table, or the number of purged values; json: the node's response.")
     var output = OutputFormat.text
@@ -48,7 +47,7 @@ struct HistoryCommand: ParsableCommand {
         let keys = try KeySelection(name, isPrefix: prefix, isAll: all)
         try refuse("--limit", with: "--purge", if: limit != nil && purge)
         if let limit {
-            guard prefix || all else { throw UsageError("--limit goes with --prefix or --all.") }
+            guard prefix || all else { throw UsageError("--limit requires --prefix or --all.") }
             guard limit > 0 else { throw UsageError("--limit expects a positive number, not \(limit).") }
         }
         var client = try options.client(read)
@@ -73,7 +72,8 @@ struct HistoryCommand: ParsableCommand {
             printError(
                 count == 0
                     ? "no past version of \(keys.text) is known: check the name."
-                    : "current values stay. The nodes now remove the past ones from their disks.")
+                    : "current values are kept. The nodes are now removing the old versions from their disks."
+            )
         } else if let versions = document?["versions"]?.elements {
             try writeTable(
                 [["REVISION", "TIME", "BY", "EVENT", "VALUE"]] + versions.map(Self.row(ofVersion:)))

@@ -16,11 +16,13 @@ enum KeySelection {
         } else if isPrefix {
             guard let name, !name.isEmpty else {
                 throw UsageError(
-                    "--prefix expects the beginning of keys, such as flags/. --all means every key.")
+                    "--prefix expects a key prefix, such as flags/. --all means every key.")
             }
             self = .prefix(try argumentBytes(name, "KEY"))
         } else {
-            guard let name else { throw UsageError("KEY is missing: give a key, --prefix PREFIX or --all.") }
+            guard let name else {
+                throw UsageError("KEY is missing: specify a key, --prefix PREFIX or --all.")
+            }
             self = .key(try keyBytes(name))
         }
     }

@@ -39,7 +39,7 @@ enum PastMoment {
             self = .time(Timestamp.text(milliseconds: now - min(now, milliseconds)))
         } else {
             throw UsageError(
-                "\(option) expects a revision from 1 on, a time such as 2027-01-04, '2027-01-04 09:30' or "
+                "\(option) expects a revision, a time such as 2027-01-04, '2027-01-04 09:30' or "
                     + "2027-01-04T09:30:00Z, or a duration such as 10m or 2w, not "
                     + "\(quoted(Array(text.utf8)))."
             )
@@ -103,7 +103,7 @@ enum PastMoment {
         var request = keys.historyRequest()
         if case .prefix = keys { request.add("limit", "1") }
         let history = (try? client.send(request)).flatMap { JSONValue($0.body) }
-        let unknown = "the cluster does not know \(keys.text) at \(text) exactly."
+        let unknown = "the history of \(keys.text) is incomplete at \(text)."
         let hint = "the known changes: \(keys.command("history"))"
         let clock = history?["repeatedTimes"]?.elements?.first(where: isWithin)?["detail"]?.bytes
         guard let earliest = history?["earliest"]?[isRevert ? "revert" : "read"],

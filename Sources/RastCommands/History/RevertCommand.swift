@@ -8,11 +8,11 @@ struct RevertCommand: ParsableCommand {
         commandName: "revert",
         abstract: "Roll back a key or folder, and print the new revision.",
         discussion: """
-            Changed and deleted keys get their past values, and keys that were created since are deleted, \
-            all at one new revision. Locks, and keys that have or had a TTL or lease, are left alone. \
-            Standard error names them, and has the command that undoes the revert. If the cluster does not \
-            know the past state exactly, nothing changes. A time without a zone is a local one. \
-            `rast undo` takes back one change, and leaves later ones alone.
+            Changed and deleted keys are restored, and keys that were created since are deleted, all at one \
+            new revision. Locks, and keys that have or had a TTL or lease, are skipped. Standard error lists \
+            them, and shows the command that undoes the revert. If the cluster does not know the past state \
+            exactly, nothing changes. A time without a zone is local time. `rast undo` undoes a single \
+            change, and keeps later ones.
 
             The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
             "Outcome unknown" (exit status 3) means that no response arrived in time: the keys may have been \
@@ -24,11 +24,11 @@ struct RevertCommand: ParsableCommand {
               rast revert --prefix config/ --to 10m --dry-run
               rast revert --prefix config/ --to 2027-01-04T09:30:00Z
 
-            EXIT STATUS: 0 done, 1 the state is not known, the only key is left alone or the node refuses, \
-            2 usage, 3 no leader, unreachable or outcome unknown.
+            EXIT STATUS: 0 done, 1 the state is not known, the only key is skipped or the node refuses, 2 \
+            usage, 3 no leader, unreachable or outcome unknown.
             """)
 
-    @Argument(help: .value("key", "The key, or with --prefix the beginning of keys."))
+    @Argument(help: .value("key", "The key, or a key prefix with --prefix."))
     var name: String?
     @Flag(help: "Revert all keys that begin with KEY.")
     var prefix = false
@@ -97,8 +97,8 @@ struct RevertCommand: ParsableCommand {
             last["value"]?.bytes == versions.dropFirst(2).first?["value"]?.bytes
         {
             printError(
-                "warning: that change had itself taken back \(origin(of: versions[1])), whose result this "
-                    + "revert brings back. `rast undo REVISION` takes a change back only once.")
+                "warning: that change had itself undone \(origin(of: versions[1])), which this revert "
+                    + "reapplies. `rast undo REVISION` undoes a change only once.")
         }
         return .revision(revision - 1)
     }

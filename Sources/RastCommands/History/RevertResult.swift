@@ -18,7 +18,7 @@ struct RevertResult {
     var isChange: Bool { restored > 0 || deleted > 0 }
     var skipped: UInt64 { document["skipped"]?.number ?? 0 }
     var skippedText: String {
-        "left alone because of a lock, TTL or lease: \(names("skipped").joined(separator: ", "))"
+        "skipped because of a lock, TTL or lease: \(names("skipped").joined(separator: ", "))"
     }
 
     /// Writes the new revision, or the keys of a dry run.

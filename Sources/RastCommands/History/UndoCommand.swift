@@ -7,14 +7,14 @@ internal import RastStartup
 struct UndoCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "undo",
-        abstract: "Take back one change, and print the new revision.",
+        abstract: "Undo one change, and print the new revision.",
         discussion: """
-            The keys that REVISION has changed get their values from before it, all at one new revision. No \
-            other key changes. If one of them was written since, nothing changes, and the error names the \
-            key and its writer. Name that revision too to take both back. Locks, and keys that have or had \
-            a TTL or lease, are left alone. A token needs the grants for these keys only.
+            The keys that REVISION changed are restored to their previous values, all at one new revision. \
+            No other key changes. If one of them was written since, nothing changes, and the error shows the \
+            key and its writer. Add that revision to undo both. Locks, and keys that have or had a TTL or \
+            lease, are skipped. A token needs the grants for these keys only.
 
-            `rast history` shows the revisions. `rast revert` gives a folder a past state instead, whatever \
+            `rast history` shows the revisions. `rast revert` rolls back a whole folder instead, whatever \
             has changed since.
 
             The request has an Idempotency-Key and is retried until --timeout, but takes effect only once.
@@ -24,8 +24,8 @@ struct UndoCommand: ParsableCommand {
               rast undo 41
               rast undo 41-44 47                        several revisions, atomically
 
-            EXIT STATUS: 0 done, 1 a key has changed since, the change is not known, all its keys are left \
-            alone or the node refuses, 2 usage, 3 no leader, unreachable or outcome unknown.
+            EXIT STATUS: 0 done, 1 a key has changed since, the change is not known, all its keys are \
+            skipped or the node refuses, 2 usage, 3 no leader, unreachable or outcome unknown.
             """)
 
     @Argument(help: .value("revision", "The revision of a change, or a range such as 41-44."))
@@ -64,8 +64,9 @@ struct UndoCommand: ParsableCommand {
             throw failed("nothing was changed: \(result.skippedText)")
         }
         if output == .text { try result.writeText(isDryRun: dryRun) }
-        printError("\(dryRun ? "would take" : "taking") back \(named)\(more).")
-        result.explain(isDryRun: dryRun, unchanged: "nothing to undo: the keys have their earlier values.")
+        printError("\(dryRun ? "would undo" : "undoing") \(named)\(more).")
+        result.explain(
+            isDryRun: dryRun, unchanged: "nothing to undo: the keys already have their earlier values.")
         if result.isChange, !dryRun { UndoLine.print(for: [result.revision], options, with: &client) }
     }
 
@@ -77,12 +78,12 @@ struct UndoCommand: ParsableCommand {
                 last <= Revision.largest.rawValue
             else {
                 throw UsageError(
-                    "REVISION expects a number from 2 on or a range such as 41-44, not "
+                    "REVISION expects a number of at least 2, or a range such as 41-44, not "
                         + "\(quoted(Array(word.utf8))). `rast history KEY` shows the revisions of a key.")
             }
             all.formUnion((first...last).prefix(Undo.revisionsMax + 1))
             guard all.count <= Undo.revisionsMax else {
-                throw UsageError("An undo has at most \(Undo.revisionsMax) revisions.")
+                throw UsageError("At most \(Undo.revisionsMax) revisions can be undone at once.")
             }
         }
         return all.sorted()

@@ -10,7 +10,7 @@ struct UndoLine {
     let cluster: String?
 
     static let oldCluster = "an undo needs format 6, which is not active. See `rast status`."
-    static let expiringKeys = "no undo restores locks, or keys with a TTL or lease."
+    static let expiringKeys = "undo does not restore locks, or keys with a TTL or lease."
 
     func request(isDryRun: Bool) -> ClientRequest {
         var request = ClientRequest(.post, path: "/undo")
@@ -33,8 +33,8 @@ struct UndoLine {
         {
             let words = ["rast", "revert", "--to", "\(first - 1)"] + options.words
             let revert =
-                " With a key or folder, `\(words.map(KeySelection.pasted).joined(separator: " "))` "
-                + "takes back this change and all later ones."
+                " With a key or folder, `\(words.map(KeySelection.pasted).joined(separator: " "))` rolls "
+                + "back this change and all later ones."
             return printError("this cannot be undone: \(oldCluster)\(format < 4 ? "" : revert)")
         }
         let id = status?["cluster"]?["id"]?.string.map { String($0.prefix(16)) }
@@ -55,7 +55,7 @@ struct UndoLine {
             guard steps.contains(where: \.outcome.mayChangeKeys) else {
                 return printError("this cannot be undone: \(expiringKeys)")
             }
-            printError("the undo leaves out \(keyCount(skipped)): \(expiringKeys)")
+            printError("the undo skips \(keyCount(skipped)): \(expiringKeys)")
         }
         if id == nil {
             printError("the cluster's id is not known: take it from `rast status`, and replace ID.")
@@ -118,5 +118,5 @@ struct UndoLine {
 /// For a change in several steps, of which the last one has failed.
 func warnOfUnknownStep(after error: any Error) {
     guard case .outcomeUnknown? = error as? ClientError else { return }
-    printError("the undo leaves out the last step, whose outcome is unknown. See `rast history`.")
+    printError("the undo skips the last step, whose outcome is unknown. See `rast history`.")
 }

@@ -11,7 +11,7 @@ extension ClusterLayout {
     func write() throws {
         try createFolders(folder, mode: 0o755)
         guard try CertificateFolder(folder).isEmpty() else {
-            throw StartFailure("\(folder) is not empty: name a new folder. Nothing was changed.")
+            throw StartFailure("\(folder) is not empty: specify a new folder. Nothing was changed.")
         }
         try createFolders(adminFolder, mode: 0o700)
         let admin = try CertificateFolder(adminFolder)

@@ -54,7 +54,7 @@ struct ClusterLayout {
         var warnings: [String] = []
         if nodes.count < 3 {
             warnings.append(
-                "a cluster of \(nodes.count) stops if one node fails. Name three hosts after DIR.")
+                "a cluster of \(nodes.count) stops if one node fails. List three hosts after DIR.")
         } else if nodes.count.isMultiple(of: 2) {
             warnings.append("\(nodes.count) nodes tolerate no more failures than \(nodes.count - 1).")
         }

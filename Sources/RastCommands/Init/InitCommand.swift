@@ -4,7 +4,7 @@ internal import ArgumentParser
 struct InitCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "init",
-        abstract: "Write the files of a production cluster, with TLS and tokens.",
+        abstract: "Generate a production configuration, with TLS and tokens.",
         discussion: """
             DIR/node1, DIR/node2 and so on get the options, certificate, tokens file and backup settings of \
             each host. DIR/admin gets the CA with its key, the admin token, and a scrape job for Prometheus. \

@@ -6,15 +6,15 @@ internal import RastStartup
 struct DeleteCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "delete",
-        abstract: "Delete a key, and print the new revision; or all keys with a prefix.",
+        abstract: "Delete a key, or all keys with a prefix.",
         discussion: """
-            Deleting an absent key succeeds: it prints a message on standard error instead of a revision. \
-            With --if-revision, an absent key fails the condition.
+            Prints the new revision. Deleting an absent key succeeds: it prints a message on standard error \
+            instead of a revision. With --if-revision, an absent key fails the condition.
 
             With --prefix, all keys that begin with KEY are deleted, and their number is printed: 0 if there \
             are none. Up to 10,000 keys disappear at one revision, more of them in several steps. Leases \
             remain. An empty prefix is refused, because scripts can have unset variables: --all deletes \
-            every key. Standard error has the command that undoes the deletion, except for locks and keys \
+            every key. Standard error shows the command that undoes the deletion, except for locks and keys \
             with a TTL or lease. If it cannot be undone, --dry-run says so beforehand.
 
             The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
@@ -31,7 +31,7 @@ struct DeleteCommand: ParsableCommand {
             unreachable or outcome unknown.
             """)
 
-    @Argument(help: .value("key", "The key, or with --prefix the beginning of keys."))
+    @Argument(help: .value("key", "The key, or a key prefix with --prefix."))
     var name: String?
     @Flag(help: "Delete all keys that begin with KEY.")
     var prefix = false
@@ -49,7 +49,7 @@ struct DeleteCommand: ParsableCommand {
         if prefix || all {
             try deleteRange()
         } else if dryRun {
-            throw UsageError("--dry-run goes with --prefix or --all.")
+            throw UsageError("--dry-run requires --prefix or --all.")
         } else if let name {
             try deleteKey(try keyBytes(name))
         } else {
@@ -81,15 +81,15 @@ struct DeleteCommand: ParsableCommand {
 
     private func deleteRange() throws {
         if ifRevision != nil {
-            throw UsageError("--if-revision goes with one key, not with --prefix or --all.")
+            throw UsageError("--if-revision cannot be used with --prefix or --all.")
         }
         let prefix = try argumentBytes(name ?? "", "KEY")
         if all && !prefix.isEmpty {
-            throw UsageError("--all deletes every key: leave out \(quoted(prefix)).")
+            throw UsageError("--all deletes every key: omit \(quoted(prefix)).")
         }
         guard all || !prefix.isEmpty else {
             throw UsageError(
-                "--prefix expects the beginning of keys, such as flags/. --all deletes every key.")
+                "--prefix expects a key prefix, such as flags/. --all deletes every key.")
         }
         if !dryRun { options.nameCluster(before: "deleting") }
         var client = try options.client()
@@ -141,7 +141,7 @@ struct DeleteCommand: ParsableCommand {
             expiring += entries.count { $0["ttl"] != nil || $0["lease"] != nil }
             cursor = page?["next"]?.bytes
         } while cursor != nil
-        let warning = expiring > 0 ? ", \(expiring) with a TTL or lease, which no undo restores" : ""
+        let warning = expiring > 0 ? ", \(expiring) with a TTL or lease, which undo cannot restore" : ""
         printError("would delete \(keyCount(count))\(warning). Nothing was changed.")
         if count > expiring { KeySelection.prefix(prefix).warnOfDelete(with: &client) }
     }

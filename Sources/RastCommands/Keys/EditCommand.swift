@@ -8,11 +8,11 @@ internal import RastSystem
 struct EditCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "edit",
-        abstract: "Change a value in your editor, and print its revision.",
+        abstract: "Edit a value in your editor, and print its revision.",
         discussion: """
             Runs EDITOR, or else VISUAL or vi. The value is stored only if the key has not changed \
-            meanwhile. Otherwise your text stays in a file, which the error names. An absent key is created. \
-            The key keeps its media type, and its lease or the rest of its TTL.
+            meanwhile. Otherwise your text is saved in a file, and the error shows its path. An absent key \
+            is created. The key keeps its media type, and its lease or the rest of its TTL.
 
             Editors end a file with a line feed. It is dropped, unless the value had one. Invalid JSON in \
             a key of that type gets a warning, and on a terminal the offer to edit it again.
@@ -149,8 +149,8 @@ private struct EditorDraft {
         let isChanged = ((try? fileContents(path)) ?? before) != before
         if !isChanged { remove() }
         throw StartFailure(
-            "The editor `\(editor)` has failed, so nothing was stored. "
-                + (isChanged ? "Your text is kept in \(path)" : "EDITOR names another one."))
+            "The editor `\(editor)` failed, so nothing was stored. "
+                + (isChanged ? "Your text is kept in \(path)" : "Set EDITOR to use another one."))
     }
 
     /// Removes the folder with the editor's backups.

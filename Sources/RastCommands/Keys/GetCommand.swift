@@ -51,13 +51,13 @@ struct GetCommand: ParsableCommand {
         var client = try options.client(read)
         if let wait {
             guard let time = interval(wait), time.nanoseconds <= Self.waitNanosecondsMax else {
-                throw UsageError("--wait expects a time up to 10m, such as 30s, not \"\(wait)\".")
+                throw UsageError("--wait expects a duration of up to 10m, such as 30s, not \"\(wait)\".")
             }
             let after = try after ?? revision(of: request, &client)
             request.add("after", "\(after)")
             request.waitNanoseconds = max(1, time.nanoseconds)
         } else if after != nil {
-            throw UsageError("--after goes with --wait.")
+            throw UsageError("--after requires --wait.")
         }
         let response = try client.send(request)
         if response.status == 404, response.problem?.code == "key_not_found" {

@@ -10,7 +10,7 @@ struct LeaseCommand: ParsableCommand {
         commandName: "lease",
         abstract: "List and revoke leases.",
         discussion: """
-            A lease names the token that has granted it, and outlives that token. Listing leases needs an \
+            A lease records the token that created it, and outlives that token. Listing leases needs an \
             admin token, and so do --by and --unowned.
 
             EXAMPLES:
@@ -29,9 +29,9 @@ struct LeaseCommand: ParsableCommand {
 func leaseCount(_ count: some BinaryInteger) -> String { count == 1 ? "1 lease" : "\(count) leases" }
 
 private struct LeaseOptions: ParsableArguments {
-    @Option(help: .value("token", "Only the leases that this token has granted."))
+    @Option(help: .value("token", "Only the leases that this token created."))
     var by: String?
-    @Flag(help: "Only the leases that name no token, such as those from a backup. They may be in use.")
+    @Flag(help: "Only the leases without an owner, such as those from a backup. They may be in use.")
     var unowned = false
     @OptionGroup(title: "Cluster") var cluster: ClientOptions
 
@@ -42,7 +42,7 @@ private struct LeaseOptions: ParsableArguments {
         with client: inout ClusterClient, _ body: ([JSONValue], [UInt8]) throws -> Void
     ) throws {
         if by == "" { throw UsageError("--by expects the name of a token.") }
-        if by != nil, unowned { throw UsageError("Give either --by or --unowned.") }
+        if by != nil, unowned { throw UsageError("Specify either --by or --unowned.") }
         var first = ClientRequest.read("/leases".utf8)
         first.add("limit", "\(Self.pageMax)")
         if let by { first.add("by", try argumentBytes(by, "--by")) }
@@ -84,9 +84,9 @@ private struct ListLeases: ParsableCommand {
 
 private struct RevokeLeases: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "revoke", abstract: "End leases, and delete their keys. This cannot be undone.")
+        commandName: "revoke", abstract: "Revoke leases, and delete their keys. This cannot be undone.")
 
-    @Argument(help: .value("id", "The leases. With --by or --unowned, others among them are left alone."))
+    @Argument(help: .value("id", "The lease ids. --by and --unowned filter them."))
     var ids: [String] = []
     @Option(help: "text: a sentence; json: one object.")
     var output = OutputFormat.text
@@ -94,7 +94,7 @@ private struct RevokeLeases: ParsableCommand {
 
     func run() throws {
         let selects = options.by != nil || options.unowned
-        if ids.isEmpty, !selects { throw UsageError("Give the ids of leases, --by TOKEN, or --unowned.") }
+        if ids.isEmpty, !selects { throw UsageError("Specify lease ids, --by TOKEN, or --unowned.") }
         for id in ids where Lease.storedID(decimal: Array(id.utf8).span) == nil {
             throw UsageError("ID expects the id of a lease, not \(quoted(Array(id.utf8))).")
         }

@@ -12,11 +12,12 @@ struct PutCommand: ParsableCommand {
         discussion: """
             Without VALUE, or with -, the value is read from standard input. If a condition is false, \
             nothing changes, and the exit status is 1. The key keeps its media type, unless --content-type \
-            is given, or the name of --file says otherwise. A token that may not read the key cannot keep it.
+            is given, or the name of --file says otherwise. A token that may not read the key cannot \
+            preserve its type.
 
             `rast put KEY $UNSET` has no VALUE. To protect the key, an empty standard input that was not \
-            given on purpose (a terminal, /dev/null, a job of cron) is an error with exit status 2. \
-            rast put KEY '' stores an empty value.
+            given on purpose (a terminal, /dev/null, a cron job) is an error with exit status 2. rast put \
+            KEY '' stores an empty value.
 
             The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
             "Outcome unknown" (exit status 3) means that no response arrived in time: the value may have \
@@ -70,7 +71,8 @@ struct PutCommand: ParsableCommand {
             // Round up, so that a key never expires too early.
             let milliseconds = interval(ttl).map { ($0.nanoseconds + 999_999) / 1_000_000 }
             guard let milliseconds, Lifetime.ttlMilliseconds.contains(milliseconds) else {
-                throw UsageError("--ttl expects a time from 1s to ten years, such as 30m, not \"\(ttl)\".")
+                throw UsageError(
+                    "--ttl expects a duration from 1s to ten years, such as 30m, not \"\(ttl)\".")
             }
             request.add("ttl", "\(milliseconds)ms")
         }
@@ -181,7 +183,7 @@ extension ParsableCommand {
     /// The store's revision after a write.
     func revision(of response: ClientResponse) throws -> UInt64 {
         guard let revision = JSONValue(response.body)?["revision"]?.number else {
-            throw failed("\(response.endpoint) did it, but its response has no revision.")
+            throw failed("\(response.endpoint) applied the write, but its response has no revision.")
         }
         return revision
     }

@@ -26,7 +26,7 @@ struct PutInput {
             return
         }
         if value == nil, isatty(0) == 1 {
-            printError("VALUE is not given: it is read from this terminal, until Ctrl-D.")
+            printError("VALUE is not given: reading it from the terminal. Press Ctrl-D to finish.")
         }
         bytes = value == nil && !StandardInput.isOpen ? [] : try fileContents("-", limit: Self.limit)
         guard value == nil, bytes.isEmpty, !StandardInput.isDeliberate else { return }

@@ -8,9 +8,9 @@ struct TxnCommand: ParsableCommand {
         commandName: "txn",
         abstract: "Run a transaction, and print its revision.",
         discussion: """
-            FILE has the JSON for POST /txn: {"if":[...],"then":[...],"else":[...]}. If a condition is \
-            false, the operations in "else" run, and the exit status is 1. Errors name the line and the \
-            column in FILE. If it changes several keys, standard error has the command that undoes that.
+            FILE contains the JSON for POST /txn: {"if":[...],"then":[...],"else":[...]}. If a condition is \
+            false, the operations in "else" run, and the exit status is 1. Errors show the line and the \
+            column in FILE. If it changes several keys, standard error shows the command that undoes that.
 
             The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
             If the response would exceed 64 KiB, it is sent without such a key, and not retried. "Outcome \

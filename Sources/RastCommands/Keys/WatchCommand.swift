@@ -7,11 +7,11 @@ internal import RastStartup
 struct WatchCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "watch",
-        abstract: "Print changes of keys, or run a command after them.",
+        abstract: "Watch keys, and print changes or run a command.",
         usage: "rast watch [<options>] [<prefix>] [-- <command> ...]",
         discussion: """
             Each line has an event's id, its kind (put, delete or expire), the key, and for a put the value, \
-            separated by tabs. A terminal gets 60 characters of the value. If a connection is lost, the \
+            separated by tabs. A terminal shows 60 characters of the value. If a connection is lost, the \
             watch resumes at any member of the cluster that answers within --timeout. No event is lost or \
             repeated. Ctrl-C exits.
 
@@ -21,9 +21,9 @@ struct WatchCommand: ParsableCommand {
             that has disappeared; otherwise with the first event that the cluster still has.
 
             With a COMMAND, it runs that at the start and after changes, never twice at a time. Its standard \
-            input has one JSON object with all the keys and values, at one revision. The watch outlasts \
-            outages. It repeats a failed run after 1 s, and doubles that delay up to 60 s. Signals are \
-            passed on to the command.
+            input is one JSON object with all the keys and values, at one revision. The watch survives \
+            outages. It retries a failed run after 1 s, and doubles that delay up to 60 s. Signals are \
+            forwarded to the command.
 
             EXAMPLES:
               rast watch config/
@@ -49,9 +49,9 @@ struct WatchCommand: ParsableCommand {
     var initial = false
     @Option(help: .count("Exit after this number of events, or of runs of the command."))
     var count: Int?
-    @Option(help: .time("Run the command once no change has come for this long. (default: 0s)"))
+    @Option(help: .time("Run the command after this long without further changes. (default: 0s)"))
     var settle: String?
-    @Flag(help: "Run the command also if the prefix has lost all its keys.")
+    @Flag(help: "Run the command even if all keys with the prefix were deleted.")
     var allowEmpty = false
     @Option(help: "text: a line for each event; json: an object for each event.")
     var output = OutputFormat.text
@@ -98,8 +98,8 @@ struct WatchCommand: ParsableCommand {
         watch.onRestart = { printError(Self.explanation(of: $0, initial: initial)) }
         var outage = OutageReport()
         watch.onOutage = { error in
-            guard let error else { return outage.succeeded("the watch continues.") }
-            outage.failed("the watch has no node, and turns to other members: \(error)")
+            guard let error else { return outage.succeeded("the watch has resumed.") }
+            outage.failed("the watch lost its connection, and is trying other members: \(error)")
         }
         var errorText: (any Error)?
         let refusal = try watch.run { event in
@@ -131,8 +131,7 @@ struct WatchCommand: ParsableCommand {
         let start = initial ? "the current keys" : "the first event that it still has"
         return switch restart {
         case .otherCluster:
-            "the nodes are another cluster than before, or a restored one: the watch starts again with "
-                + "\(start)."
+            "the nodes now belong to a different or restored cluster: the watch starts again with \(start)."
         case .eventsGone:
             "the nodes no longer have the events after the last one: the watch starts again with \(start)."
         }

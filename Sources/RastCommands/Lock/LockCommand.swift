@@ -18,17 +18,18 @@ struct LockCommand: ParsableCommand {
             should refuse a smaller token than it has seen, because requests of an earlier holder can arrive \
             late.
 
-            Signals are passed on to the command. When it has ended, its descendants get SIGTERM, and \
-            SIGKILL after --stop-timeout. The lock stays until they are gone, even if `rast lock` is killed.
+            Signals are forwarded to the command. When it has ended, its descendants get SIGTERM, and \
+            SIGKILL after --stop-timeout. The lock is held until they are gone, even if `rast lock` is \
+            killed.
 
             If someone deletes the key, all these processes get SIGTERM at once. If no node answers, they \
             get it when a quarter of --ttl is left (at most 10 s), and SIGKILL before the lease can end. The \
-            time that the machine was suspended counts. A waiting client outlasts outages.
+            time that the machine was suspended counts. A waiting client survives outages.
 
-            With --hold, the lock stays for at least that time after it was taken, even if the command or \
-            the machine has ended. So a cron job runs on only one of several machines. A command that \
-            cannot run (status 126 or 127) gives the lock up at once. --quiet-if-held still warns of a lock \
-            that is older than --hold. Choose a short time: it does not pass while the cluster is down.
+            With --hold, the lock is held for at least that time after it was taken, even if the command or \
+            the machine has ended. So a cron job runs on only one of several machines. A command that cannot \
+            run (status 126 or 127) releases the lock at once. --quiet-if-held still warns of a lock that is \
+            older than --hold. Choose a short duration: the timer pauses while the cluster is down.
 
             EXAMPLES:
               rast lock nightly -- ./report.sh --all
@@ -61,13 +62,13 @@ struct LockCommand: ParsableCommand {
     }
 
     func run() throws {
-        guard !name.isEmpty else { throw UsageError("NAME expects at least one byte.") }
+        guard !name.isEmpty else { throw UsageError("NAME must not be empty.") }
         let key = try keyBytes("lock/\(name)", isWritten: true)
         let lease = try LeaseTerm(ttl)
         var held: UInt64 = 0
         if let hold {
             guard let time = interval(hold), (1_000...365 * 86_400_000).contains(time.milliseconds) else {
-                throw UsageError("--hold expects a time from 1s to 365d, not \"\(hold)\".")
+                throw UsageError("--hold expects a duration from 1s to 365d, not \"\(hold)\".")
             }
             held = time.nanoseconds
         }

@@ -86,7 +86,9 @@ struct LockHolder {
                 let isOutlasted =
                     outlastedOutages == .all || outlastedOutages == .afterFirstAnswer && leaseValidUntil > 0
                 guard isOutlasted, bootNanoseconds() < deadline else { throw error }
-                if reportsOutages { outage.failed("the cluster is away, and rast keeps waiting: \(error)") }
+                if reportsOutages {
+                    outage.failed("the cluster is unavailable, and rast keeps waiting: \(error)")
+                }
                 usleep(100_000)
             }
         }
@@ -100,7 +102,7 @@ struct LockHolder {
         queueRevision = place
         try keepAlive()
         var predecessor = try findPredecessor(of: place)
-        outage.succeeded("the cluster answers again.")
+        outage.succeeded("the cluster is available again.")
         while true {
             try check()
             if predecessor == nil {
@@ -150,7 +152,7 @@ struct LockHolder {
         guard hasLease else {
             return
                 "the command is skipped, although the lock \(quoted(key)) of \(time) is older than --hold. "
-                + "Its time does not pass while the cluster is down. Deleting that key frees it."
+                + "Its timer pauses while the cluster is down. Deleting that key frees it."
         }
         return "the command is skipped, because \(describeHolder() ?? "another client") has held the lock "
             + "\(quoted(key)) for longer than --hold. Its job may hang."
@@ -185,7 +187,7 @@ struct LockHolder {
         let id = try grant()
         switch try put(queue + Array(id.utf8)) {
         case .done(let queueRevision): return queueRevision
-        case .refused: throw LockError(reason: "the queue key exists already")
+        case .refused: throw LockError(reason: "the queue key already exists")
         // A retried request returns the same lease, which may have ended meanwhile.
         case .leaseEnded: throw LeaseEnded()
         }
@@ -325,6 +327,6 @@ struct LockHolder {
         if isLost { client.timeoutNanoseconds = min(client.timeoutNanoseconds, 1_000_000_000) }
         if held?.shorten(lease: lease, by: &client) == false { return }
         guard (try? client.send(request)) == nil, held != nil, !isLost else { return }
-        printError("the lock \(quoted(key)) cannot be released: it ends with its lease.")
+        printError("the lock \(quoted(key)) cannot be released: it expires with its lease.")
     }
 }

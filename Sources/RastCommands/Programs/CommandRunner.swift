@@ -105,7 +105,7 @@ final class CommandRunner: Sendable {
 
     private func checkSupervisor() throws(CommandError) {
         guard job.withLock({ $0.signals.isSupervisorGone }) else { return }
-        throw CommandError(description: "`rast` was killed: its command was ended.", exitStatus: 3)
+        throw CommandError(description: "`rast` was killed: its command was terminated.", exitStatus: 3)
     }
 
     /// Starts the command, unless ``isStopping``.

@@ -69,14 +69,14 @@ struct EnvironmentBuilder {
             for (entry, name) in zip(keys, names) {
                 let value = trimsNewlines ? Self.trimmed(entry.value) : entry.value
                 if let problem = problem(of: String(decoding: name, as: UTF8.self), value) {
-                    problems.append("the key \(quoted(entry.key)) is left out: \(problem).")
+                    problems.append("the key \(quoted(entry.key)) is skipped: \(problem).")
                     continue
                 }
                 problems += Self.warnings(for: entry.key, prefix: prefix, name: name, value: value)
                 if entry.isNull {
                     problems.append(
-                        "the key \(quoted(entry.key)) is a null of YAML or JSON, and the command gets "
-                            + "its text, \(quoted(value)).")
+                        "the key \(quoted(entry.key)) is a YAML or JSON null, and the command gets its "
+                            + "text, \(quoted(value)).")
                 }
                 variables[name] = name + "=".utf8 + value
                 set.insert(name)
@@ -90,7 +90,7 @@ struct EnvironmentBuilder {
         let sizeMax = sysconf(Int32(_SC_ARG_MAX))
         guard size < sizeMax else {
             throw CommandError(
-                description: "the variables have \(size) bytes, and Linux passes on at most \(sizeMax).",
+                description: "the variables total \(size) bytes, and Linux allows at most \(sizeMax).",
                 exitStatus: 126)
         }
         return CommandVariables(
@@ -128,8 +128,8 @@ struct EnvironmentBuilder {
             name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") })
         else {
             let hint = name.dropLast().contains { "/-.".contains($0) } ? ". --upper turns / - . into _" : ""
-            return "\(quoted(Array(name.utf8))) is not a variable's name: use letters, digits and _, "
-                + "and no digit first\(hint)"
+            return "\(quoted(Array(name.utf8))) is not a valid variable name: use letters, digits and _, and "
+                + "no digit first\(hint)"
         }
         let isProtected = Self.protectedNames.contains {
             $0.hasSuffix("*") ? name.hasPrefix($0.dropLast()) : name == $0

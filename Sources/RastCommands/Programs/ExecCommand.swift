@@ -11,10 +11,10 @@ struct ExecCommand: ParsableCommand {
         abstract: "Run a command with keys as environment variables.",
         usage: "rast exec [<options>] <prefix> ... -- <command> ...",
         discussion: """
-            Each key with a prefix becomes an environment variable, named without the prefix. It replaces \
-            an inherited one, and one from an earlier prefix. No shell reads the values. A key is left out \
-            with a message if it cannot be a variable, or if its name is one that selects code, such as PATH \
-            or LD_PRELOAD. Signals are passed on to the command.
+            Each key with a prefix becomes an environment variable, named without the prefix. It replaces an \
+            inherited one, and one from an earlier prefix. No shell reads the values. A key is skipped with \
+            a warning if it cannot be a variable, or if its name is one that selects code, such as PATH or \
+            LD_PRELOAD. Signals are forwarded to the command.
 
             With --restart, the command gets SIGTERM after a change. It starts with the new values when all \
             its processes have ended. It keeps running while no node answers, if all keys of a prefix \
@@ -25,8 +25,8 @@ struct ExecCommand: ParsableCommand {
             the command follows the cluster once that is back.
 
             With --one-at-a-time, the instances restart in turn. If one fails with new values, however late, \
-            it waits for other ones, and no further instance gets a turn. For the prefix app/, a token \
-            also needs the grant --lock restart/app.
+            it waits for the next change, and the rollout stops. For the prefix app/, a token also needs the \
+            grant --lock restart/app.
 
             EXAMPLES:
               rast exec app/ -- printenv PORT         the value of the key app/PORT
@@ -42,10 +42,12 @@ struct ExecCommand: ParsableCommand {
             """)
 
     /// The prefixes, and then the command: the parser allows only one list of arguments.
-    @Argument(help: .value("prefix", "The prefixes of the keys, such as app/. A later one wins."))
+    @Argument(
+        help: .value(
+            "prefix", "The prefixes of the keys, such as app/. Later prefixes override earlier ones."))
     var words: [String]
     @OptionGroup var stop: StopOptions
-    @Flag(help: "Name the variable for db/host, db-host or db.host DB_HOST.")
+    @Flag(help: "Convert names such as db/host, db-host or db.host to DB_HOST.")
     var upper = false
     @Flag(help: "Remove line feeds from the end of each value.")
     var trimNewline = false
@@ -55,19 +57,21 @@ struct ExecCommand: ParsableCommand {
     var keepToken = false
     @Flag(help: "Restart the command when its variables change.")
     var restart = false
-    @Option(help: .time("Restart once no change has come for this long. (default: 1s)"))
+    @Option(help: .time("Restart after this long without further changes. (default: 1s)"))
     var settle: String?
     @Flag(help: "With --restart or --fallback: accept a prefix that has lost all its keys.")
     var allowEmpty = false
-    @Flag(help: "Restart the instances of the first prefix in turn, under a lock.")
+    @Flag(help: "Do a rolling restart of the instances that share the first prefix.")
     var oneAtATime = false
-    @Option(help: .time("How long an instance must stay up before the next one's turn. (default: 5s)"))
+    @Option(help: .time("How long an instance must stay up before the next one restarts. (default: 5s)"))
     var minUptime: String?
-    @Flag(help: "Count an exit with status 0 as a failure, also long after a rollout.")
+    @Flag(help: "Treat an exit with status 0 as a failure, even long after a rollout.")
     var exitIsFailure = false
-    @Option(help: .value("name", "The lock for the turns. (default: restart/PREFIX)"))
+    @Option(help: .value("name", "The lock for rolling restarts. (default: restart/PREFIX)"))
     var lock: String?
-    @Option(help: .file("Keep the last values there, and start from them in an outage."), completion: .file())
+    @Option(
+        help: .file("Cache the values in this file, and start from it during an outage."), completion: .file()
+    )
     var fallback: String?
     @OptionGroup var read: ReadOptions
     @OptionGroup(title: "Cluster") var options: ClientOptions

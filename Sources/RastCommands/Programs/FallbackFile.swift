@@ -34,7 +34,7 @@ struct FallbackFile {
             // A mistyped path must not replace a user's file, nor a mistyped prefix the saved values.
             let isMistyped = last == nil && keys.ranges.allSatisfy(\.isEmpty)
             if let old = try? fileContents(path), !old.isEmpty, !Self.isFallback(old) || isMistyped {
-                throw StartFailure("\(path) has other content, which stays.")
+                throw StartFailure("\(path) has other content, and was not overwritten.")
             }
             if let last, keys.isOfOtherCluster(than: last.cluster), !keys.hasSameValues(as: last.keys) {
                 try keepCopy(ofRevision: last.keys.revision)
@@ -146,12 +146,12 @@ struct FallbackFile {
 
     /// The keys lack the cluster's id, so that a command that starts with them follows any cluster.
     private func read() throws(StartFailure) -> (keys: KeyState, cluster: String?) {
-        let invalid = StartFailure("\(path) is not a complete file of --fallback.")
+        let invalid = StartFailure("\(path) is not a complete --fallback file.")
         guard let document = JSONValue(try fileContents(path)), let revision = document["revision"]?.number,
             let saved = document["prefixes"]?.elements
         else { throw invalid }
         guard saved.map({ $0["prefix"]?.bytes }) == prefixes else {
-            throw StartFailure("\(path) has the keys of other prefixes.")
+            throw StartFailure("\(path) was written for other prefixes.")
         }
         var ranges: [[FollowedKey]] = []
         for (range, prefix) in zip(saved, prefixes) {

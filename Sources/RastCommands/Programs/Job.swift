@@ -127,7 +127,8 @@ struct Job: Sendable {
         isUrgent = true
         ending?.killAt = min(timeoutAt, limit)
         let leaseNotice =
-            "processes of \(options.name) get SIGKILL, because the lock's lease is about to end."
+            "sending SIGKILL to the processes of \(options.name), because the lock's lease is about to "
+            + "expire."
         let notice = limit < timeoutAt ? leaseNotice : timeoutNotice
         if ending?.killNotice != nil { ending?.killNotice = notice }
     }
@@ -158,7 +159,7 @@ struct Job: Sendable {
     }
 
     private var timeoutNotice: String {
-        "processes of \(options.name) have not ended within --stop-timeout: they get SIGKILL."
+        "processes of \(options.name) did not exit within --stop-timeout: sending SIGKILL."
     }
 
     // Events ----------------------------------------------------------------------------------------------

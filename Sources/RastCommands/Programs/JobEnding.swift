@@ -61,7 +61,7 @@ struct JobEnding: Sendable {
         if !isStuck {
             let ids = processes.prefix(10).map { "\($0.id)" }.joined(separator: ", ")
             let reason = ids.isEmpty ? "/proc does not show them" : "SIGKILL has no effect on \(ids)"
-            printError("processes of the command cannot be ended: \(reason).")
+            printError("processes of the command cannot be terminated: \(reason).")
         }
         isStuck = true
         return .stuck

@@ -12,10 +12,10 @@ struct CommandArguments: ParsableArguments {
 }
 
 struct StopOptions: ParsableArguments {
-    @Option(help: .value("name", "The signal that asks the command to end, such as QUIT. (default: TERM)"))
+    @Option(help: .value("name", "The signal that stops the command, such as QUIT. (default: TERM)"))
     var stopSignal: String?
     @Option(
-        help: .time("How long its processes get to end, before SIGKILL. (default: 10s, plus a nested drain)"))
+        help: .time("The grace period before SIGKILL. (default: 10s, plus a nested drain)"))
     var stopTimeout: String?
 }
 
@@ -60,7 +60,7 @@ struct JobOptions: Sendable {
 /// The value of an option in nanoseconds.
 func timeOption(_ option: String, _ text: String) throws(UsageError) -> UInt64 {
     guard let time = interval(text) else {
-        throw UsageError("\(option) expects a time such as 0s or 10m, not \"\(text)\".")
+        throw UsageError("\(option) expects a duration such as 0s or 10m, not \"\(text)\".")
     }
     return time.nanoseconds
 }

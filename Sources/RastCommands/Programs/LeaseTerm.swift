@@ -20,7 +20,7 @@ extension LeaseTerm {
     /// Parses the value of --ttl.
     init(_ ttl: String) throws(UsageError) {
         guard let time = interval(ttl), (2_000...3_600_000).contains(time.milliseconds) else {
-            throw UsageError("--ttl expects a time from 2s to 1h, not \"\(ttl)\".")
+            throw UsageError("--ttl expects a duration from 2s to 1h, not \"\(ttl)\".")
         }
         self.init(ttlMilliseconds: time.milliseconds)
     }

@@ -13,8 +13,8 @@ struct RegisterCommand: ParsableCommand {
         discussion: """
             Stores the key with a lease, runs COMMAND, and deletes the key when the command ends. If the \
             machine fails, the key expires after --ttl. The command keeps running while no node answers. A \
-            key that has expired or was deleted is stored again. A value that another client writes later \
-            is left alone. Signals are passed on to the command.
+            key that has expired or was deleted is stored again. A value that another client writes later is \
+            left alone. Signals are forwarded to the command.
 
             With --wait-for, the key is stored only once the command's port accepts a connection. \
             With --drain, clients get time to see that the key is gone before the command gets SIGTERM, \
@@ -38,7 +38,7 @@ struct RegisterCommand: ParsableCommand {
     var ttl = "10s"
     @Option(help: .value("[host:]port", "Store the key only once this TCP port is open."))
     var waitFor: String?
-    @Option(help: .time("At a stop, delete the key first, and pass the signal on this much later."))
+    @Option(help: .time("On shutdown, delete the key, and wait this long before forwarding the signal."))
     var drain: String?
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
@@ -152,7 +152,7 @@ private struct KeyRegistration {
                 lease = nil
                 let found = try client.send(.read(keyPath(key)))
                 if found.isSuccess {
-                    return outage.failed("another client has written \(quoted(key)): its value stays.")
+                    return outage.failed("another client has written \(quoted(key)): its value is kept.")
                 }
                 outage.failed("the key \(quoted(key)) has expired or was deleted.")
                 try register(replacing: false)

@@ -42,11 +42,13 @@ final class RestartTurns {
     init(_ client: ClusterClient, lock: String?, prefixes: [[UInt8]], minUptime: UInt64) throws(UsageError) {
         let folder = prefixes[0].last == UInt8(ascii: "/") ? prefixes[0].dropLast() : prefixes[0][...]
         let name = lock ?? "restart/\(String(decoding: folder, as: UTF8.self))"
-        guard !name.isEmpty else { throw UsageError("--lock expects a name of at least one byte.") }
+        guard !name.isEmpty else { throw UsageError("--lock must not be empty.") }
         _ = try keyBytes("lock-queue/\(name)/\(UInt64.max)", isWritten: true)
         let (key, queue) = LockCommand.keys(of: name)
         if let prefix = prefixes.first(where: { key.starts(with: $0) || queue.starts(with: $0) }) {
-            throw UsageError("--one-at-a-time needs a PREFIX without its lock's keys, not \(quoted(prefix)).")
+            throw UsageError(
+                "--one-at-a-time needs a PREFIX that does not include its lock's keys, not \(quoted(prefix))."
+            )
         }
         records = RolloutRecords(client: client, lock: name)
         self.prefixes = prefixes
@@ -102,7 +104,7 @@ final class RestartTurns {
                 // The next instance may be just before its turn.
                 recordExit(of: service)
                 return printError(
-                    "\(runner.name) has ended with status 0, so rast exits. With --exit-is-failure, it would "
+                    "\(runner.name) exited with status 0, so rast exits. With --exit-is-failure, it would "
                         + "wait for other values.")
             }
             if !isRollingOut { _ = try? noteRollout() }
@@ -279,7 +281,7 @@ final class RestartTurns {
         if failure == nil {
             guard let end else { return bootNanoseconds() < provenAt(service) }
             let seconds = (bootNanoseconds() - service.startedAt) / 1_000_000_000
-            noteFailure(service, "\(runner.name) has ended with \(end), \(seconds) s after its start.")
+            noteFailure(service, "\(runner.name) exited with status \(end), \(seconds) s after its start.")
         }
         guard let (failed, isRecorded) = failure else { return true }
         let next = keys.map { RestartTrial($0, prefixes: prefixes) }

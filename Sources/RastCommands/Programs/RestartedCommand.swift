@@ -67,8 +67,9 @@ final class RestartedCommand {
         // A cluster with the same values is a restored one.
         if keys.isOfOtherCluster(than: cluster), variables.environment != applied.environment {
             throw CommandError(
-                description: "the nodes are another cluster than before, and have other values. To use "
-                    + "them, start rast anew. It also follows once they have the values in use.",
+                description:
+                    "the nodes now belong to a different cluster, with different values. Restart rast to "
+                    + "use them. Updates also resume once they match the values in use.",
                 exitStatus: 1)
         }
         cluster = keys.cluster ?? cluster

@@ -31,7 +31,7 @@ enum Signals {
         guard kill(process, signal) != 0, errno == EPERM else { return true }
         if reportsDenial {
             printError(
-                "rast cannot end or signal process \(process), which keeps running: it belongs to another "
+                "rast cannot stop or signal process \(process), which keeps running: it belongs to another "
                     + "user, so \(name(of: signal)) is not permitted. Run rast as that user, or with "
                     + "CAP_KILL.")
         }

@@ -125,13 +125,13 @@ struct Supervisor {
     /// Ends the processes that the killed runner has left to this one.
     private mutating func endJob(within grace: UInt64) -> Never {
         var ending = JobEnding(.all, killAt: bootNanoseconds() + grace)
-        ending.killNotice = "processes of the command have not ended in time: they get SIGKILL."
+        ending.killNotice = "processes of the command did not exit in time: sending SIGKILL."
         while ending.step(&processes, terminates: true) == .underWay {
             waitForInput(on: [signals.descriptor], until: bootNanoseconds() + JobEnding.stepNanoseconds)
             _ = signals.take()
             _ = processes.reap()
         }
-        printError("the process that ran the command was killed: the command was ended.")
+        printError("the process that ran the command was killed: the command was terminated.")
         exit(3)
     }
 }

@@ -37,7 +37,7 @@ extension WatchCommand {
                     applied = end == .exited(0) ? input : nil
                     if runs == count { return end }
                     if applied == nil, !runner.isStopping {
-                        printError("\(runner.name) failed with \(end): it runs again in \(retrySeconds) s.")
+                        printError("\(runner.name) failed with status \(end): retrying in \(retrySeconds) s.")
                     }
                 }
                 let retryAt = applied == nil ? bootNanoseconds() + retrySeconds * 1_000_000_000 : nil
@@ -80,7 +80,7 @@ extension WatchCommand {
                         + "`rast revert` brings keys back, and --allow-empty permits a run without any.")
                 continue
             }
-            let text = "the nodes are another cluster than before, or a restored one"
+            let text = "the nodes now belong to a different or restored cluster"
             guard state.ranges[0].isEmpty else {
                 printError("\(text): \(runner.name) gets its keys from now on.")
                 return state

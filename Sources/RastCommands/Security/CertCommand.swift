@@ -120,7 +120,8 @@ struct CreateNodeCommand: ParsableCommand {
             hosts = try Certificate.all(inFile: CertificateFolder(options.dir).certificate(name))[0].hosts
         }
         guard let first = hosts.first else {
-            throw UsageError("--host is missing: give each name and IP address by which the node is reached.")
+            throw UsageError(
+                "--host is missing: specify each name and IP address by which the node is reached.")
         }
         if let wrong = hosts.first(where: { !Certificate.canName(host: $0) }) {
             throw UsageError(
@@ -170,7 +171,7 @@ struct CreateSecretCommand: ParsableCommand {
         let secret = randomDigits(bytes: 32)
         if file == "-" { return try writeLine(secret) }
         guard force || !CertificateFolder.exists(file) else {
-            throw StartFailure("\(file) exists: name another file, or replace it with --force.")
+            throw StartFailure("\(file) already exists: choose another file, or replace it with --force.")
         }
         try AtomicFile.replace(file, with: secret + "\n", mode: 0o600)
         try writeLine(

@@ -9,7 +9,7 @@ struct CertListCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list", abstract: "List the certificates in a folder, with their expiry dates.")
 
-    @Argument(help: "The folder. Its .pem and .crt files count.", completion: .directory)
+    @Argument(help: "The folder with the .pem and .crt files.", completion: .directory)
     var dir: String
     @Option(help: "text: a table; json: an object for each certificate.")
     var output = OutputFormat.text

@@ -61,7 +61,8 @@ struct CertificateFolder: ~Copyable {
         if Self.exists(authority) {
             guard mayRenew else {
                 throw StartFailure(
-                    "\(authority) exists: renew it with --force, or create a new CA in another folder.")
+                    "\(authority) already exists: renew it with --force, or create a new CA in another "
+                        + "folder.")
             }
             created = try CertificateAuthority(renewing: authority, key: key, validity: validity)
         } else if Self.exists(key) {
@@ -83,7 +84,7 @@ struct CertificateFolder: ~Copyable {
                 "There is no \(authority): run `rast cert create-ca \(shellWord(path))` first.")
         }
         if renewal == .refuse, let file = [certificate(name), key(name)].first(where: Self.exists) {
-            throw StartFailure("\(file) exists: renew it with --force, or choose another name.")
+            throw StartFailure("\(file) already exists: renew it with --force, or choose another name.")
         }
         let issuer = try CertificateAuthority(certificate: authority, key: key(Self.authorityName))
         let keepsKey = renewal == .keepKey && hasKey(name)

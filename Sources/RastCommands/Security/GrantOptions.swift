@@ -22,7 +22,7 @@ struct GrantOptions: ParsableArguments {
 
     /// Also prints a warning for each grant that probably allows more or less than intended.
     func grants() throws(UsageError) -> [Grant] {
-        if lock.contains("") { throw UsageError("--lock expects a name of at least one byte.") }
+        if lock.contains("") { throw UsageError("--lock must not be empty.") }
         var grants: [Grant] = []
         for text in grant { grants.append(try Self.parse(text)) }
         for (text, grant) in zip(grant, grants) {

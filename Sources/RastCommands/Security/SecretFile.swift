@@ -15,7 +15,7 @@ enum SecretFile {
             let raw = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0o600)
             if raw >= 0 { return Descriptor(owning: raw) }
             let reason =
-                errno == EEXIST ? "it exists, and is never replaced" : String(cString: strerror(errno))
+                errno == EEXIST ? "it already exists" : String(cString: strerror(errno))
             throw StartFailure("Cannot write \(path): \(reason). No token was created.")
         }
         let secret: String

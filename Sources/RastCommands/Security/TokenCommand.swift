@@ -14,7 +14,7 @@ struct TokenCommand: ParsableCommand {
         abstract: "Create, update, list, remove and import access tokens.",
         discussion: """
             The cluster stores only hashes. Its first token must be an admin. From then on, every node \
-            requires a token, and these commands need an admin's.
+            requires a token, and these commands need an admin token.
 
             With --file, they change a file for `rast serve --tokens FILE` instead. Each node needs a copy.
 
@@ -50,7 +50,8 @@ private struct CreateToken: ParsableCommand {
     @Flag(help: "Allow all keys, and the administration of the cluster.")
     var admin = false
     @Option(
-        help: .value("name", "No secret: the rights belong to client certificates with this common name."))
+        help: .value(
+            "name", "Authenticate by a client certificate with this common name, instead of a secret."))
     var certificate: String?
     @Option(help: .file("Write the secret to this new file, which only you can read."), completion: .file())
     var to: String?
@@ -87,7 +88,7 @@ private struct CreateToken: ParsableCommand {
             try writeLine(secret)
         }
         if token.grants.isEmpty, !admin, !backup {
-            printError("\"\(name)\" has no --grant: it reads only /status and /metrics.")
+            printError("\"\(name)\" has no --grant: it can read only /status and /metrics.")
         }
         if isatty(STDERR_FILENO) == 1, let folder = token.folderWithoutLocks {
             printError("to allow `rast lock` too, a token needs --lock \(shellWord(folder)).")
@@ -110,8 +111,9 @@ private struct UpdateToken: ParsableCommand {
         commandName: "update",
         abstract: "Change the grants or the expiry of a token. Its secret stays the same.",
         discussion: """
-            --grant and --lock together replace all grants and locks of the token, and end its admin rights. \
-            Everything else stays unless you name it. Nodes end the streams that have lost their grant.
+            --grant and --lock together replace all grants and locks of the token, and remove its admin \
+            rights. Other settings are unchanged unless you specify them. Streams that lose access are \
+            closed.
             """)
 
     @Argument(help: "The token's name.")
@@ -123,7 +125,7 @@ private struct UpdateToken: ParsableCommand {
     var admin: Bool?
     @Option(help: .value("name", "Fail unless the token belongs to certificates with this common name."))
     var certificate: String?
-    @Flag(help: "Also if it ends your own admin rights, and the cluster has no other admin.")
+    @Flag(help: "Allow removing your own admin rights, even if the cluster has no other admin.")
     var force = false
     @Option(help: "text: a table; json: an object.")
     var output = OutputFormat.text
@@ -136,7 +138,7 @@ private struct UpdateToken: ParsableCommand {
         if !grants.isEmpty { (update.grants, update.isAdmin) = (grants, admin ?? false) }
         if rights.expires != nil { update.expires = .some(try rights.expiry()) }
         if update.isEmpty {
-            throw UsageError("Name a change: --grant, --lock, --expires, --admin or --backup.")
+            throw UsageError("Nothing to update: specify --grant, --lock, --expires, --admin or --backup.")
         }
         do throws(TokenFileError) {
             _ = try TokenUpdate(update.encoded)
@@ -146,7 +148,7 @@ private struct UpdateToken: ParsableCommand {
         if let file = options.file {
             try writeTokens([try TokenFileEditor(path: file).update(name: name, update)], as: output)
             return printError(
-                "If it was imported, the cluster's copy decides: update it also without --file.")
+                "If it was imported, the cluster's copy takes precedence: update that too, without --file.")
         }
         var client = try TokensClient(options.cluster)
         if update.isAdmin == false, !force, try client.isOnlyAdmin(name) {
@@ -158,7 +160,7 @@ private struct UpdateToken: ParsableCommand {
 
 private struct ListTokens: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "Print the names, expiry dates and grants of the tokens.")
+        commandName: "list", abstract: "List the tokens, with their expiry dates and grants.")
 
     @Option(help: "text: a table; json: an object for each token.")
     var output = OutputFormat.text
@@ -211,19 +213,19 @@ extension AccessToken {
 
 private struct RemoveToken: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Revoke a token. Nodes end its streams and waiting requests.",
+        commandName: "remove", abstract: "Revoke a token, and close its streams and waiting requests.",
         aliases: ["revoke"])
 
     @Argument(help: "The token's name.")
     var name: String
-    @Flag(help: "Also if it is your own token, and the cluster's last admin.")
+    @Flag(help: "Allow revoking your own token, even if it is the last admin token.")
     var force = false
     @OptionGroup var options: TokenOptions
 
     func run() throws {
         if let file = options.file {
             try TokenFileEditor(path: file).remove(name: name)
-            printError("If it was imported, the cluster's copy stays valid: remove it also without --file.")
+            printError("If it was imported, the cluster's copy stays valid: remove that too, without --file.")
             return
         }
         var client = try TokensClient(options.cluster)
@@ -242,9 +244,9 @@ private struct RemoveToken: ParsableCommand {
 private struct ImportTokens: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "import",
-        abstract: "Move the tokens of a file into the cluster. Their secrets stay the same.",
+        abstract: "Import the tokens of a file into the cluster. Their secrets stay the same.",
         discussion: """
-            It can be repeated. From then on, `rast token remove` revokes a token on all nodes, also on \
+            It is safe to repeat. Afterwards, `rast token remove` revokes a token on all nodes, even on \
             those that still have it in their file.
             """)
 
@@ -255,7 +257,9 @@ private struct ImportTokens: ParsableCommand {
     func run() throws {
         let now = Timestamp(seconds: Int(wallClockSeconds()))
         let all = try TokenFileEditor(path: file).read()
-        if all.isEmpty { throw UsageError("\(file) has no tokens: name the file of `rast serve --tokens`.") }
+        if all.isEmpty {
+            throw UsageError("\(file) has no tokens: specify the file of `rast serve --tokens`.")
+        }
         let tokens = all.filter { !$0.isExpired(at: now) }
         var client = try TokensClient(cluster)
         var (refusals, revoked) = (0, 0)

@@ -15,8 +15,8 @@ struct TokenFileEditor {
         try change { tokens in
             if tokens.contains(where: { $0.name == rights.name }) {
                 throw StartFailure(
-                    "\(path) has a token \"\(rights.name)\" already: choose a new name, "
-                        + "or use `rast token update`."
+                    "Token \"\(rights.name)\" already exists in \(path): choose another name, or use `rast "
+                        + "token update`."
                 )
             }
             tokens.append(rights.with(hash: secret.map { Crypto.sha256($0) } ?? [], origin: .file))
@@ -43,7 +43,7 @@ struct TokenFileEditor {
     private func index(of name: String, in tokens: [AccessToken]) throws -> Int {
         guard let index = tokens.firstIndex(where: { $0.name == name }) else {
             // The argument is not repeated, because it may be the token itself.
-            throw StartFailure("\(path) has no token of this name: `rast token list` shows the names.")
+            throw StartFailure("Token not found in \(path): `rast token list` shows the names.")
         }
         return index
     }

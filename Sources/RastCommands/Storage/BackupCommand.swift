@@ -9,7 +9,7 @@ internal import RastWire
 struct BackupCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "backup",
-        abstract: "Write a consistent backup of the whole store to a file, or verify one.",
+        abstract: "Back up the whole store to a file, or verify a backup.",
         discussion: """
             The backup is a consistent snapshot. Writes continue meanwhile. The format is gzip-compressed \
             NDJSON: a header, a line for each key, and a last line with a checksum. The data is verified as \
@@ -35,7 +35,7 @@ struct BackupCommand: ParsableCommand {
     var file: String
     @Option(help: .count("Write into the folder FILE, and keep only this many of the cluster's backups."))
     var keep: Int?
-    @Flag(help: "Only read FILE completely, check it, and print its time and cluster.")
+    @Flag(help: "Verify the existing backup FILE, and print its time and cluster.")
     var verify = false
     @Option(help: "local: accept the state of any node, which may be stale.")
     var consistency = ConsistencyOption.linearizable
@@ -52,7 +52,7 @@ struct BackupCommand: ParsableCommand {
         if verify { return try BackupFile.read(file, keepsRecords: false).report(as: file, in: output) }
         if file == "-" && isatty(1) == 1 {
             throw UsageError(
-                "A backup is binary data: name a file, or use a pipe: rast backup - | …")
+                "A backup is binary data: specify a file, or use a pipe: rast backup - | …")
         }
         var client = try options.client()
         let folder = try folder()
@@ -73,7 +73,7 @@ struct BackupCommand: ParsableCommand {
     private func folder() throws -> BackupFolder? {
         let isFolder = file != "-" && (BackupFolder.isFolder(file) || file.hasSuffix("/"))
         guard let keep else { return isFolder ? try BackupFolder(creating: file) : nil }
-        guard keep >= 1 else { throw UsageError("--keep expects a number from 1 on, not \(keep).") }
+        guard keep >= 1 else { throw UsageError("--keep expects a positive number, not \(keep).") }
         guard isFolder || file != "-" && !file.hasSuffix(".gz") && access(file, F_OK) != 0 else {
             throw UsageError("--keep expects a folder, not \(file): rast backup FOLDER --keep \(keep)")
         }
@@ -109,7 +109,7 @@ struct BackupCommand: ParsableCommand {
         defer { close(raw) }
         var start: [UInt8] = [0, 0]
         guard read(raw, &start, start.count) > 0, start != [0x1F, 0x8B] else { return }
-        throw StartFailure("\(file) exists and is not a backup: name another file, or remove it first.")
+        throw StartFailure("\(file) exists and is not a backup: choose another file, or remove it first.")
     }
 }
 

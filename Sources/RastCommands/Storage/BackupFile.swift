@@ -53,7 +53,7 @@ package struct BackupFile {
             bar.clear()
             throw failed("\(path) is not a complete backup: it is \(error).\(consequence)")
         }
-        let advice = errno == EISDIR ? " Name one of its files." : ""
+        let advice = errno == EISDIR ? " Specify one of its files." : ""
         throw failed("\(path): \(String(cString: strerror(errno))).\(advice)")
     }
 

@@ -51,7 +51,8 @@ struct BackupFolder {
         let surplus = Array(older.sorted().dropLast(count - 1))
         for file in surplus where unlink(file) != 0 && errno != ENOENT {
             throw StartFailure(
-                "\(newest) is complete, but \(file) stays: \(String(cString: strerror(errno))).")
+                "\(newest) is complete, but \(file) could not be removed: "
+                    + "\(String(cString: strerror(errno))).")
         }
         return surplus
     }

@@ -9,12 +9,12 @@ internal import RastStartup
 struct ImportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "import",
-        abstract: "Store the keys of a file, a folder or a backup, or copy a running etcd.",
+        abstract: "Import keys from a file, a folder, a backup or a running etcd.",
         discussion: """
             SOURCE is a folder, a backup, the output of `rast export`, a saved list of rast, etcd or Consul, \
             or a file in YAML, JSON, .env or Java's .properties. All of it is checked before the first \
             write. Unchanged keys are not written. Up to 1,000 changes with 4 MiB are atomic. A larger \
-            import can be repeated after an interruption. Keys with a lease are left alone.
+            import can be repeated after an interruption. Keys with a lease are skipped.
 
             With --from-etcd, it only reads from etcd. It can be stopped at any time, and the same command \
             resumes. To switch over, stop etcd's clients, run it with --finish, and start the clients with \
@@ -67,7 +67,8 @@ struct ImportCommand: ParsableCommand {
             let importer = try Importer(
                 from: etcd, to: rast, replaces: source.replace, skipsOversized: source.skipOversized,
                 report: progress.show)
-            printError("this cannot be undone: an import from etcd ends the past of the keys that it writes.")
+            printError(
+                "this cannot be undone: an import from etcd discards the history of the keys that it writes.")
             if !source.finish { try importer.follow() }
             let (revision, leases) = try importer.finish()
             printLine(
@@ -95,13 +96,13 @@ struct ImportSourceOptions: ParsableArguments {
     var finish = false
     @Flag(help: "Accept a cluster that is not empty, and delete all keys and leases that etcd does not have.")
     var replace = false
-    @Flag(help: "Name and leave out keys that exceed rast's size limits, instead of stopping.")
+    @Flag(help: "Report and skip keys that exceed rast's size limits, instead of stopping.")
     var skipOversized = false
-    @Option(help: .value("name", "A user of etcd who may read all keys."))
+    @Option(help: .value("name", "An etcd user who may read all keys."))
     var etcdUser: String?
     @Option(help: .file("A file with the user's password (default: ETCDCTL_PASSWORD)."), completion: .file())
     var etcdPasswordFile: String?
-    @Option(help: .file("The CAs of etcd (default: the system's)."), completion: .file())
+    @Option(help: .file("The CA certificates for etcd (default: the system's)."), completion: .file())
     var etcdCacert: String?
     @Option(help: .file("The client certificate for etcd."), completion: .file())
     var etcdCert: String?

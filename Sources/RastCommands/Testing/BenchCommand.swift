@@ -45,7 +45,7 @@ struct BenchCommand: ParsableCommand {
     var rate: Int?
     @Option(help: .time("The length of the measurement."))
     var duration = "10s"
-    @Option(help: .time("The time before the measurement starts."))
+    @Option(help: .time("The warm-up time before the measurement."))
     var warmUp = "1s"
     @Option(help: .value("share", "The fraction of reads, 0 to 1."))
     var reads = 0.5
@@ -104,7 +104,7 @@ struct BenchCommand: ParsableCommand {
             progress.show(state, loadingKeys: loadingKeys)
             if interruptions > 1 {
                 progress.clear()
-                printError("ended at once. \(Self.cleanupAdvice(plan))")
+                printError("aborted. \(Self.cleanupAdvice(plan))")
                 Glibc.exit(130)
             }
             return interruptions == 0
@@ -140,7 +140,7 @@ struct BenchCommand: ParsableCommand {
     /// Throws the exit status of the run.
     private func end(_ failure: LoadFailure?, _ statistics: LoadStatistics?) throws {
         if let failure { throw failure }
-        guard let statistics else { throw failed("ended before the measurement started.") }
+        guard let statistics else { throw failed("interrupted before the measurement started.") }
         guard statistics.answered == 0 else { return }
         let why = statistics.mostFrequentError.map { " (\($0.sentence))" } ?? ""
         printError("no request succeeded\(why): see `rast status`.")
@@ -183,8 +183,8 @@ struct BenchCommand: ParsableCommand {
         let response = try client.expectSuccess(request)
         guard JSONValue(response.body)?["entries"]?.elements?.isEmpty == true else {
             throw failed(
-                "there are keys under \(quoted(plan.prefix)) already: name another --prefix, or, if they are "
-                    + "another run's with as many --keys, use them with --no-preload.")
+                "keys already exist under \(quoted(plan.prefix)): choose another --prefix. If an earlier "
+                    + "run with the same --keys wrote them, reuse them with --no-preload.")
         }
     }
 
@@ -197,7 +197,8 @@ struct BenchCommand: ParsableCommand {
         let entries = JSONValue(try client.expectSuccess(request).body)?["entries"]?.elements ?? []
         for key in entries.compactMap({ $0["key"]?.bytes })
         where !key.dropFirst(plan.prefix.count).allSatisfy({ $0 &- 0x30 < 10 }) {
-            throw failed("\(quoted(key)) is no key of an earlier run, and would be deleted: check --prefix.")
+            throw failed(
+                "\(quoted(key)) was not written by an earlier run, and would be deleted: check --prefix.")
         }
     }
 
@@ -231,7 +232,7 @@ struct BenchCommand: ParsableCommand {
         guard plan.threads <= plan.connections else {
             throw UsageError("--threads expects at most the number of connections (\(plan.connections)).")
         }
-        guard !plan.prefix.isEmpty else { throw UsageError("--prefix expects at least one byte.") }
+        guard !plan.prefix.isEmpty else { throw UsageError("--prefix must not be empty.") }
         guard preload || prefix != nil else {
             throw UsageError("--no-preload needs the --prefix of an earlier run with --keep.")
         }
@@ -256,7 +257,8 @@ struct BenchCommand: ParsableCommand {
 
     private func time(_ text: String, _ name: String, from least: UInt64) throws(UsageError) -> UInt64 {
         guard let time = interval(text), time.nanoseconds >= least, time.nanoseconds <= Self.timeMax else {
-            throw UsageError("\(name) expects a time up to 24 hours, such as 10s or 5m, not \"\(text)\".")
+            throw UsageError(
+                "\(name) expects a duration of up to 24 hours, such as 10s or 5m, not \"\(text)\".")
         }
         return time.nanoseconds
     }

@@ -54,7 +54,7 @@ struct BenchReport {
             plan.reads <= 0
             ? "writes" : plan.reads >= 1 ? "\(kind) reads" : "writes and \(share) % \(kind) reads"
         let rate = plan.rate.map { "\(grouped(UInt64($0))) a second" } ?? "as fast as they are answered"
-        let depth = plan.pipeline > 1 ? " with \(plan.pipeline) requests under way" : ""
+        let depth = plan.pipeline > 1 ? " with \(plan.pipeline) requests in flight" : ""
         let first =
             "\(decimal(seconds, digits: 1)) s of \(what), \(rate), "
             + "over \(plan.connections) connections\(depth)"
@@ -111,7 +111,8 @@ struct BenchReport {
         let busy = decimal(cores, digits: 2)
         let warning =
             cores > 0.9 * Double(plan.threads)
-            ? "; it is the bound: give it --threads \(plan.threads + 1), if there are cores to spare" : ""
+            ? "; the client is the bottleneck: use --threads \(plan.threads + 1), if there are cores to spare"
+            : ""
         return "\(decimal(processorMicroseconds, digits: 1)) µs a request, \(busy) cores\(warning)"
     }
 

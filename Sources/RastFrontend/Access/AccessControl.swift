@@ -171,7 +171,7 @@ struct AccessControl {
             throw .forbidden("This port is for clients. Peers use the port of --peer-listen.")
         }
         if head[.authorization] != nil {
-            throw .forbidden("A client's token does not open the routes of peers.")
+            throw .forbidden("A client token cannot access the peer API.")
         }
         if peer.session != nil || settings.allowsInsecurePeers { return }
         if case .valid = peer.peerCertificate { return }
@@ -191,7 +191,7 @@ struct AccessControl {
     }
 
     static let secretRequired = Refusal.forbidden(
-        "Peers must prove the secret of the cluster: give all nodes the same --peer-secret-file.")
+        "Peers must authenticate: give all nodes the same --peer-secret-file.")
 
     /// Checks the proof of a peer's complete request. After a refusal, the connection must end.
     func verifyProof(of peer: Caller, _ message: RequestMessage, _ body: ByteSlice) -> Refusal? {
@@ -201,7 +201,8 @@ struct AccessControl {
             session.verify(requestTo: path, message.head.fields, in: $0, body: body.bytes[body.range])
         }
         if isValid { return nil }
-        return logged(.forbidden("The proof of the message is wrong: it was changed, or replayed."), of: peer)
+        return logged(
+            .forbidden("Message authentication failed: the message was modified or replayed."), of: peer)
     }
 
     func logged(_ refusal: Refusal, of peer: Caller) -> Refusal {

@@ -123,7 +123,7 @@ struct HTTP1Connection: ~Copyable {
         case .full:
             // The limits of heads and bodies are checked before a buffer grows. So this is a head that does
             // not end within the largest buffer.
-            refuse(Refusal(431, .headTooLarge, "The request's head is larger than 48 KiB."), &calls)
+            refuse(Refusal(431, .headTooLarge, "The request headers are larger than 48 KiB."), &calls)
         case .ended:
             mayRead = false
             endInput(&calls)

@@ -44,7 +44,8 @@ extension PeerExchanges {
                 guard links[link].hasValidProof(response.head, response.body) else {
                     let peer = links[link].peer
                     log(
-                        .warning, "node \(peer) sent status \(response.head.status) without a valid proof"
+                        .warning,
+                        "node \(peer) sent status \(response.head.status) without valid authentication"
                     )
                     return false
                 }

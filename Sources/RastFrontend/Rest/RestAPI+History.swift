@@ -23,11 +23,11 @@ extension RestAPI {
         let request = try UndoRequest(reading: text.span)
         // A node without an id has no leader either, which is the better answer.
         if let meant = request.cluster, call.service.cluster != 0, meant != call.service.cluster {
-            throw .wrongCluster("These revisions are those of another cluster. Nothing was changed.")
+            throw .wrongCluster("These revisions belong to another cluster. Nothing was changed.")
         }
         let token = call.caller?.token
         if let token, token.writable.isEmpty {
-            throw .forbidden("The token \"\(token.name)\" may write no key. GET /token shows its grants.")
+            throw .forbidden("The token \"\(token.name)\" has no write access. GET /token shows its grants.")
         }
         return Undo(request.revisions, by: token, isDryRun: request.isDryRun)
     }

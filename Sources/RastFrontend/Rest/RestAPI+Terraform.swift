@@ -22,7 +22,7 @@ extension RestAPI {
             return submit(request, call)
         }
         let path = String(decoding: call.message.slice(call.message.head.path).copied, as: UTF8.self)
-        let text = "a Terraform run at \(path) gets no lock: \(refusal.detail)"
+        let text = "a Terraform run at \(path) was refused the lock: \(refusal.detail)"
         call.host.log(LogMessage(.warning, text, limitedAs: .terraform))
         call.respond { $0.append(refusedApply: refusal, to: &$1) }
     }

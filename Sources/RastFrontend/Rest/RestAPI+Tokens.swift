@@ -27,9 +27,9 @@ extension RestAPI {
         }
         let wanted = try AccessToken.wanted(in: call.body)
         if wanted.name == "." || wanted.name == ".." {
-            throw .badRequest("A URL cannot name a token \".\" or \"..\": choose another name.")
+            throw .badRequest("A token cannot be named \".\" or \"..\": choose another name.")
         }
-        if call.access.isExpired(wanted) { throw .badRequest("\"expires\" lies in the past.") }
+        if call.access.isExpired(wanted) { throw .badRequest("\"expires\" is in the past.") }
         // A request without a token takes effect only if this is the cluster's first one.
         if call.caller?.token == nil, let detail = objection(toFirst: wanted, call.settings.access) {
             // The cluster may have tokens that this node has not applied yet.
@@ -57,7 +57,7 @@ extension RestAPI {
         }
         if update.isEmpty { throw .badRequest("Give \"grants\", \"admin\", \"backup\" or \"expires\".") }
         if let end = update.expires ?? nil, end.seconds <= call.host.clocks.wallClockMilliseconds / 1_000 {
-            throw .badRequest("\"expires\" lies in the past.")
+            throw .badRequest("\"expires\" is in the past.")
         }
         update.name = String(decoding: name, as: UTF8.self)
         // The path may be too long for a name, or contain control characters.

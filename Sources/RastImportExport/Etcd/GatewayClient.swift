@@ -44,7 +44,7 @@ final class GatewayClient {
             throw .malformed("header")
         }
         guard clusterID.isEmpty || clusterID == id else {
-            throw .failed("the URLs of \(side) lead to different clusters: name the members of one.")
+            throw .failed("the URLs of \(side) lead to different clusters: specify the members of one.")
         }
         clusterID = id
         return message
@@ -104,8 +104,8 @@ final class GatewayClient {
     private func requireRast(_ response: ClientResponse) throws(ImportError) {
         guard response.field("Rast-Node") == nil else { return }
         throw .failed(
-            "\(response.endpoint) is not rast: its response has no Rast-Node field. "
-                + "--from-etcd names the source, and --endpoints the rast that is written to.")
+            "\(response.endpoint) is not rast: its response has no Rast-Node header. --from-etcd is the "
+                + "source, and --endpoints is the destination.")
     }
 
     /// Returns the body of a successful response. A sink receives it instead, until either side ends it.
@@ -179,7 +179,7 @@ final class GatewayClient {
         if response.isDenied || reason.contains("user name is empty") {
             reason +=
                 side == .etcd
-                ? " Name a user who may read all keys with --etcd-user."
+                ? " Specify a user who may read all keys with --etcd-user."
                 : " Give an admin token with --token-file or RAST_TOKEN."
         } else if side == .etcd, reason.contains("CommonName of client") {
             reason +=

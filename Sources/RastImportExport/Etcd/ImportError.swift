@@ -19,7 +19,7 @@ public enum ImportError: Error, Equatable, CustomStringConvertible {
         cluster: "rast", status: 409, reason: "POST /import needs format 4, and the port of rast's own API.")
 
     static func malformed(_ field: String) -> ImportError {
-        .failed("a response has no valid \"\(field)\": check that the URLs name etcd and rast.")
+        .failed("a response has no valid \"\(field)\": check that the URLs point to etcd and rast.")
     }
 
     /// Whether a cluster refused the request with these words.
@@ -36,7 +36,7 @@ public enum ImportError: Error, Equatable, CustomStringConvertible {
         switch self {
         case .unavailable(let text), .failed(let text): text
         case .refused(let cluster, let status, let reason): "\(cluster) answers \(status): \(reason)"
-        case .outdated(let reason): "\(reason), again and again. Run the import again once that has stopped."
+        case .outdated(let reason): "\(reason), repeatedly. Run the import again once that has stopped."
         case .superseded: "Another import has taken over or finished, so this one ends."
         }
     }

@@ -43,7 +43,7 @@ final class ImportTarget {
                 }
             }
         }
-        throw .failed("rast changes all the time: stop its clients and other imports.")
+        throw .failed("rast is still being written to: stop its clients and other imports.")
     }
 
     private func claim(replaces: Bool) throws(ImportError) {

@@ -29,7 +29,7 @@ public final class Importer {
     private static let v2Advice =
         "The import reads the v3 API: convert them first, with `etcdctl migrate` of etcd 3.4."
     private static let newRevisionsNotice =
-        "Revisions start anew, so etcd's clients must be restarted. To keep them, rast needs format 4, "
+        "Revisions are renumbered, so etcd's clients must be restarted. To keep them, rast needs format 4, "
         + "and --endpoints must name the port of its own API."
     private static let pauseMilliseconds: Int32 = 200
 
@@ -43,7 +43,7 @@ public final class Importer {
         try targetClient.requireRast()
         let (revision, _) = (try source.revision(), try targetClient.revision())
         guard source.clusterID != targetClient.clusterID else {
-            throw .failed("--from-etcd and --endpoints name the same cluster.")
+            throw .failed("--from-etcd and --endpoints point to the same cluster.")
         }
         if revision <= 1, source.hasV2Keys() {
             throw .failed("etcd has only v2 keys, so nothing was changed. \(Self.v2Advice)")

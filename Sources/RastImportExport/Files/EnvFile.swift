@@ -166,7 +166,7 @@ struct EnvFile {
             guard let next = rest.popFirst() else { throw error("the quote \" is not closed") }
             if next == "\\", let escaped = rest.first {
                 if escaped == "'" || escaped == "0" {
-                    throw error("readers differ on \\\(escaped): remove the backslash, or double it")
+                    throw error(".env parsers disagree on \\\(escaped): remove the backslash, or double it")
                 }
                 if let meant = Self.escapes[escaped] {
                     hasBacktick = hasBacktick || escaped == "`"
@@ -192,11 +192,11 @@ struct EnvFile {
             } else if text.skip("$") {
                 if let next = text.first, next.isWordCharacter, !("0"..."9").contains(next) {
                     throw error(
-                        "readers differ on $NAME: write ${NAME}, or put the value in single quotes"
+                        ".env parsers disagree on $NAME: write ${NAME}, or put the value in single quotes"
                     )
                 }
                 if text.starts(with: ["$", "{"]) {
-                    throw error("readers differ on $${: put the value in single quotes")
+                    throw error(".env parsers disagree on $${: put the value in single quotes")
                 }
                 if text.first == "$" { warn("$$ is stored as it is, while docker compose reads one $") }
                 bytes.append(UInt8(ascii: "$"))
@@ -220,7 +220,8 @@ struct EnvFile {
                     + "set it above, or write ${\(String(decoding: name, as: UTF8.self)):-default}")
         }
         if let fallback, value.isEmpty ? !fallback.isEmpty : fallback.contains("{") {
-            throw error("readers differ on this default, because \(quoted(name)) is set: write the value")
+            throw error(
+                ".env parsers disagree on this default, because \(quoted(name)) is set: write the value")
         }
         expandedBytes += value.count
         guard expandedBytes <= SourceText.expansionBytesMax else {

@@ -51,7 +51,9 @@ struct FormatGuess {
 
     func contents() throws(EntryError) -> SourceContents {
         let first = lines.first { _ in true } ?? ([], 1)
-        if first.text.begins("```") { throw source.error("remove the fence of Markdown", line: first.number) }
+        if first.text.begins("```") {
+            throw source.error("remove the Markdown code fence", line: first.number)
+        }
         if isMessage(first.text) {
             throw source.error(
                 "this looks like a program's message. If it is not, add --format", line: first.number)
@@ -137,7 +139,7 @@ struct FormatGuess {
         let hasQuotes = lines.contains { $0.text.drop { $0 != 0x3D }.begins("='", "=\"") }
         if hasEscapes && hasLowerCase && (env == nil || !hasQuotes) || env == nil && hasOnlyDottedNames {
             properties.warnings.append(
-                "\(source.name) is read as Java's .properties. --format names another format.")
+                "\(source.name) is read as Java's .properties. --format selects another format.")
             return properties
         }
         var contents = try variables(orElse: nil)

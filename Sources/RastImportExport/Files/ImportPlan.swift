@@ -68,8 +68,7 @@ public struct ImportPlan {
             }
             guard entry.value.count <= valueBytesMax else {
                 throw EntryError(
-                    "\(quoted(entry.key)) has \(entry.value.count) bytes, and no node takes a value of "
-                        + "over 64 MiB",
+                    "\(quoted(entry.key)) is \(entry.value.count) bytes, and values are limited to 64 MiB",
                     in: file, line: entry.line)
             }
             if let first = lines.updateValue(entry.line, forKey: entry.key) {

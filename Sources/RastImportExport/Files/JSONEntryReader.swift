@@ -164,7 +164,7 @@ extension JSONValue {
         var seen: Set<String> = []
         for name in members.map(\.name) {
             guard allowed?.contains(name) != false else {
-                throw EntryError("\(quoted(Array(name.utf8))) is no member of an entry")
+                throw EntryError("\(quoted(Array(name.utf8))) is not a field of an entry")
             }
             guard seen.insert(name).inserted else {
                 throw EntryError("\(quoted(Array(name.utf8))) is given twice")

@@ -56,7 +56,7 @@ enum KeyDump {
         func incomplete(_ reason: String) -> EntryError {
             EntryError("this page of a list is incomplete, because \(reason): use `rast export`")
         }
-        if page["next"]?.bytes != nil { throw incomplete("it names a next page") }
+        if page["next"]?.bytes != nil { throw incomplete("it has a next page") }
         if page["continued"]?.boolean == true { throw incomplete("it continues an earlier page") }
         if !page.list("prefixes").isEmpty { throw incomplete("its delimiter hides keys in \"prefixes\"") }
         if let count = page["count"]?.number, count != entries.count {

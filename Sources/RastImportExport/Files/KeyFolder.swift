@@ -53,11 +53,11 @@ package struct KeyFolder {
             if !names.isEmpty { contents.warnings.append("\(text): \(keyNames(names))") }
         }
         if hidden == nil {
-            warn(contents.skipped, "left out the files of editors and CI, which --hidden yes takes")
+            warn(contents.skipped, "skipped editor and CI files, which --hidden yes includes")
             let taken = contents.entries.map(\.key).filter {
                 $0.split(separator: Self.slash).contains(where: Self.isHidden)
             }
-            warn(taken, "hidden files are taken too, unless you add --hidden no")
+            warn(taken, "hidden files are imported too, unless you add --hidden no")
         }
         warn(
             contents.entries.filter(Self.isVariableWithLineFeed).map(\.key),
@@ -139,10 +139,12 @@ package struct KeyFolder {
                 )
                 continue
             }
-            guard status.st_mode & S_IFMT == S_IFREG else { throw failure(name, "this is no file or folder") }
+            guard status.st_mode & S_IFMT == S_IFREG else {
+                throw failure(name, "this is not a regular file or folder")
+            }
             guard status.st_size <= ImportPlan.valueBytesMax else {
                 throw failure(
-                    name, "it has \(status.st_size) bytes, and no node takes a value of over 64 MiB")
+                    name, "it is \(status.st_size) bytes, and values are limited to 64 MiB")
             }
             let raw = open(file, O_RDONLY | O_CLOEXEC)
             guard raw >= 0 else { throw failure(name, code: errno) }
@@ -179,7 +181,7 @@ package struct KeyFolder {
 
     private func problem(with name: [UInt8], among files: Set<[UInt8]>) -> String? {
         if name.isEmpty { return "it is the prefix itself, so it has no name" }
-        if name.first == Self.slash { return "its name begins with a slash, which belongs into the prefix" }
+        if name.first == Self.slash { return "its name begins with a slash, which belongs in the prefix" }
         for part in name.split(separator: Self.slash, omittingEmptySubsequences: false) {
             guard !part.isEmpty, !part.contains(0), part.count <= Self.nameBytesMax, !Self.isReserved(part)
             else {
@@ -191,7 +193,7 @@ package struct KeyFolder {
             guard lstat(Self.terminated(location(of: start)), &status) == 0 else { continue }
             if status.st_mode & S_IFMT == S_IFLNK { return "\(quoted(start)) is a symbolic link" }
             if status.st_mode & S_IFMT != (isFile ? S_IFREG : S_IFDIR) {
-                return "\(quoted(start)) exists, and is no \(isFile ? "file" : "folder")"
+                return "\(quoted(start)) exists, and is not a \(isFile ? "file" : "folder")"
             }
         }
         return nil

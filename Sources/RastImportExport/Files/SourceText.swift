@@ -87,7 +87,7 @@ public struct SourceText {
         var (rest, line) = (bytes[...], 1)
         while rest.count > bytesMax {
             guard let end = rest.prefix(bytesMax + 1).firstIndex(of: 0x0A) else {
-                throw error("this line has over 64 MiB, and no node takes such a value", line: line)
+                throw error("this line exceeds the value limit of 64 MiB", line: line)
             }
             (rest, line) = (rest[(end + 1)...], line + 1)
         }
@@ -99,7 +99,7 @@ public struct SourceText {
         let index = bytes.split(separator: 0x0A, omittingEmptySubsequences: false).firstIndex {
             !isText(Array($0))
         }
-        throw error("this is not text in UTF-8: save the file as UTF-8", line: (index ?? 0) + 1)
+        throw error("this is not UTF-8 text: save the file as UTF-8", line: (index ?? 0) + 1)
     }
 
     func error(_ problem: String, line: Int) -> EntryError { EntryError(problem, in: name, line: line) }

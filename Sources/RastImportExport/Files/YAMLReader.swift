@@ -54,7 +54,7 @@ struct YAMLReader {
             input.deallocate()
         }
         input.initialize(from: source.bytes, count: source.bytes.count)
-        guard yaml_parser_initialize(parser) == 1 else { throw source.error("there is no memory", line: 0) }
+        guard yaml_parser_initialize(parser) == 1 else { throw source.error("out of memory", line: 0) }
         defer { yaml_parser_delete(parser) }
         yaml_parser_set_input_string(parser, input, source.bytes.count)
         var reader = YAMLReader(source: source, parser: parser)
@@ -147,7 +147,7 @@ struct YAMLReader {
         let line =
             state.error == YAML_READER_ERROR
             ? TextPosition(of: state.problem_offset, in: source.bytes).line : state.problem_mark.line + 1
-        var problem = state.problem.map { String(cString: $0) } ?? "there is no memory"
+        var problem = state.problem.map { String(cString: $0) } ?? "out of memory"
         if let context = state.context {
             problem += " \(String(cString: context)) from line \(state.context_mark.line + 1)"
         }

@@ -11,7 +11,7 @@ final class YAMLWriter {
 
     static func text(of root: SettingsNode) throws(EntryError) -> [UInt8] {
         let writer = YAMLWriter()
-        guard yaml_emitter_initialize(writer.emitter) == 1 else { throw EntryError("there is no memory.") }
+        guard yaml_emitter_initialize(writer.emitter) == 1 else { throw EntryError("out of memory.") }
         defer { yaml_emitter_delete(writer.emitter) }
         yaml_emitter_set_unicode(writer.emitter, 1)
         yaml_emitter_set_width(writer.emitter, -1)
@@ -35,7 +35,7 @@ final class YAMLWriter {
     private func emit(_ initialize: (UnsafeMutablePointer<yaml_event_t>) -> Int32) throws(EntryError) {
         var event = yaml_event_t()
         guard initialize(&event) == 1, yaml_emitter_emit(emitter, &event) == 1 else {
-            let problem = emitter.pointee.problem.map { String(cString: $0) } ?? "there is no memory"
+            let problem = emitter.pointee.problem.map { String(cString: $0) } ?? "out of memory"
             throw EntryError("YAML cannot be written: \(problem).")
         }
     }

@@ -8,7 +8,7 @@ struct TokenReader {
     init(_ text: [UInt8]) { self.text = text }
 
     mutating func file() throws(TokenFileError) -> [AccessToken] {
-        let expected = "{\"tokens\":[…]} was expected, as `rast token create` writes it"
+        let expected = "{\"tokens\":[…]} was expected, such as `rast token create` writes it"
         var seen: [String] = []
         guard !text.isEmpty, try next() == .objectStart, try nextName(of: ["tokens"], &seen) != nil,
             try next() == .arrayStart
@@ -105,7 +105,9 @@ struct TokenReader {
     private mutating func name(_ member: String) throws(TokenFileError) -> String {
         let bytes = try string(member)
         guard (1...AccessToken.nameBytesMax).contains(bytes.count), !bytes.contains(where: Self.isControl)
-        else { throw error("a name has 1 to \(AccessToken.nameBytesMax) bytes, and no control characters") }
+        else {
+            throw error("a name must be 1 to \(AccessToken.nameBytesMax) bytes, without control characters")
+        }
         return String(decoding: bytes, as: UTF8.self)
     }
 
@@ -129,8 +131,8 @@ struct TokenReader {
             guard grants.count <= AccessToken.grantsMax, prefixBytes <= AccessToken.prefixBytesMax else {
                 throw error(
                     """
-                    a token has at most \(AccessToken.grantsMax) grants with \(AccessToken.prefixBytesMax) \
-                    bytes of prefixes: grant a common prefix
+                    a token can have at most \(AccessToken.grantsMax) grants with \
+                    \(AccessToken.prefixBytesMax) bytes of prefixes: grant a common prefix
                     """)
             }
         }
@@ -151,7 +153,7 @@ struct TokenReader {
         guard seen.contains("prefix") else { throw error("add a \"prefix\" to the grant; \"\" is all keys") }
         if grant.isExact, grant.prefix.isEmpty { throw error("an exact grant needs a key as its \"prefix\"") }
         guard grant.prefix.count <= Command.shortKeyBytesMax else {
-            throw error("a prefix has at most \(Command.shortKeyBytesMax) bytes, like a key")
+            throw error("a prefix must be at most \(Command.shortKeyBytesMax) bytes, like a key")
         }
         return grant
     }
@@ -173,7 +175,7 @@ struct TokenReader {
         let name = String(decoding: string.unescaped(in: text.span), as: UTF8.self)
         let start = string.range.lowerBound - 1
         guard known.contains(name) else {
-            throw error("unknown name: use \(known.map { "\"\($0)\"" }.joined(separator: ", "))", at: start)
+            throw error("unknown field: use \(known.map { "\"\($0)\"" }.joined(separator: ", "))", at: start)
         }
         if seen.contains(name) { throw error("\"\(name)\" appears twice: remove one", at: start) }
         seen.append(name)

@@ -67,10 +67,11 @@ public enum MemberRefusal: Error, Hashable, Sendable, CustomStringConvertible {
         case .wasRemoved(let id, _): "Member \(id) was removed. Join without --id, or add it again"
         case .outdated(let format):
             "The cluster uses format \(format), which the node cannot read: upgrade it"
-        case .tooManyMembers: "A cluster has at most \(MemberRequest.membersMax) members: remove one first"
+        case .tooManyMembers:
+            "A cluster can have at most \(MemberRequest.membersMax) members: remove one first"
         case .notCaughtUp(let id): "Learner \(id) is down or has not caught up: start it, or wait for it"
         case .inProgress(let blockers):
-            "Another change of the members is in progress"
+            "Another membership change is in progress"
                 + (blockers.isEmpty ? ": try again" : ", and waits for node \(blockers.listed)")
         case .beingReplaced(let old, let new):
             "Member \(old) is being replaced by \(new). Wait for that, or cancel it"

@@ -39,7 +39,7 @@ extension MemberSurvey {
         var troubles: [Trouble] = []
         let count = members.voters.count
         let isGrowing = members.rising.contains { members.roster[$0]?.replaces == nil && isAnswering($0) }
-        // The trouble of a voter that is down has the step.
+        // If a voter is down, its own warning gives the command to run.
         if count % 2 == 0, members.outgoing.isEmpty, !isGrowing {
             let isComplete = members.voters.allSatisfy { $0 == raft.id || isAnswering($0) }
             let learner = members.learners.first(where: isAnswering)

@@ -38,7 +38,7 @@ extension NodeConfiguration {
     /// - Throws: ``UsageError`` if the node could not join with these flags.
     func check(_ join: JoinSettings) throws(UsageError) {
         if hasNamedPeers {
-            throw UsageError("--join learns the members from the cluster: leave out --peers.")
+            throw UsageError("--join learns the members from the cluster: omit --peers.")
         }
         for url in join.urls {
             try security.check(peer: "The member", at: url)

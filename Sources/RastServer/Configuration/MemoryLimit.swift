@@ -1,5 +1,6 @@
-// The memory of this process: the least of the machine's memory, its cgroups' limits and its resource limits.
 internal import Glibc
+// The memory of this process: the least of the machine's memory, its cgroups' limits and its resource limits.
+internal import RastJSON
 internal import RastSystem
 
 /// A limit of memory, and its source.
@@ -8,7 +9,7 @@ public struct MemoryLimit: Hashable, Sendable, CustomStringConvertible {
     /// A part of a sentence: `the machine has`, `/sys/fs/cgroup/rast/memory.max allows`.
     public let reason: String
 
-    public var description: String { "\(bytes) bytes, which is what \(reason)" }
+    public var description: String { "\(readable(bytes: bytes)), which is what \(reason)" }
 
     /// The limit of memory in use: the machine's memory, or less if this process's cgroup or one above it has
     /// a limit.

@@ -1,8 +1,9 @@
-// How a node divides its memory between store, connections, log cache and history.
 internal import Glibc
 internal import Logging
 internal import RastAPI
 public import RastFrontend
+// How a node divides its memory between store, connections, log cache and history.
+internal import RastJSON
 public import RastKeyValue
 internal import RastReplica
 
@@ -121,7 +122,7 @@ extension NodeConfiguration {
     mutating func fitMemory(threads: Int, _ log: Logger) {
         let limits = [MemoryLimit.ofMemory(), MemoryLimit.ofAddresses(threads: threads)].compactMap { $0 }
         guard let limit = limits.min(by: { $0.bytes < $1.bytes }) else {
-            log.warning("this system does not say how much memory there is: give --max-store-bytes")
+            log.warning("cannot determine the available memory: set --max-store-bytes")
             return
         }
         let plan = MemoryPlan(memory: limit.bytes, for: self)
@@ -129,8 +130,8 @@ extension NodeConfiguration {
             log.log(
                 level: connectionBytesMax == Defaults.connectionBytesMax ? .info : .warning,
                 """
-                memory is short here (\(limit)): connections may take \(plan.connectionBytes) bytes \
-                together, not the \(connectionBytesMax) of --max-connection-memory
+                low memory (\(limit)): connections are limited to \(readable(bytes: plan.connectionBytes)) \
+                in total, instead of the \(readable(bytes: connectionBytesMax)) of --max-connection-memory
                 """)
             connectionBytesMax = plan.connectionBytes
         }
@@ -138,8 +139,8 @@ extension NodeConfiguration {
         if plan.history != store {
             log.info(
                 """
-                memory is short here (\(limit)): the history keeps \(plan.history.historyEvents) events and \
-                \(plan.history.historyBytes) bytes, less than the defaults
+                low memory (\(limit)): the history keeps \(plan.history.historyEvents) events and \
+                \(readable(bytes: plan.history.historyBytes)), less than the defaults
                 """)
             store = plan.history
         }
@@ -151,11 +152,13 @@ extension NodeConfiguration {
             log.warning(
                 """
                 --max-store-bytes \(storeBytesMax) is more than this node has memory for (\(limit)): beyond \
-                \(plan.storeBytes) bytes it may be ended while it writes or receives a snapshot
+                \(readable(bytes: plan.storeBytes)) it may run out of memory while it writes or receives a \
+                snapshot
                 """)
         }
         storeBytesMax = storeBytesMax ?? plan.storeBytes
-        log.info("the store may take \(storeBytesMax ?? 0) bytes of memory; the process has \(limit)")
+        log.info(
+            "the store may use \(readable(bytes: storeBytesMax ?? 0)) of memory; the process has \(limit)")
     }
 
     /// Lowers the default of `--max-connections`. A higher value than the memory allows stays.
@@ -173,7 +176,7 @@ extension NodeConfiguration {
             log.warning(
                 """
                 --max-connections \(connectionsMax) is more than this node has memory for (\(limit)): beyond \
-                \(counts), it may be ended
+                \(counts), it may run out of memory
                 """)
         }
     }

@@ -128,8 +128,8 @@ public struct NodeConfiguration: Sendable {
         if !peers.isEmpty && own == nil {
             let ids = peers.map(\.id.description).joined(separator: ", ")
             throw UsageError(
-                "--peers names \(ids) but not this node, \(node): it expects all members. A further node "
-                    + "needs --join or --auto-join."
+                "--peers lists \(ids) but not this node, \(node): it expects all members. An additional "
+                    + "node needs --join or --auto-join."
             )
         }
         self.peers = (peers.isEmpty ? [Peer(id: node, url: self.advertise)] : peers).sorted { $0.id < $1.id }
@@ -144,11 +144,11 @@ public struct NodeConfiguration: Sendable {
                 throw UsageError("--peers expects ID=URL,ID=URL,…, not \"\(part)\".")
             }
             let id = try nodeID(String(sides[0]), for: "--peers")
-            if peers.contains(where: { $0.id == id }) { throw UsageError("--peers names node \(id) twice.") }
+            if peers.contains(where: { $0.id == id }) { throw UsageError("--peers lists node \(id) twice.") }
             let url = try BaseURL(String(sides[1]), for: "--peers")
             if let other = peers.first(where: { $0.url.isSameAddress(as: url) }) {
                 throw UsageError(
-                    "--peers names \(url) for node \(other.id) and node \(id): each node needs its own URL.")
+                    "--peers lists \(url) for node \(other.id) and node \(id): each node needs its own URL.")
             }
             peers.append(Peer(id: id, url: url))
         }
@@ -158,7 +158,7 @@ public struct NodeConfiguration: Sendable {
     /// Reads a node's id: a positive integer, at most 2^53−1.
     public static func nodeID(_ text: String, for option: String) throws(UsageError) -> NodeID {
         guard let number = UInt64(text), number > 0, number <= maxSafeInteger else {
-            throw UsageError("\(option) expects a node's id, an integer from 1 on, not \"\(text)\".")
+            throw UsageError("\(option) expects a node id, an integer from 1, not \"\(text)\".")
         }
         return NodeID(number)
     }
@@ -215,7 +215,7 @@ public struct NodeConfiguration: Sendable {
         }
         if connectionBytesMax < Self.connectionBytesMin(values: valueBytesMax) {
             throw UsageError(
-                "--max-connection-memory expects at least 1048576 bytes, and four times --max-value-size.")
+                "--max-connection-memory expects at least 1 MiB, and four times --max-value-size.")
         }
     }
 

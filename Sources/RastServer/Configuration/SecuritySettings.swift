@@ -92,7 +92,7 @@ public struct SecuritySettings: Equatable, Sendable {
         throw UsageError(
             """
             \(name) at \(url) is on another machine, and its identity cannot be verified: anyone who reaches \
-            this node's port could join the cluster. Give --peer-tls-cert or --peer-secret-file, or \
+            this node's port could join the cluster. Set --peer-tls-cert or --peer-secret-file, or \
             --insecure-peers if the network is trusted.
             """)
     }

@@ -19,7 +19,7 @@ struct ConnectionSource: ~Copyable {
     let security: SecuritySettings
 
     static let shortageMessage =
-        "out of descriptors: connections are turned away; raise the limit (ulimit -n)"
+        "out of file descriptors: refusing connections; raise the limit (ulimit -n)"
 
     init(
         _ listener: consuming Listener, _ configuration: NodeConfiguration, _ credentials: CredentialWatcher,

@@ -38,7 +38,7 @@ final class SocketTransport: Transport, @unchecked Sendable {
             case .failure(let error): .invalid(reason: error.description)
             // One CA may sign for clients and for nodes.
             case .success(let certificate) where isPeer && certificate.hosts.isEmpty:
-                .invalid(reason: "the certificate of \(certificate.name) names no host")
+                .invalid(reason: "the certificate of \(certificate.name) contains no host name")
             case .success(let certificate) where isPeer:
                 settings.nameProblem(ofPeer: certificate).map { .invalid(reason: $0) } ?? .valid(certificate)
             case .success(let certificate): .valid(certificate)

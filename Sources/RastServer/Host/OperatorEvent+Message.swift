@@ -1,6 +1,7 @@
-// The replica's events as log messages for the operator: what has happened, and what to do.
 internal import Logging
 internal import RaftCore
+// The replica's events as log messages for the operator: what has happened, and what to do.
+internal import RastJSON
 internal import RastKeyValue
 internal import RastReplica
 internal import RastWire
@@ -37,7 +38,7 @@ extension OperatorEvent {
             }
         case .waitingFor(let nodes):
             """
-            the first start needs every named node once: waiting for node \
+            the first start needs all nodes in --peers: waiting for node \
             \(nodes.map(\.description).joined(separator: ", ")) at \(urls.joined(separator: ", "))
             """
         case .joinedCluster(let id): "member of cluster \(id)"
@@ -56,21 +57,21 @@ extension OperatorEvent {
             "a message \(node.map { "of node \($0) " } ?? "")was refused: \(reason)"
         case .corruptedEntry(let index):
             """
-            entry \(index) is corrupted on this node's disk, so this node leads no more. Restart it: the \
-            other nodes repair it
+            entry \(index) is corrupted on this node's disk, so this node steps down. Restart it: the other \
+            nodes repair it
             """
-        case .snapshotTaken(let id, let bytes): "snapshot at entry \(id): \(bytes) bytes"
+        case .snapshotTaken(let id, let bytes): "snapshot at entry \(id): \(readable(bytes: bytes))"
         case .sendsSnapshot(let id, let peer):
-            "node \(peer) needs entries that the log no longer has: it gets the snapshot at entry \(id)"
+            "node \(peer) needs entries that the log no longer has: sending the snapshot at entry \(id)"
         case .receivesSnapshot(let id, let node, let bytes):
-            "node \(node) sends the snapshot at entry \(id): \(bytes) bytes"
+            "node \(node) sends the snapshot at entry \(id): \(readable(bytes: bytes))"
         case .installedSnapshot(let id, let bytes):
-            "the snapshot at entry \(id), \(bytes) bytes, is this node's state from now on"
+            "installed the snapshot at entry \(id) (\(readable(bytes: bytes)))"
         case .invalidSnapshot(let id):
             "the snapshot at entry \(id) does not match its announcement: it is requested again"
         case .admits(let node, isMember: false):
             """
-            node \(node) is named by --peers and has no data: it becomes a learner, and a voter once it has \
+            node \(node) is listed in --peers and has no data: it becomes a learner, and a voter once it has \
             caught up
             """
         case .admits(let node, isMember: true):
@@ -90,7 +91,8 @@ extension OperatorEvent {
         lack
             ? """
             the disks of too many members are full, so no write could be committed: writes are refused with \
-            507, and reads go on. /status lists the members: free some space there, or enlarge their volumes
+            507, and reads continue. /status lists the members: free some space there, or enlarge their \
+            volumes
             """ : "a majority has disk space again: writes are accepted"
     }
 
@@ -99,10 +101,11 @@ extension OperatorEvent {
         switch self {
         case .storeFull(let bytes, let bytesMax):
             """
-            the store is full: it takes \(bytes) bytes of memory, and has a limit of \(bytesMax). Writes \
-            that add to it are refused with 507; reads and deletes go on
+            the store is full: it uses \(readable(bytes: bytes)) of its limit of \
+            \(readable(bytes: bytesMax)). Writes that add to it are refused with 507; reads and deletes \
+            continue
             """
-        default: "the store has memory again: all writes are accepted"
+        default: "the store is no longer full: all writes are accepted"
         }
     }
 
@@ -116,9 +119,10 @@ extension OperatorEvent {
             """
         case .conflictingClusters(let nodes):
             """
-            node \(nodes.map(\.description).joined(separator: ", ")) and this one are named as peers, and \
-            hold data of different clusters: this node accepts no writes until that is corrected. Keep the \
-            data directory of the node whose data you want, empty those of the others, and start these again
+            node \(nodes.map(\.description).joined(separator: ", ")) and this one are configured as peers, \
+            and hold data of different clusters: this node accepts no writes until that is corrected. Keep \
+            the data directory of the node whose data you want, empty those of the others, and start these \
+            again
             """
         case .clustersMatch: "all peers belong to this cluster, or are empty: writes are accepted again"
         case .readmitsRolledBack(let node):
@@ -142,15 +146,16 @@ extension OperatorEvent {
         switch self {
         case .divergedState(let index):
             """
-            this node's state after entry \(index) is not what a majority of the members made of the same \
-            log: it neither leads nor serves until it has installed the snapshot of a member of that \
-            majority. Nothing has to be done, but check this machine's memory
+            this node's state after entry \(index) differs from the majority's: it neither leads nor serves \
+            until it has installed the snapshot of a member of that majority. The repair is automatic, but \
+            check this machine's memory
             """
         case .divergedPeer(let node):
-            "node \(node) has found that its state is not the majority's: it gets this node's snapshot"
+            "node \(node) has found that its state differs from the majority's: sending it this node's "
+                + "snapshot"
         case .noStateMajority(let index):
             "no majority of the members has the same state after entry \(index)"
-        default: "this node's state is the majority's again"
+        default: "this node's state matches the majority's again"
         }
     }
 }

@@ -41,15 +41,15 @@ extension PeerDialer {
         let (name, id) = (locations[place].place.host, members[place].id)
         switch locations[place].resolved(addresses, at: exchanges.now) {
         case .none: break
-        case .known: log.notice("the name \(name) of \(id.logName) is known again")
+        case .known: log.notice("the name \(name) of \(id.logName) resolves again")
         case .unknown:
             let last = locations[place].addresses.first.map { " at its last address, \($0)" } ?? ""
             // The name of a new machine often appears a moment after its peers have started.
             log.log(
                 level: last.isEmpty ? min(.notice, id.failureLevel) : id.failureLevel,
-                "the name \(name) of \(id.logName) is not known; trying again\(last)")
+                "the name \(name) of \(id.logName) cannot be resolved; trying again\(last)")
         }
-        if addresses.isEmpty { locations[place].failed("the name \(name) is not known") }
+        if addresses.isEmpty { locations[place].failed("the name \(name) cannot be resolved") }
         for link in links(at: place) { if case .resolving = dials[link].phase { dial(link, &exchanges) } }
     }
 

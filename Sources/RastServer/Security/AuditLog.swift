@@ -43,7 +43,8 @@ final class AuditLog: Sendable {
         let file = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o600)
         if file >= 0 { return file }
         let reason = SystemError("open", code: errno).reason
-        throw UsageError("--audit-log \(path) cannot be opened: \(reason). Name a file in a writable folder.")
+        throw UsageError(
+            "--audit-log \(path) cannot be opened: \(reason). Specify a file in a writable folder.")
     }
 
     private func run(_ first: consuming Descriptor) {

@@ -13,9 +13,9 @@ internal import RastWire
 struct NodeCredentials: Sendable {
     /// The files that are replaced together. An error in one group does not hold back the others.
     enum FileGroup: String, CaseIterable {
-        case peerTLS = "certificates for peers"
+        case peerTLS = "peer certificates"
         case clientTLS = "certificates for clients"
-        case secrets = "secrets of peers"
+        case secrets = "peer secrets"
         case tokens
 
         func paths(_ settings: SecuritySettings) -> [String] {
@@ -161,7 +161,7 @@ struct NodeCredentials: Sendable {
         throw TLSError(
             """
             The certificate in \(path) is for \(hosts), and this node's host is \(host): create one with \
-            `rast cert create-node DIR --host \(host)`, or name one of its hosts in \(flag).
+            `rast cert create-node DIR --host \(host)`, or use one of its hosts in \(flag).
             """)
     }
 

@@ -24,7 +24,7 @@ struct NodeSecurity: Sendable {
         } else if settings.authenticatesClients, !settings.authenticatesPeers, configuration.peers.count > 1 {
             log.warning(
                 """
-                any process on this machine can act as a peer, and use all keys: give --peer-tls-cert or \
+                any process on this machine can act as a peer, and use all keys: set --peer-tls-cert or \
                 --peer-secret-file
                 """)
         }

@@ -44,7 +44,7 @@ final class PeerHandshake: @unchecked Sendable {
     private static func connect(
         to url: BaseURL, from source: SocketAddress?, until deadline: UInt64
     ) throws(HandshakeFailure) -> Descriptor {
-        var reason = "the name \(url.place.host) is not known"
+        var reason = "the name \(url.place.host) cannot be resolved"
         let addresses = url.place.literal.map { [$0] } ?? Resolver.lookUp(url.place)
         // A name may stand for all members, and one of them may be down, or be this node.
         for address in addresses.shuffled() {
@@ -78,7 +78,7 @@ final class PeerHandshake: @unchecked Sendable {
             }
             binding = isUnverified ? security.tls?.channelBinding() : nil
             if isUnverified, binding == nil {
-                throw rejection("its TLS has no channel binding; give --peer-tls-ca")
+                throw rejection("its TLS has no channel binding; set --peer-tls-ca")
             }
         }
         // Every version answers OPTIONS. The response also tells whether the peer trusts the certificate.
@@ -99,7 +99,7 @@ final class PeerHandshake: @unchecked Sendable {
         }
         let hasMutualTLS = security.tls != nil && credentials.peerTrust != nil
         guard security.session != nil || hasMutualTLS || settings.allowsInsecurePeers else {
-            throw rejection("it does not prove the secret; give all nodes the same --peer-secret-file")
+            throw rejection("it failed to authenticate; give all nodes the same --peer-secret-file")
         }
     }
 
@@ -117,7 +117,7 @@ final class PeerHandshake: @unchecked Sendable {
         }
         guard
             let tls = TLSSession(connecting: socket.raw, host: url.place.host, context: context, asPeer: true)
-        else { throw HandshakeFailure(reason: "there is no memory for TLS") }
+        else { throw HandshakeFailure(reason: "out of memory for TLS") }
         security.tls = tls
         while true {
             switch tls.handshake() {

@@ -177,7 +177,7 @@ private final class HandshakeLoop: @unchecked Sendable {
             _ = handshakes.remove(token)
             guard connection.tls?.isRejected == true else { return }
             log.log(
-                .info, "the TLS handshake with \(connection.caller?.address ?? "") has failed: \(reason)",
+                .info, "the TLS handshake with \(connection.caller?.address ?? "") failed: \(reason)",
                 limitedAs: .failedHandshakes)
         }
     }
@@ -202,6 +202,6 @@ private final class HandshakeLoop: @unchecked Sendable {
         case .yes, .prefer: connection.tls?.protocols = [.http1, .http2]
         case .no: break
         }
-        return connection.tls?.handshake() ?? .failed("there is no memory for TLS")
+        return connection.tls?.handshake() ?? .failed("out of memory for TLS")
     }
 }

@@ -49,7 +49,7 @@ struct ClusterJoin {
         // All nodes may share one list.
         let others = settings.urls.filter { !$0.isSameAddress(as: configuration.peerURL) }
         if others.isEmpty {
-            throw StartFailure("--join names only this node, which has no data: name another member.")
+            throw StartFailure("--join lists only this node, which has no data: add another member's URL.")
         }
         for var url in others {
             do throws(HandshakeFailure) {

@@ -36,7 +36,7 @@ final class ConfigurationReloader: Sendable {
         do throws(SystemError) {
             try Thread(named: "reload") { [self] in readAgain() }.detach()
         } catch {
-            log.error("SIGHUP: the configuration cannot be read again (\(error)): nothing is changed")
+            log.error("SIGHUP: the configuration cannot be reloaded (\(error)): nothing is changed")
         }
     }
 
@@ -51,7 +51,7 @@ final class ConfigurationReloader: Sendable {
         }
         guard Self.unusedSignals.contains(signal) else { return false }
         let name = signal == SIGUSR1 ? "SIGUSR1" : "SIGUSR2"
-        log.notice("\(name) is ignored: SIGHUP reopens the audit log, and reads the configuration again")
+        log.notice("\(name) is ignored: SIGHUP reopens the audit log, and reloads the configuration")
         return true
     }
 
@@ -64,13 +64,13 @@ final class ConfigurationReloader: Sendable {
                 return changes
             }
             version.add(1, ordering: .releasing)
-            var text = "SIGHUP: the configuration was read again. "
+            var text = "SIGHUP: the configuration was reloaded. "
             text +=
                 changes.reloaded.isEmpty
-                ? "Nothing has changed that a running node can take over"
+                ? "No reloadable option has changed"
                 : "New values: \(changes.reloaded.joined(separator: ", "))"
             if !changes.restart.isEmpty {
-                text += ". After a restart only: \(changes.restart.joined(separator: ", "))"
+                text += ". Restart required for: \(changes.restart.joined(separator: ", "))"
             }
             // The message appears if either level allows it.
             writer.level = min(writer.level, new.process.logLevel)

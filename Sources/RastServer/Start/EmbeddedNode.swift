@@ -75,7 +75,7 @@ package final class EmbeddedNode: Sendable {
             directory.leave()
             guard try isContradicted.get() else { return }
             let place = try directory.setAside()
-            log.critical("this node's data are kept in \(place); it starts again without data")
+            log.critical("this node's data is kept in \(place); it starts again without data")
         } while !isStopRequested
     }
 

@@ -59,7 +59,7 @@ public func serve(
                     + "majority is healthy, start it with an empty directory. Otherwise restore a backup.")
         }
     } catch  where !(error is StartFailure || error is UsageError) {
-        throw StartFailure("Cannot go on: \(error).")
+        throw StartFailure("Cannot continue: \(error).")
     }
 }
 
@@ -185,13 +185,13 @@ extension Node {
                 let now = monotonicNanoseconds()
                 guard now >= logAt else { return }
                 logAt = now + 2_000_000_000
-                log.info("reading \(file), from byte \(offset): \(progress.percent) % of the data are read")
+                log.info("reading \(file), from byte \(offset): \(progress.percent)% loaded")
             }
         } catch {
             let failure = StartFailure(error, in: directory)
             guard error.isLoss, !namesPeers, !isEmbedded else { throw failure }
-            log.critical("this node does not start, and exits in \(refusalSeconds) s. \(failure)")
-            progress.refusal.withLock { $0 = "this node does not start: \(error)" }
+            log.critical("this node cannot start, and exits in \(refusalSeconds) s. \(failure)")
+            progress.refusal.withLock { $0 = "this node cannot start: \(error)" }
             sleep(refusalSeconds)
             throw failure
         }
@@ -234,8 +234,8 @@ extension Node {
         configuration.connectionsMax = max(1, limit - others - configuration.handshakesMax)
         log.warning(
             """
-            only \(limit) files may be open here: \(configuration.connectionsMax) connections are served at \
-            a time; raise ulimit -n to \(wanted) for --max-connections
+            open files are limited to \(limit): \(configuration.connectionsMax) connections are served at a \
+            time; raise ulimit -n to \(wanted) for --max-connections
             """)
     }
 
@@ -246,7 +246,9 @@ extension Node {
         var addresses: [SocketAddress] = []
         for (flag, place) in places {
             let found = place.listenAddresses()
-            if found.isEmpty { throw StartFailure("\(flag) \(place): the name \(place.host) is not known.") }
+            if found.isEmpty {
+                throw StartFailure("\(flag) \(place): the name \(place.host) cannot be resolved.")
+            }
             addresses += found
         }
         let listener: Listener
@@ -256,7 +258,7 @@ extension Node {
             guard error.isAddressInUse else { throw StartFailure("\(error).") }
             let (flag, place) = places.first { error.call.hasSuffix(":\($0.place.port)") } ?? places[0]
             throw StartFailure(
-                "Port \(place.port) is taken: another program listens at \(place). Give another \(flag).")
+                "Port \(place.port) is already in use: another program listens at \(place). Change \(flag).")
         }
         if Set(listener.addresses.map(\.port)).count < places.count, let error = listener.missing.last {
             throw StartFailure("\(error).")
@@ -274,10 +276,10 @@ private func startWithoutData(
 ) throws(StartFailure) {
     do throws(DiskFailure) {
         let folder = try directory.setAside()
-        log.critical("this node's data are kept in \(folder); it starts again without data")
+        log.critical("this node's data is kept in \(folder); it starts again without data")
     } catch {
         throw StartFailure(
-            "This node's data contradict the cluster's, and could not be moved: \(error.message).")
+            "This node's data contradicts the cluster's, and could not be moved: \(error.message).")
     }
     writer.close()
     execv("/proc/self/exe", CommandLine.unsafeArgv)

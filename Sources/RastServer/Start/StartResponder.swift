@@ -22,7 +22,7 @@ final class StartProgress: Sendable {
     var percent: UInt64 { min(99, done.load(ordering: .relaxed) * 100 / max(1, total)) }
 
     var detail: String {
-        refusal.withLock { $0 } ?? "this node reads its data, and has come to \(percent) %"
+        refusal.withLock { $0 } ?? "loading data (\(percent)%)"
     }
 }
 
@@ -188,7 +188,7 @@ final class StartResponder: Sendable {
                 limits.originPolicy?.fields(commonFields, for: head, in: bytes) ?? commonFields, options)
             // Some clients see no response without it (``Frontend/refuse(_:_:closing:)``).
             if head.expectation == .continue { MessageWriter.appendContinue(to: &out) }
-            let detail = progress?.detail ?? "this node waits to join its cluster"
+            let detail = progress?.detail ?? "this node is waiting to join its cluster"
             do throws(Refusal) {
                 if !hasTLS, limits.originPolicy?.schemes == .https { throw .tlsRequired }
                 let request = try Request(head, in: bytes, limits: limits, scratch: &scratch)

@@ -77,7 +77,7 @@ struct LocalCluster {
         while true {
             if signals.next() != nil { return true }
             for (id, end) in ended() {
-                printError("node \(id) has ended \(end).")
+                printError("node \(id) exited \(end).")
                 if !isAnnounced { return false }
             }
             if nodes.allSatisfy({ $0.process == 0 }) { return false }
@@ -87,7 +87,7 @@ struct LocalCluster {
                 if !hasWarned && monotonicNanoseconds() - began > 15_000_000_000 {
                     hasWarned = true
                     printError(
-                        "not ready after 15 s; ask \(nodes[0].endpoint)/readyz?verbose why."
+                        "not ready after 15 s; see \(nodes[0].endpoint)/readyz?verbose."
                     )
                 }
             }
@@ -116,7 +116,7 @@ struct LocalCluster {
 
     /// Describes the status from `waitpid`. The low seven bits are the signal number.
     private static func end(_ status: Int32) -> String {
-        if status & 0x7F != 0 { return "by signal \(status & 0x7F)" }
+        if status & 0x7F != 0 { return "on signal \(status & 0x7F)" }
         let code = status >> 8 & 0xFF
         if code == 0 { return "normally (status 0)" }
         return "with status \(code): its log lines above say why"

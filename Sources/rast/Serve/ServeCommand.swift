@@ -15,10 +15,9 @@ struct ServeCommand: ParsableCommand {
         commandName: "serve",
         abstract: "Run one node.",
         discussion: """
-            Without --peers and --join, a new node is a cluster of one. \
-            On SIGTERM it transfers leadership, serves \
-            requests for --drain-time, finishes the last ones for at most 5 s, and exits with 0. A further \
-            SIGTERM, at least 1 s later, skips the rest. On SIGHUP it reads the options again, and \
+            Without --peers and --join, a new node is a cluster of one. On SIGTERM it transfers leadership, \
+            serves requests for --drain-time, finishes the last ones for at most 5 s, and exits with 0. A \
+            further SIGTERM, at least 1 s later, skips the rest. On SIGHUP it reloads the options, and \
             applies those that can change while it runs.
 
             Options can also be set in the environment (--election-timeout as RAST_ELECTION_TIMEOUT) and in \
@@ -34,8 +33,8 @@ struct ServeCommand: ParsableCommand {
 
     @Option(
         help: """
-            The node's id, a positive integer. "hostname" takes the number that ends the host name, plus 1. \
-            Without it: 1, or with --join the id that the cluster assigns.
+            The node's id, a positive integer. "hostname" uses the number at the end of the host name, plus \
+            1. Default: 1, or with --join the id that the cluster assigns.
             """)
     var id: String?
     @Option(
@@ -45,7 +44,7 @@ struct ServeCommand: ParsableCommand {
     @Option(
         help: .value(
             "url",
-            "The node's URL for clients. Without it: the node's URL in --peers, or else the listen address."))
+            "The node's URL for clients. Default: the node's URL in --peers, or else the listen address."))
     var advertise: String?
     @Option(help: .value("list", "All members with their URLs, including this node: 1=http://…,2=http://…"))
     var peers: ListArgument?
@@ -58,12 +57,12 @@ struct ServeCommand: ParsableCommand {
     var maxValueSize = ByteCount(NodeConfiguration.Defaults.valueBytesMax)
     @Option(
         help: .bytes(
-            "The memory for the last versions of keys. A majority's value applies. Without it: 64 MiB, "
-                + "or a 32nd of the memory."))
+            "The memory for the last versions of keys. A majority's value applies. Default: 64 MiB, or a "
+                + "32nd of the memory."))
     var versionsBytes: ByteCount?
     @Option(
         help: .bytes(
-            "The memory limit for keys, leases and stored responses. Without it: the machine's limit."))
+            "The memory limit for keys, leases and stored responses. Default: the machine's limit."))
     var maxStoreBytes: ByteCount?
     @Option(
         help: .value(
@@ -71,7 +70,7 @@ struct ServeCommand: ParsableCommand {
     var allowOrigin: ListArgument?
     @Option(
         help: .value(
-            "list", "Names to accept as Host. Without it: any. Addresses and localhost are always accepted."))
+            "list", "Names to accept as Host. Default: any. Addresses and localhost are always accepted."))
     var allowHost: ListArgument?
     @Option(
         help: .value(
@@ -88,7 +87,7 @@ struct ServeCommand: ParsableCommand {
     var drainTime = Self.text(ProcessSettings().drainTime)
     @Option(
         help: .time(
-            "How long to wait at most after SIGTERM, until the other members have a quorum without this node."
+            "The maximum wait after SIGTERM for the other members to have a quorum without this node."
         ))
     var waitForQuorum = Self.text(ProcessSettings().quorumWait)
     @OptionGroup(title: "Members") var members: ServeMemberOptions
@@ -202,6 +201,6 @@ struct ServeCommand: ParsableCommand {
     private func die(with parent: Int32) throws {
         rast_set_parent_death_signal(SIGKILL)
         // The parent may have ended before the line above.
-        if getppid() != parent { throw StartFailure("The parent, process \(parent), has ended.") }
+        if getppid() != parent { throw StartFailure("The parent process \(parent) has exited.") }
     }
 }

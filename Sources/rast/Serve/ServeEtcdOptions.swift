@@ -7,9 +7,9 @@ internal import RastStartup
 struct ServeEtcdOptions: ParsableArguments {
     @Option(help: .value("yes|no", "Whether --listen serves etcd's v3 API, in JSON and gRPC."))
     var etcdApi = "yes"
-    @Option(help: .value("address", "A further address that serves it, such as :2379."))
+    @Option(help: .value("address", "An additional address for etcd's API, such as :2379."))
     var etcdListen: String?
-    @Option(help: .value("x.y.z", "The version that it reports, for installers that check it."))
+    @Option(help: .value("x.y.z", "The etcd version to report, for installers that check it."))
     var etcdVersion = EtcdSettings.defaultVersion
 
     func apply(to settings: inout EtcdSettings) throws(UsageError) {

@@ -8,20 +8,21 @@ internal import RastStartup
 internal import RastWire
 
 struct ServeMemberOptions: ParsableArguments {
-    @Option(help: .value("list", "Join the cluster of the member at this peer URL, or of several."))
+    @Option(help: .value("list", "Join an existing cluster through one or more peer URLs."))
     var join: ListArgument?
     @Option(
         help: .value(
             "learner|voter",
-            "With --join: whether a new member votes once it has caught up. Without it: learner."))
+            "With --join: whether a new member votes once it has caught up. Default: learner."))
     var role: String?
-    @Flag(help: "Become a voter if --peers does not name this node, or if it was removed. For all nodes.")
+    @Flag(help: "Join as a voter if this node is not in --peers, or was removed. Set it on all nodes.")
     var autoJoin = false
     @Option(
         help: .value(
-            "url", "The node's URL for peers. Without it: its URL in --peers, or else that for clients."))
+            "url", "The node's URL for peers. Default: its URL in --peers, or else that for clients."))
     var advertisePeer: String?
-    @Option(help: .value("number", "Activate no newer format, so that a downgrade stays possible."))
+    @Option(
+        help: .value("number", "Do not activate a newer data format, so that a downgrade stays possible."))
     var holdFormat: UInt64?
     @Option(
         help: .value(
@@ -34,18 +35,18 @@ struct ServeMemberOptions: ParsableArguments {
     ) throws(UsageError) {
         configuration.joinsByItself = autoJoin
         if autoJoin, join != nil {
-            throw UsageError("--auto-join finds the cluster by --peers: leave out --join.")
+            throw UsageError("--auto-join finds the cluster by --peers: omit --join.")
         }
         if !peersToJoin.isEmpty {
             guard hasID else {
-                throw UsageError("--auto-join needs --id, because --peers does not name node 1.")
+                throw UsageError("--auto-join needs --id, because --peers does not list node 1.")
             }
             configuration.join = JoinSettings(urls: peersToJoin, isVoter: true, hasID: true)
         }
         if let advertisePeer {
             configuration.advertisePeer = try BaseURL(advertisePeer, for: "--advertise-peer")
         }
-        if holdFormat == 0 { throw UsageError("--hold-format expects a format, from 1 on.") }
+        if holdFormat == 0 { throw UsageError("--hold-format expects a format number of at least 1.") }
         configuration.heldFormat = holdFormat.map { FormatVersion($0) }
         if !LeadershipReport.priorities.contains(leaderPriority) {
             throw UsageError("--leader-priority expects a number from 0 to 100, not \(leaderPriority).")
@@ -55,7 +56,9 @@ struct ServeMemberOptions: ParsableArguments {
             throw UsageError("--role expects learner or voter, not \"\(role)\".")
         }
         guard let join else {
-            if role == "learner" { throw UsageError("--role learner needs --join: --peers names voters.") }
+            if role == "learner" {
+                throw UsageError("--role learner needs --join: --peers lists only voters.")
+            }
             return
         }
         var urls: [BaseURL] = []

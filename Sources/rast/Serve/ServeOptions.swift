@@ -91,7 +91,7 @@ enum ServeOptions {
             if isList, let items = items(member.value, hasIDs: member.name == "peers") {
                 // A template with an empty group would found a cluster on each machine, or admit all peers.
                 if items.isEmpty, ["peers", "join", "peer-allow-name"].contains(member.name) {
-                    throw wrong("\"\(member.name)\" is empty: name an item, or remove the option")
+                    throw wrong("\"\(member.name)\" is empty: add an item, or remove the option")
                 }
                 found.append((member.name, items.isEmpty ? nil : items.joined(separator: ",")))
             } else if let value = text(member.value, mayBeSwitch: !isPath) {

@@ -9,7 +9,8 @@ internal import RastSystem
 struct ServeSecurityOptions: ParsableArguments {
     @Option(
         help: .value(
-            "dir", "TLS for clients and peers, from the CA and this node's certificate of `rast cert`."),
+            "dir", "Enable TLS for clients and peers, with the files that `rast cert` created in this folder."
+        ),
         completion: .directory)
     var certs: String?
     @Option(help: .file("The certificate for clients, followed by its chain, in PEM. Turns on HTTPS."))
@@ -24,9 +25,9 @@ struct ServeSecurityOptions: ParsableArguments {
     var tokens: String?
     @Flag(help: "Serve /metrics without a token.")
     var openMetrics = false
-    @Option(help: .file("Append a line for each request of a client, without values."))
+    @Option(help: .file("Log each client request to this file, without values."))
     var auditLog: NewPathArgument?
-    @Option(help: .file("The certificate for peers. It must name this node's host in --peers."))
+    @Option(help: .file("The certificate for peers. It must be valid for this node's host in --peers."))
     var peerTlsCert: String?
     @Option(help: .file("The key of --peer-tls-cert."))
     var peerTlsKey: String?

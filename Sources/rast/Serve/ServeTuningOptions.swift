@@ -10,7 +10,7 @@ internal import RastStartup
 struct ServeTuningOptions: ParsableArguments {
     @Option(help: .time("The interval between a leader's heartbeats."))
     var heartbeat = Self.text(NodeConfiguration.Defaults.heartbeat)
-    @Option(help: .time("A node campaigns after one to two times this time without a leader."))
+    @Option(help: .time("A node starts an election after 1 to 2 times this long without a leader."))
     var electionTimeout = Self.text(NodeConfiguration.Defaults.electionTimeout)
     @Option(help: .bytes("The size of each log file."))
     var segmentSize = ByteCount(NodeConfiguration.Defaults.segmentBytes)
@@ -41,9 +41,9 @@ struct ServeTuningOptions: ParsableArguments {
     var maxConnections = NodeConfiguration.Defaults.connectionsMax
     @Option(help: .bytes("The memory limit for the request and response bodies of all connections."))
     var maxConnectionMemory = ByteCount(NodeConfiguration.Defaults.connectionBytesMax)
-    @Option(help: .time("The time limit for receiving a request."))
+    @Option(help: .time("The timeout for receiving a request."))
     var headTime = Self.text(NodeConfiguration.Defaults.headTime)
-    @Option(help: .time("The time limit for an idle connection."))
+    @Option(help: .time("The timeout for an idle connection."))
     var idleTime = Self.text(NodeConfiguration.Defaults.idleTime)
     @Option(help: .time("Log requests that take at least this long."))
     var slowRequest = Self.text(NodeConfiguration.Defaults.slowRequest)
@@ -86,7 +86,8 @@ struct ServeTuningOptions: ParsableArguments {
         if Notation.isOn(scrubInterval) == false || time?.nanoseconds == 0 { return nil }
         guard let time, time.milliseconds >= 100 else {
             throw UsageError(
-                "--scrub-interval expects off, or a time from 100ms on such as 24h, not \"\(scrubInterval)\"."
+                "--scrub-interval expects off, or a duration of at least 100ms, such as 24h, not "
+                    + "\"\(scrubInterval)\"."
             )
         }
         return time
@@ -106,7 +107,8 @@ extension ParsableArguments {
         guard let time = interval(text), time.nanoseconds >= nanosecondsMin,
             time.nanoseconds <= 3_600_000_000_000
         else {
-            throw UsageError("\(option) expects a time of at most 1h, such as 500ms or 2s, not \"\(text)\".")
+            throw UsageError(
+                "\(option) expects a duration of at most 1h, such as 500ms or 2s, not \"\(text)\".")
         }
         return time
     }

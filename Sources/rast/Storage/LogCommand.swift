@@ -16,7 +16,7 @@ struct LogCommand: ParsableCommand {
         abstract: "Print and verify the replicated log in a data directory.",
         discussion: """
             Prints each entry as it is on disk: one JSON object for each line. Corruption is reported on \
-            standard error with its position, the valid entries behind it are printed too, and the exit \
+            standard error with its position, the valid entries after it are printed too, and the exit \
             status is 1. The command changes nothing, and the node may be running.
 
             EXAMPLES:
@@ -26,7 +26,7 @@ struct LogCommand: ParsableCommand {
 
     @Argument(help: .value("data-dir", "A node's data directory."))
     var folder: String
-    @Option(help: "The only format.")
+    @Option(help: "Only json is supported.")
     var output = LogOutput.json
 
     enum LogOutput: String, ExpressibleByArgument, CaseIterable { case json }

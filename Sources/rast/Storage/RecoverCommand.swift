@@ -13,18 +13,18 @@ internal import RastWire
 struct RecoverCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "recover",
-        abstract: "Create a new cluster from a survivor, or from corrupted files.",
+        abstract: "Create a new cluster from a surviving node, or from corrupted files.",
         discussion: """
             Without --yes, it reports what the stopped node holds and what may be missing, and changes \
             nothing. Run it on all survivors, and choose the one whose last entry has the highest term, and \
             then the highest index.
 
             With --yes, the node becomes the only member of a cluster with a new id, so that the old members \
-            cannot return. The old data stay in DIR/before-recovery-N. After an interruption no node starts \
-            there, and the same command completes the recovery.
+            cannot return. The old data is kept in DIR/before-recovery-N. After an interruption no node \
+            starts there, and the same command completes the recovery.
 
-            In corrupted files it reports each gap, and the valid entries and keys behind it. --yes keeps \
-            the data before the first gap, and with --keep-after-gaps all valid data.
+            In corrupted files it reports each gap, and the valid entries and keys after it. --yes keeps the \
+            data before the first gap, and with --keep-after-gaps all valid data.
 
             EXAMPLES:
               rast recover --data data/1
@@ -40,7 +40,7 @@ struct RecoverCommand: ParsableCommand {
     @Flag(help: "Accept the possible loss, and change the directory.")
     var yes = false
 
-    @Flag(help: "Also keep the valid data behind gaps. The result may be a state that never existed.")
+    @Flag(help: "Also keep the valid data after gaps. The result may be a state that never existed.")
     var keepAfterGaps = false
 
     @Option(help: "text: a report with advice; json: one object.")
@@ -150,11 +150,11 @@ struct RecoverCommand: ParsableCommand {
 
     private func report(gapsIn survivor: SurvivorDirectory) -> [String] {
         let contents = survivor.contents
-        var lines = contents.corruption.map { ["A start finds that \($0)."] } ?? []
+        var lines = contents.corruption.map { ["Startup check: \($0)."] } ?? []
         for (number, gap) in contents.gaps.enumerated() {
             let entries = gap.entries == 1 ? "1 valid entry" : "\(gap.entries) valid entries"
             let keys = keyCount(UInt64(gap.keys))
-            lines.append("Gap \(number + 1): \(text(of: gap.lost)). Behind it: \(entries), \(keys).")
+            lines.append("Gap \(number + 1): \(text(of: gap.lost)). After it: \(entries), \(keys).")
         }
         if !contents.gaps.isEmpty, !survivor.movedFiles.isEmpty {
             lines.append("Earlier starts have moved corrupted files away. To read them too, first run:")
@@ -164,10 +164,10 @@ struct RecoverCommand: ParsableCommand {
         let all = keyCount(UInt64(contents.salvaged.store.count))
         return lines + [
             keepAfterGaps
-                ? "The data behind the gaps are kept."
-                : "The data behind the gaps are not kept. --keep-after-gaps keeps them, which gives \(all).",
+                ? "The data after the gaps is kept."
+                : "The data after the gaps is not kept. --keep-after-gaps keeps it, which gives \(all).",
             "That state may never have existed. A key may be missing or have an old value, a deleted key may",
-            "be back, and a conditional write, counter or lease behind a gap may have another result.",
+            "be back, and a conditional write, counter or lease after a gap may have another result.",
         ]
     }
 

@@ -1,7 +1,8 @@
-// `rast restore`: creates the first node of a new cluster from a backup.
 internal import ArgumentParser
 internal import RaftCore
 internal import RastCommands
+// `rast restore`: creates the first node of a new cluster from a backup.
+internal import RastJSON
 internal import RastKeyValue
 internal import RastServer
 internal import RastService
@@ -21,7 +22,7 @@ struct RestoreCommand: ParsableCommand {
             starts over.
 
             The new cluster has its own id. Its revision is higher than that of any earlier cluster with \
-            these data, also of an earlier restore, so that clients never mistake one state for another. \
+            this data, including an earlier restore, so that clients never mistake one state for another. \
             With --bump, it is exactly that of the backup plus COUNT.
 
             Restore the backup on one node only. Start the other nodes with empty directories and the same \
@@ -90,7 +91,7 @@ struct RestoreCommand: ParsableCommand {
                 "\(data): node \(node) of the new cluster \(cluster), "
                     + "\(keyCount(keys)) at revision \(revision)"
             )
-            try writeLine("It has the backup \(source.origin).")
+            try writeLine("Restored from the backup \(source.origin).")
             let hasTokens = backup.store.tokens != nil
             try writeLine(
                 RestoreInstructions(node: node, data: data, protection: protection, hasTokens: hasTokens).text

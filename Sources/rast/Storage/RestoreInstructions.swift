@@ -58,9 +58,10 @@ extension Protection {
         let options =
             serveOptions.isEmpty
             ? "No security options are recorded. If the old nodes had any, add them."
-            : "The security options are those of the old nodes: put your files in place of the capital words."
+            : "The security options are those of the old nodes: replace the uppercase placeholders with "
+                + "your files."
         return options
             + (hasTokens
-                ? "\nThe tokens are those of that time: remove any that you have revoked since." : "")
+                ? "\nThe tokens were restored too: remove any that you have revoked since." : "")
     }
 }

@@ -10,7 +10,7 @@ package enum LogMessage {
     package static let otherClusters = "hold data of different clusters"
     package static let claimedByCluster = "To join that cluster, move its data directory away"
     package static let olderDisk = "started from an older state of its disk"
-    package static let dataKeptAside = "this node's data are kept in"
+    package static let dataKeptAside = "this node's data is kept in"
 
     // Disks.
     package static let diskFailed = "the disk failed"
@@ -21,20 +21,20 @@ package enum LogMessage {
     package static let snapshotFailed = "could not be written ("
     package static let foldersNotSynced = "cannot sync folders"
     package static let startInterrupted = "during the start: nothing was changed"
-    package static let wasOpenToOthers = "was open to other users"
+    package static let wasOpenToOthers = "was accessible to other users"
 
     // Corruption and diverged states.
     package static let corruptedLog = "corrupted: log/"
     package static let logRepaired = "healthy again"
     package static let corruptedFileKept = "is corrupted: it is kept as "
-    package static let stateDiverged = "is not what a majority of the members made"
-    package static let stateRepaired = "state is the majority's again"
-    package static let snapshotInstalled = "is this node's state from now on"
+    package static let stateDiverged = "differs from the majority's: it neither"
+    package static let stateRepaired = "state matches the majority's again"
+    package static let snapshotInstalled = "installed the snapshot at"
     /// Part of all messages about taken snapshots.
     package static let snapshot = " snapshot at entry "
 
     // The store.
     package static let storeFull = "the store is full"
-    package static let storeHasSpace = "the store has memory again"
+    package static let storeHasSpace = "the store is no longer full"
     package static let storeFullOnMember = "The store is full on node"
 }

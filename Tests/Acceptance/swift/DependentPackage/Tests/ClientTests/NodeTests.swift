@@ -48,7 +48,8 @@ struct NodeTests {
     func failures() async throws {
         let directory = try await RastNode.withNode(quickConfiguration()) { node in
             let changes: [String: (inout RastNode.Configuration) -> Void] = [
-                "is taken": { $0.port = node.port }, "is in use": { $0.dataDirectory = node.dataDirectory },
+                "already in use": { $0.port = node.port },
+                "is in use": { $0.dataDirectory = node.dataDirectory },
                 "heartbeat expects": { $0.heartbeat = .seconds(-1) }, "id expects": { $0.id = 0 },
                 "fixed port": { $0.peers = [1: node.url] }, "join expects": { $0.join = [""] },
                 "maxConnections": { $0.maxConnections = .max }, "needs join": { $0.joinsAsLearner = true },

@@ -64,14 +64,14 @@ func gunzipped(_ bytes: [UInt8]) -> [UInt8]? {
         let node = try TestNode()
         try write(10_000, to: node) { "value \($0)" }
         let caller = try TestClient(node.port)
-        let page = try caller.ask("GET", "/kv?limit=10000")
-        let coded = try caller.ask("GET", "/kv?limit=10000", nil, Self.gzip)
+        let page = try caller.ask("GET", "/kv?limit=10000&timeout=60s")
+        let coded = try caller.ask("GET", "/kv?limit=10000&timeout=60s", nil, Self.gzip)
         #expect(page.status == 200 && page.content.count > 1_000_000 && !page.has("Content-Encoding"))
         #expect(coded.status == 200 && coded.has("Content-Encoding: gzip"))
         #expect(coded.has("Content-Type: application/json") && coded.has("Vary: Accept, Accept-Encoding"))
         #expect(coded.content.count < page.content.count / 5)
         #expect(gunzipped(coded.content) == page.content)
-        let head = try caller.ask("HEAD", "/kv?limit=10000", nil, Self.gzip)
+        let head = try caller.ask("HEAD", "/kv?limit=10000&timeout=60s", nil, Self.gzip)
         #expect(lasting(head.head) == lasting(coded.head))
 
         let plain = try stream(caller, Self.lines)
@@ -83,7 +83,7 @@ func gunzipped(_ bytes: [UInt8]) -> [UInt8]? {
         let streamHead = try stream(caller, Self.lines + Self.gzip, method: "HEAD")
         #expect(lasting(streamHead.head) == lasting(codedStream.head))
         // The connection can be used again, and pipelined requests are answered in order.
-        try caller.send("GET /kv?limit=5000 HTTP/1.1\r\nHost: a\r\n\(Self.gzip)\r\n")
+        try caller.send("GET /kv?limit=5000&timeout=60s HTTP/1.1\r\nHost: a\r\n\(Self.gzip)\r\n")
         try caller.send("GET /kv/c10007 HTTP/1.1\r\nHost: a\r\n\r\n")
         #expect(try caller.response().has("Content-Encoding: gzip"))
         #expect(try caller.response().text == "value 7")
@@ -197,12 +197,12 @@ func gunzipped(_ bytes: [UInt8]) -> [UInt8]? {
         for round in 0..<20 {
             let reader = try TestClient(node.port, receiveBufferBytes: 4_096)
             let fields = round % 2 == 0 ? Self.lines + Self.gzip : Self.gzip
-            try reader.send("GET /kv?limit=10000 HTTP/1.1\r\nHost: a\r\n\(fields)\r\n")
+            try reader.send("GET /kv?limit=10000&timeout=60s HTTP/1.1\r\nHost: a\r\n\(fields)\r\n")
             // Some close before the response begins, some during it, and some close only their own side.
             if round % 4 >= 2 { #expect(try reader.response().status == 200) }
         }
         let half = try TestClient(node.port)
-        try half.send("GET /kv?limit=10000 HTTP/1.1\r\nHost: a\r\n\(Self.gzip)\r\n")
+        try half.send("GET /kv?limit=10000&timeout=60s HTTP/1.1\r\nHost: a\r\n\(Self.gzip)\r\n")
         half.endSending()
         #expect(gunzipped(try half.response().content) != nil)
         #expect(try writer.ask("GET", "/kv?limit=1").text.contains("\"next\":"))

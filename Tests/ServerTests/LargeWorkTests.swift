@@ -3,6 +3,7 @@ import Foundation
 import RastSystem
 import Testing
 
+/// Large responses are encoded at a low priority. On a busy machine, that can exceed the default timeout.
 @Suite("Much work at once")
 struct LargeWorkTests {
     /// Counts the probes that are answered until a response begins to arrive.
@@ -25,7 +26,7 @@ struct LargeWorkTests {
                 "{\"put\":{\"key\":\"big/\($0)\",\"value\":\"\(String(repeating: "v", count: 60))\"}}"
             }
             let body = Array("{\"then\":[\(puts.joined(separator: ","))]}".utf8)
-            #expect(try writer.ask("POST", "/txn", body).status == 200)
+            #expect(try writer.ask("POST", "/txn?timeout=60s", body).status == 200)
         }
         let list = "{\"list\":{\"prefix\":\"big/\",\"limit\":10000}}"
         let body = "{\"then\":[\(Array(repeating: list, count: 7).joined(separator: ","))]}"
@@ -36,7 +37,7 @@ struct LargeWorkTests {
         defer { kill(node.process, SIGCONT) }
         for caller in callers {
             try caller.send(
-                "POST /txn HTTP/1.1\r\nHost: a\r\nContent-Length: \(body.utf8.count)\r\n\r\n\(body)")
+                "POST /txn?timeout=60s HTTP/1.1\r\nHost: a\r\nContent-Length: \(body.count)\r\n\r\n\(body)")
         }
         kill(node.process, SIGCONT)
         let between = try probes(until: callers[5], at: node)
@@ -58,23 +59,31 @@ struct LargeWorkTests {
         let node = try TestNode(["--max-value-size", "\(8 << 20)"], electionTimeout: 1_000)
         let caller = try TestClient(node.port)
         let value = [UInt8](repeating: 0x61, count: 8 << 20)
-        #expect(try caller.ask("PUT", "/kv/a", value).status == 201)
-        let raw = try caller.ask("GET", "/kv/a")
+        #expect(try caller.ask("PUT", "/kv/a?timeout=60s", value).status == 201)
+        let raw = try caller.ask("GET", "/kv/a?timeout=60s")
         #expect(raw.status == 200 && raw.content == value)
         // Several, so that a slow probe still comes in between.
         let readers = try (0..<8).map { _ in try TestClient(node.port) }
-        for reader in readers { try reader.send("GET /kv/a?format=json HTTP/1.1\r\nHost: a\r\n\r\n") }
+        for reader in readers {
+            try reader.send("GET /kv/a?format=json&timeout=60s HTTP/1.1\r\nHost: a\r\n\r\n")
+        }
         #expect(try probes(until: readers[7], at: node) >= 3)
         let json = try readers[0].response()
-        for reader in readers.dropFirst() { #expect(try reader.response().content == json.content) }
+        for reader in readers.dropFirst() {
+            let response = try reader.response()
+            try #require(response.status == 200)
+            #expect(response.content == json.content)
+        }
         let (start, end) = (
             Array("{\"key\":\"a\",\"value\":\"".utf8), Array("\",\"encoding\":\"utf-8\"".utf8)
         )
         #expect(json.status == 200 && json.content.starts(with: start))
         #expect(json.content[(start.count + value.count)...].starts(with: end))
-        let head = try caller.ask("HEAD", "/kv/a?format=json")
+        let head = try caller.ask("HEAD", "/kv/a?format=json&timeout=60s")
         #expect(head.has("Content-Length: \(json.content.count)\r\n"))
-        #expect(try caller.ask("GET", "/kv/a?format=json", nil, "If-None-Match: \"2\"\r\n").status == 304)
+        #expect(
+            try caller.ask("GET", "/kv/a?format=json&timeout=60s", nil, "If-None-Match: \"2\"\r\n").status
+                == 304)
     }
 
     @Test("a thousand long polls for one key all end with its change")

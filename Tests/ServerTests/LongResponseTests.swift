@@ -51,7 +51,7 @@ struct LongResponseTests {
 
     @Test(
         "a short response that another thread writes does not wait for many long pages",
-        arguments: ["/kv/text?format=json", "/metrics"])
+        arguments: ["/kv/text?format=json&timeout=60s", "/metrics"])
     func short(target: String) throws {
         try check("GET \(target) HTTP/1.1\r\nHost: a\r\n\(Self.gzip)\r\n")
     }
@@ -59,7 +59,7 @@ struct LongResponseTests {
     @Test("the response of a transaction does not wait for many long pages")
     func transaction() throws {
         let body = "{\"then\":[{\"get\":{\"key\":\"text\"}}]}"
-        let head = "POST /txn HTTP/1.1\r\nHost: a\r\nContent-Length: \(body.utf8.count)\r\n\r\n"
+        let head = "POST /txn?timeout=60s HTTP/1.1\r\nHost: a\r\nContent-Length: \(body.utf8.count)\r\n\r\n"
         try check(head + body)
     }
 

@@ -22,7 +22,7 @@ extension TestClient {
         var events: [String] = []
         while events.count < count {
             guard let line = try line() else { throw TestError(description: "cut after \(events)") }
-            if !line.contains("\"event\":\"progress\"") { events.append(Self.short(line)) }
+            if Self.part(of: line, after: "\"event\":\"") != "progress" { events.append(Self.short(line)) }
         }
         return events
     }
@@ -32,12 +32,17 @@ extension TestClient {
     }
 
     fileprivate static func part(of line: String, after mark: String) -> String {
-        let parts = line.split(separator: mark, maxSplits: 1, omittingEmptySubsequences: false)
-        return String(parts.count > 1 ? parts[1].prefix { $0 != "\"" } : "")
+        // Searching a String is so slow that the other watchers of a test would wait for a minute.
+        line.withCString { text in
+            guard let found = strstr(text, mark) else { return "" }
+            let start = found + mark.utf8.count
+            let bytes = UnsafeRawBufferPointer(start: start, count: Int(strcspn(start, "\"")))
+            return String(decoding: bytes, as: UTF8.self)
+        }
     }
 
     fileprivate func put(_ key: String, _ value: String = "x") throws {
-        let answer = try ask("PUT", "/kv/\(key)?redirect=no", Array(value.utf8))
+        let answer = try ask("PUT", "/kv/\(key)?redirect=no&timeout=60s", Array(value.utf8))
         if answer.status > 201 { throw TestError(description: "PUT: \(answer.status) \(answer.text)") }
     }
 

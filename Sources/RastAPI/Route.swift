@@ -11,72 +11,88 @@ public enum PeerCall: String, CaseIterable, Sendable, Equatable {
     case snapshot, propose, announce, join
 }
 
-/// The route of a request, by its path.
-public enum Route: Sendable, Equatable {
-    case key, list, transaction, watch, leases, lease, keepalive, revert, undo, importKeys, terraform
-    case livez, healthz, readyz, status, metrics, openapi, dashboard, token
-    case members, member, promote, demote, replace, leader, snapshot, backup, tokens, namedToken
-    case usage, clientUsage, quotas
-    /// The paths of etcd's API. Its clients call those of `etcdLogin` before they have a token.
-    case etcd, etcdLogin, version, health
-    case peer(PeerCall)
+/// The route of a request, by its path. The order of the cases is that of the metrics.
+public enum Route: UInt8, CaseIterable, Sendable {
+    case key, list, transaction, watch, leases, lease, keepalive
+    case livez, healthz, readyz, status, metrics, openapi, dashboard
+    case members, member, promote, demote, leader, snapshot, backup, peer
     /// `OPTIONS *`.
     case server
+    case token, replace
+    /// The paths of etcd's API. Its clients call those of `etcdLogin` before they have a token.
+    case etcd, etcdLogin, version, health
+    case tokens, namedToken, revert, importKeys, terraform, undo, usage, clientUsage, quotas
+
+    private enum PathPattern {
+        case exact(StaticString)
+        /// The rest of the path is one parameter, which may be empty or contain slashes.
+        case prefix(StaticString, _ parameter: StaticString)
+        /// One segment that is not empty, between two fixed parts.
+        case id(StaticString, StaticString)
+        /// Only a name: other code recognises the route.
+        case special(StaticString)
+    }
 
     /// The methods that a route has besides OPTIONS. `get` includes HEAD.
     private enum MethodSet {
         case get, post, delete, getDelete, getPost, getPutDelete, patchDelete, locking, all
     }
 
-    /// One row for each route. The number orders the metrics; 0 is for requests without a route.
+    /// One row for each route.
     @inline(__always)
-    private var definition: (name: StaticString, methods: MethodSet, number: Int) {
+    private var definition: (path: PathPattern, methods: MethodSet) {
         switch self {
-        case .key: ("/kv/{key}", .getPutDelete, 1)
-        case .list: ("/kv", .getDelete, 2)
-        case .transaction: ("/txn", .post, 3)
-        case .watch: ("/watch", .get, 4)
-        case .leases: ("/leases", .getPost, 5)
-        case .lease: ("/leases/{id}", .getDelete, 6)
-        case .keepalive: ("/leases/{id}/keepalive", .post, 7)
-        case .livez: ("/livez", .get, 8)
-        case .healthz: ("/healthz", .get, 9)
-        case .readyz: ("/readyz", .get, 10)
-        case .status: ("/status", .get, 11)
-        case .metrics: ("/metrics", .get, 12)
-        case .openapi: ("/openapi.yaml", .get, 13)
-        case .dashboard: ("/", .get, 14)
-        case .members: ("/cluster/members", .getPost, 15)
-        case .member: ("/cluster/members/{id}", .delete, 16)
-        case .promote: ("/cluster/members/{id}/promote", .post, 17)
-        case .demote: ("/cluster/members/{id}/demote", .post, 18)
-        case .leader: ("/cluster/leader", .post, 19)
-        case .snapshot: ("/cluster/snapshot", .post, 20)
-        case .backup: ("/backup", .get, 21)
-        case .peer: ("/raft/{call}", .post, 22)
-        case .server: ("*", .all, 23)
-        case .token: ("/token", .get, 24)
-        case .replace: ("/cluster/members/{id}/replace", .post, 25)
-        case .etcd, .etcdLogin: ("/v3/{call}", .post, 26)
-        case .version: ("/version", .get, 27)
-        case .health: ("/health", .get, 28)
-        case .tokens: ("/cluster/tokens", .getPost, 29)
-        case .namedToken: ("/cluster/tokens/{name}", .patchDelete, 30)
-        case .revert: ("/revert", .post, 31)
-        case .importKeys: ("/import", .post, 32)
-        case .terraform: ("/terraform/{key}", .locking, 33)
-        case .undo: ("/undo", .post, 34)
-        case .usage: ("/usage", .get, 35)
-        case .clientUsage: ("/usage/clients", .get, 36)
-        case .quotas: ("/quotas", .getPutDelete, 37)
+        case .key: (.prefix("/kv/", "key"), .getPutDelete)
+        case .list: (.exact("/kv"), .getDelete)
+        case .transaction: (.exact("/txn"), .post)
+        case .watch: (.exact("/watch"), .get)
+        case .leases: (.exact("/leases"), .getPost)
+        case .lease: (.id("/leases/", ""), .getDelete)
+        case .keepalive: (.id("/leases/", "/keepalive"), .post)
+        case .livez: (.exact("/livez"), .get)
+        case .healthz: (.exact("/healthz"), .get)
+        case .readyz: (.exact("/readyz"), .get)
+        case .status: (.exact("/status"), .get)
+        case .metrics: (.exact("/metrics"), .get)
+        case .openapi: (.exact("/openapi.yaml"), .get)
+        case .dashboard: (.exact("/"), .get)
+        case .members: (.exact("/cluster/members"), .getPost)
+        case .member: (.id("/cluster/members/", ""), .delete)
+        case .promote: (.id("/cluster/members/", "/promote"), .post)
+        case .demote: (.id("/cluster/members/", "/demote"), .post)
+        case .leader: (.exact("/cluster/leader"), .post)
+        case .snapshot: (.exact("/cluster/snapshot"), .post)
+        case .backup: (.exact("/backup"), .get)
+        case .peer: (.prefix("/raft/", "call"), .post)
+        case .server: (.special("*"), .all)
+        case .token: (.exact("/token"), .get)
+        case .replace: (.id("/cluster/members/", "/replace"), .post)
+        case .etcd, .etcdLogin: (.special("/v3/{call}"), .post)
+        case .version: (.exact("/version"), .get)
+        case .health: (.exact("/health"), .get)
+        case .tokens: (.exact("/cluster/tokens"), .getPost)
+        case .namedToken: (.prefix("/cluster/tokens/", "name"), .patchDelete)
+        case .revert: (.exact("/revert"), .post)
+        case .importKeys: (.exact("/import"), .post)
+        case .terraform: (.prefix("/terraform/", "key"), .locking)
+        case .undo: (.exact("/undo"), .post)
+        case .usage: (.exact("/usage"), .get)
+        case .clientUsage: (.exact("/usage/clients"), .get)
+        case .quotas: (.exact("/quotas"), .getPutDelete)
         }
     }
 
     /// The route's name in `openapi.yaml` and in metrics. It never contains a key.
-    public var name: StaticString { definition.name }
-    var number: Int { definition.number }
-    /// Above the numbers of all routes.
-    static let numberLimit = 38
+    public var name: String {
+        switch definition.path {
+        case .exact(let name), .special(let name): "\(name)"
+        case .prefix(let start, let parameter): "\(start){\(parameter)}"
+        case .id(let start, let end): "\(start){id}\(end)"
+        }
+    }
+
+    /// The index of the route's name in metrics, from 1.
+    var number: Int { Int((self == .etcdLogin ? .etcd : self).rawValue) + 1 }
 
     /// Whether its errors have etcd's form.
     public var isEtcd: Bool {
@@ -119,75 +135,72 @@ public enum Route: Sendable, Equatable {
 extension Route {
     /// The route of a path, as it was received; nil if there is none.
     public static func find(_ path: Span<UInt8>) -> Route? {
+        var call = PeerCall.hello
+        return find(path, call: &call)
+    }
+
+    /// The same. For ``peer``, it also sets `call`.
+    static func find(_ path: Span<UInt8>, call: inout PeerCall) -> Route? {
         // An absolute target without a path asks for the root (RFC 9110 §4.2.3).
         guard path.count > 1 else { return .dashboard }
-        if path.begins(with: "/kv/") { return .key }
-        if path.begins(with: "/raft/") { return peer(path.extracting(6..<path.count)) }
+        // The frequent routes skip the lookup: the compiler turns their rows into constants.
+        if Route.key.matches(path) { return .key }
+        if Route.peer.matches(path) {
+            guard let named = PeerCall.named(path.extracting(droppingFirst: 6)) else { return nil }
+            call = named
+            return .peer
+        }
         if path.count > 2, path[1] == UInt8(ascii: "v"), path[2] &- 0x30 < 10 {
             return EtcdCall.find(path)?.route ?? .etcd
         }
-        if path.begins(with: "/cluster/") { return cluster(path.extracting(8..<path.count)) }
-        if path.begins(with: "/leases/") { return lease(path.extracting(8..<path.count)) }
-        if path.equals("/kv") { return .list }
-        if path.equals("/livez") { return .livez }
-        if path.equals("/healthz") { return .healthz }
-        if path.equals("/readyz") { return .readyz }
-        if path.equals("/status") { return .status }
-        if path.equals("/metrics") { return .metrics }
-        if path.equals("/txn") { return .transaction }
-        if path.equals("/watch") { return .watch }
-        if path.equals("/leases") { return .leases }
-        if path.begins(with: "/terraform/") { return .terraform }
-        if path.equals("/revert") { return .revert }
-        if path.equals("/undo") { return .undo }
-        if path.equals("/import") { return .importKeys }
-        if path.equals("/usage") { return .usage }
-        if path.equals("/usage/clients") { return .clientUsage }
-        if path.equals("/quotas") { return .quotas }
-        if path.equals("/backup") { return .backup }
-        if path.equals("/version") { return .version }
-        if path.equals("/health") { return .health }
-        if path.equals("/token") { return .token }
-        if path.equals("/openapi.yaml") { return .openapi }
+        if Route.list.matches(path) { return .list }
+        if Route.transaction.matches(path) { return .transaction }
+        if Route.watch.matches(path) { return .watch }
+        if Route.leases.matches(path) { return .leases }
+        if Route.keepalive.matches(path) { return .keepalive }
+        return lookUp(path)
+    }
+
+    /// The routes by the byte after their first slash.
+    private static let byInitial: [[Route]] = allCases.reduce(into: Array(repeating: [], count: 256)) {
+        $0[Int($1.name.utf8.dropFirst().first ?? 0)].append($1)
+    }
+
+    @inline(never)
+    private static func lookUp(_ path: Span<UInt8>) -> Route? {
+        for route in byInitial[Int(path[1])] where route.matches(path) { return route }
         return Probe.route(ofCheckAt: path)
     }
 
-    private static func peer(_ call: Span<UInt8>) -> Route? {
-        if call.equals("append") { return .peer(.append) }
-        if call.equals("heartbeat") { return .peer(.heartbeat) }
-        if call.equals("hello") { return .peer(.hello) }
-        if call.equals("announce") { return .peer(.announce) }
-        if call.equals("join") { return .peer(.join) }
-        if call.equals("vote") { return .peer(.vote) }
-        if call.equals("pre-vote") { return .peer(.preVote) }
-        if call.equals("timeout-now") { return .peer(.timeoutNow) }
-        if call.equals("read-index") { return .peer(.readIndex) }
-        if call.equals("snapshot") { return .peer(.snapshot) }
-        return call.equals("propose") ? .peer(.propose) : nil
+    @inline(__always)
+    private func matches(_ path: Span<UInt8>) -> Bool {
+        switch definition.path {
+        case .exact(let whole): return path.equals(whole)
+        case .prefix(let start, _): return path.begins(with: start)
+        case .id(let start, let end):
+            let (first, last) = (start.utf8CodeUnitCount, path.count - end.utf8CodeUnitCount)
+            guard first < last, path.begins(with: start), path.extracting(last..<path.count).equals(end)
+            else { return false }
+            return path.extracting(first..<path.count).prefixWithoutSlash == last - first
+        case .special: return false
+        }
     }
+}
 
-    private static func cluster(_ path: Span<UInt8>) -> Route? {
-        if path.equals("/leader") { return .leader }
-        if path.equals("/snapshot") { return .snapshot }
-        if path.equals("/tokens") { return .tokens }
-        if path.begins(with: "/tokens/") { return .namedToken }
-        if path.equals("/members") { return .members }
-        guard path.begins(with: "/members/") else { return nil }
-        let rest = path.extracting(9..<path.count)
-        let id = rest.prefixWithoutSlash
-        if id == 0 { return nil }
-        if id == rest.count { return .member }
-        let action = rest.extracting(id..<rest.count)
-        if action.equals("/replace") { return .replace }
-        if action.equals("/promote") { return .promote }
-        return action.equals("/demote") ? .demote : nil
-    }
-
-    private static func lease(_ rest: Span<UInt8>) -> Route? {
-        let id = rest.prefixWithoutSlash
-        if id == 0 { return nil }
-        if id == rest.count { return .lease }
-        return rest.extracting(id..<rest.count).equals("/keepalive") ? .keepalive : nil
+extension PeerCall {
+    @inline(__always)
+    fileprivate static func named(_ call: Span<UInt8>) -> PeerCall? {
+        if call.equals("append") { return .append }
+        if call.equals("heartbeat") { return .heartbeat }
+        if call.equals("hello") { return .hello }
+        if call.equals("announce") { return .announce }
+        if call.equals("join") { return .join }
+        if call.equals("vote") { return .vote }
+        if call.equals("pre-vote") { return .preVote }
+        if call.equals("timeout-now") { return .timeoutNow }
+        if call.equals("read-index") { return .readIndex }
+        if call.equals("snapshot") { return .snapshot }
+        return call.equals("propose") ? .propose : nil
     }
 }
 

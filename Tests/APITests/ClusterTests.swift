@@ -143,7 +143,7 @@ func metrics() throws {
     for _ in 0..<3 { requests.observe(.key, .put, status: 201, nanoseconds: 1_500_000) }
     requests.observe(.key, .get, status: 404, nanoseconds: 10)
     requests.observe(nil, .other, status: 400, nanoseconds: 10)
-    requests.observe(.peer(.append), .post, status: 599, nanoseconds: 10)
+    requests.observe(.peer, .post, status: 599, nanoseconds: 10)
     var metrics = Metrics(version: "0.1\"0", requests: requests)
     metrics.diskSyncs.observe(nanoseconds: 2_000_000_000)
     metrics.peers = [.init(id: 2, roundTrips: Histogram()), .init(id: 3, roundTrips: metrics.diskSyncs)]

@@ -31,7 +31,7 @@ private let routes: [(String, Route, Set<String>)] =
         ("/cluster/leader", .leader, ["POST"]),
         ("/cluster/snapshot", .snapshot, ["POST"]),
         ("/backup", .backup, ["GET", "HEAD"]),
-    ] + PeerCall.allCases.map { ("/raft/\($0.rawValue)", .peer($0), ["POST"]) }
+    ] + PeerCall.allCases.map { ("/raft/\($0.rawValue)", .peer, ["POST"]) }
 
 @Test(
     "every route accepts its methods, and refuses others with the Allow field",

@@ -31,12 +31,7 @@ import Testing
         ("DELETE", .delete),
     ]
 
-    private static let routes: [Route] = [
-        .key, .list, .transaction, .watch, .leases, .lease, .keepalive, .livez, .healthz, .readyz, .status,
-        .metrics, .openapi, .dashboard, .members, .member, .promote, .demote, .replace, .leader, .snapshot,
-        .backup, .revert, .undo, .importKeys, .terraform, .tokens, .namedToken,
-        .token, .peer(.propose), .etcd, .version, .health, .usage, .clientUsage, .quotas,
-    ]
+    private static let routes = Route.allCases.filter { $0 != .server && $0 != .etcdLogin }
 
     @Test("every route is documented with its methods, and every documented path is a route")
     func agreement() throws {

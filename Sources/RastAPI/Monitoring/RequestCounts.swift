@@ -17,7 +17,7 @@ public struct RequestCounts: Sendable {
     private var seriesIndexes = [UInt16](
         repeating: 0, count: RequestCounts.routesMax * RequestCounts.methodsMax * RequestCounts.statusesMax)
 
-    private static let routesMax = Route.numberLimit
+    private static let routesMax = Route.allCases.count + 1
     private static let methodsMax = Int(Method.other.rawValue) + 1
     private static let statusesMax = 32
 

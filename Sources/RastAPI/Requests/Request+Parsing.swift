@@ -22,7 +22,8 @@ extension Request {
         if let origin = head[.origin] {
             try OriginPolicy.checkOrigin(bytes.extracting(origin), head, in: bytes, limits.originPolicy)
         }
-        let route = try Request.route(head, in: bytes)
+        var call = PeerCall.hello
+        let route = try Request.route(head, in: bytes, call: &call)
         if !route.takes(head.method), !Request.isAddition(route, head, in: bytes) {
             throw Request.refusal(of: head.method, at: route)
         }
@@ -30,7 +31,7 @@ extension Request {
             self.init(.options(route), route)
             bodyBytesMax = limits.valueBytesMax
         } else {
-            self.init(RequestAction(route, head.method), route)
+            self.init(RequestAction(route, head.method, call: call), route)
             try read(head, in: bytes, limits: limits, scratch: &scratch)
         }
         try checkContent(head)
@@ -53,16 +54,21 @@ extension Request {
 
     /// Peers may know this node by any name. A web page cannot use their routes without an origin.
     private static func isFromPeer(_ head: borrowing RequestHead, in bytes: Span<UInt8>) -> Bool {
-        guard head[.origin] == nil, case .peer? = try? route(head, in: bytes) else { return false }
+        var call = PeerCall.hello
+        guard head[.origin] == nil, case .peer? = try? route(head, in: bytes, call: &call) else {
+            return false
+        }
         return true
     }
 
-    private static func route(_ head: borrowing RequestHead, in bytes: Span<UInt8>) throws(Refusal) -> Route {
+    private static func route(
+        _ head: borrowing RequestHead, in bytes: Span<UInt8>, call: inout PeerCall
+    ) throws(Refusal) -> Route {
         switch head.form {
         case .asterisk: return .server
         case .authority: throw Refusal(501, .noMethod, "This server is not a proxy.", allowing: .server)
         case .origin, .absolute:
-            guard let route = Route.find(bytes.extracting(head.path)) else {
+            guard let route = Route.find(bytes.extracting(head.path), call: &call) else {
                 throw Refusal(404, .noRoute, "Unknown path; keys are at /kv/{key}.")
             }
             if case .etcd = route, EtcdCall.find(bytes.extracting(head.path)) == nil {

@@ -59,14 +59,14 @@ public enum RequestAction: Sendable, Equatable {
 }
 
 extension RequestAction {
-    init(_ route: Route, _ method: Method) {
+    init(_ route: Route, _ method: Method, call: PeerCall) {
         self =
             switch route {
             case .key:
                 method == .put || method == .post ? .put : method == .delete ? .delete : .read
             case .livez, .healthz: .live
             case .readyz: .ready
-            case .peer(let call): .peer(call)
+            case .peer: .peer(call)
             case .list: method == .delete ? .deleteRange : .list
             case .transaction: .transaction
             case .revert, .undo: .revert

@@ -33,7 +33,7 @@ extension Frontend {
         case _ where !calls.keepsAccess(id): break
         case .etcd where !servesEtcd(id):
             calls.refuse(id, Refusal(404, .noRoute, "This port does not serve etcd's API: see --etcd-api."))
-        case .options(.peer(let call)): respondToChallenge(id, .peer(call))
+        case .options(.peer): respondToChallenge(id, .peer)
         case .etcd:
             calls.withCall(id) {
                 if let handler = $0.handler { handler.begin($0) } else { EtcdAPI.begin($0) }

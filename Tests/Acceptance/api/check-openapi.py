@@ -1,4 +1,4 @@
-# Validates openapi.yaml and its examples, and compares it with the router. Run by Tests/Acceptance/api/check-openapi.
+# Validates openapi.yaml and its examples, and compares its error codes with the sources.
 # It writes the copy for tests, which allows only the listed fields and codes, to its second argument.
 import json
 import pathlib
@@ -58,34 +58,6 @@ def check_examples():
     return count
 
 
-def check_routes():
-    """Compares paths and methods with the router. OPTIONS, LOCK and UNLOCK are in descriptions only."""
-    route = (root / "Sources/RastAPI/Route.swift").read_text()
-
-    allowed = dict(re.findall(r'case \.(\w+): "([A-Z, ]+)"', route))
-    routed = {
-        (name, method)
-        for name, methods in re.findall(r': \("(/[^"]*)", \.(\w+), \d+\)', route)
-        for method in allowed[methods].split(", ")
-        if method not in ("OPTIONS", "LOCK", "UNLOCK")
-    }
-    # Allow does not name it, because it needs the parameter `add`.
-    routed.add(("/kv/{key}", "POST"))
-    methods = {"get", "head", "put", "post", "patch", "delete"}
-    # Nodes answer 501 to reserved operations, and do not name them in Allow.
-    described = {
-        (path, method.upper())
-        for path, item in document["paths"].items()
-        for method in item
-        if method in methods and "reserved" not in item[method]["tags"]
-    }
-    errors.extend(f"not described: {method} {path}" for path, method in sorted(routed - described))
-    errors.extend(f"not routed: {method} {path}" for path, method in sorted(described - routed))
-    if len(routed) < 20:
-        errors.append("cannot parse Sources/RastAPI/Route.swift")
-    return len(described)
-
-
 def check_codes():
     """Checks that the document lists every error code. Returns the number of codes."""
     refusal = (root / "Sources/RastAPI/Errors/Refusal.swift").read_text()
@@ -120,7 +92,6 @@ validate(published)
 errors.extend(contract.closed_parts(published))
 pathlib.Path(sys.argv[2]).write_text(json.dumps(document))
 examples = check_examples()
-operations = check_routes()
 codes = check_codes()
 check_titles()
 check_references()
@@ -128,4 +99,4 @@ for error in errors:
     print(f"openapi.yaml: {error}", file=sys.stderr)
 if errors:
     sys.exit(1)
-print(f"openapi.yaml: valid, with {operations} operations, {codes} error codes and {examples} examples")
+print(f"openapi.yaml: valid, with {codes} error codes and {examples} examples")

@@ -1,5 +1,5 @@
-internal import Glibc
 // A progress bar on standard error, if that is a terminal.
+internal import Glibc
 internal import RastJSON
 
 /// A progress bar in one line. It is redrawn at most ten times per second.

@@ -1,6 +1,6 @@
+// The disk: its results go to the journal and the replica, and a lack of space is reported (rule 13).
 internal import RaftCore
 internal import RastAPI
-// The disk: its results go to the journal and the replica, and a lack of space is reported (rule 13).
 internal import RastJSON
 public import RastJournal
 internal import RastKeyValue

@@ -1,5 +1,5 @@
-public import RastHTTP
 // Errors of requests, which are sent as problem objects (RFC 9457, http-api.md §5).
+public import RastHTTP
 internal import RastJSON
 internal import RastKeyValue
 

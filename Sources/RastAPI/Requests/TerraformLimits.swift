@@ -1,5 +1,5 @@
-public import RastHTTP
 // Finds out early that a run of Terraform could not store its state, and words the warnings (terraform.md).
+public import RastHTTP
 internal import RastJSON
 public import RastKeyValue
 

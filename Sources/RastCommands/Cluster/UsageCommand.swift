@@ -1,6 +1,6 @@
+// `rast usage`: shows the largest folders, or the clients of each node.
 internal import ArgumentParser
 internal import RastBlockingClient
-// `rast usage`: shows the largest folders, or the clients of each node.
 internal import RastJSON
 internal import RastStartup
 

@@ -1,5 +1,5 @@
-internal import Glibc
 // The memory of this process: the least of the machine's memory, its cgroups' limits and its resource limits.
+internal import Glibc
 internal import RastJSON
 internal import RastSystem
 

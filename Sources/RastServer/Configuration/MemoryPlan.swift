@@ -1,8 +1,8 @@
+// How a node divides its memory between store, connections, log cache and history.
 internal import Glibc
 internal import Logging
 internal import RastAPI
 public import RastFrontend
-// How a node divides its memory between store, connections, log cache and history.
 internal import RastJSON
 public import RastKeyValue
 internal import RastReplica

@@ -1,6 +1,6 @@
+// The replica's events as log messages for the operator: what has happened, and what to do.
 internal import Logging
 internal import RaftCore
-// The replica's events as log messages for the operator: what has happened, and what to do.
 internal import RastJSON
 internal import RastKeyValue
 internal import RastReplica

@@ -1,7 +1,7 @@
+// `rast restore`: creates the first node of a new cluster from a backup.
 internal import ArgumentParser
 internal import RaftCore
 internal import RastCommands
-// `rast restore`: creates the first node of a new cluster from a backup.
 internal import RastJSON
 internal import RastKeyValue
 internal import RastServer

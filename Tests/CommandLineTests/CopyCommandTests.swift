@@ -41,13 +41,14 @@ extension CLI {
         func refusals() throws {
             try node.grant(7)
             try node.put(["leased/x"], lease: 7)
-            try node.put(["a/x", "a/y", "b/x"])
+            try node.put(["a/x", "a/y", "b/x", "marked/", "marked/x"])
             try node.put(["tf/prod.lock"], "7\n{\"ID\":\"7\"}")
             let revision = try shell.run("rast put ttl/x 1 --ttl 1h").trimmingCharacters(in: .newlines)
             let cases: [(String, Int32, String)] = [
                 ("--prefix a/ b/", 1, "--force"), ("a/x a/y", 1, "--force"), ("a/x a/", 2, "same key"),
                 ("--prefix a/ a/b/", 2, "overlap"), ("--prefix a/b/ a/", 2, "overlap"),
-                ("--prefix a/ ''", 2, "empty"), ("--prefix a/ c", 2, #""c/""#), ("a/ c/", 1, "add --prefix"),
+                ("--prefix a/ ''", 2, "empty"), ("--prefix a/ c", 2, #""c/""#), ("a c", 1, "add --prefix"),
+                ("marked/ c/", 2, "add --prefix"), ("--prefix a c++", 2, #""a/" and "c++/""#),
                 ("--prefix no/ c/", 1, "no key begins"), ("--prefix leased/ c/", 1, "leased/x"),
                 ("ttl/x c", 1, "TTL"), ("--prefix a/ ttl/ --force", 1, "ttl/x"),
                 ("--prefix tf/ c/", 1, "tf/prod.lock"), ("a/x $(printf %01025d 1)", 1, "1025 bytes"),
@@ -67,6 +68,7 @@ extension CLI {
             try shell.run(#"rast move --prefix "it's/" c/ 2>&1 | tee said"#, 1, "too large")
             try shell.run(
                 #"eval "$(grep '^  ' said)"; rast get c/more; test $(rast export | wc -l) = 999"#)
+            try shell.run("test ! -e rast-move.jsonl")
         }
 
         @Test("a write between the plan and the transaction is never lost")

@@ -27,10 +27,13 @@ struct MoveCommand: ParsableCommand {
 struct CopyArguments: ParsableArguments {
     enum Verb: String { case copy, move }
 
+    /// The characters that can end a folder's name.
+    private static let separators = Array("/:._-|".utf8)
+
     static func discussion(of verb: Verb) -> String {
         """
         The \(verb) is one transaction, and keeps values and content types. If another client writes one of \
-        the keys meanwhile, it fails and changes nothing. Standard error has the command that undoes it. \
+        the keys meanwhile, it fails and changes nothing. The undo command is printed to standard error. \
         Past versions stay under the old names.
 
         It refuses overlapping folders, keys with a TTL or lease, and more than \(CopyPlan.keysMax) keys or \
@@ -49,9 +52,9 @@ struct CopyArguments: ParsableArguments {
     var from: String
     @Argument(help: "The new name.")
     var to: String
-    @Flag(help: "Take all keys that begin with FROM, and replace that beginning by TO.")
+    @Flag(help: "Treat FROM and TO as folders, and include all keys under FROM.")
     var prefix = false
-    @Flag(help: "Overwrite existing keys. Other keys in the folder TO stay.")
+    @Flag(help: "Overwrite existing keys. Other keys under TO are kept.")
     var force = false
     @Flag(help: "Print the old and new names, and change nothing.")
     var dryRun = false
@@ -100,16 +103,19 @@ struct CopyArguments: ParsableArguments {
         let (source, slash) = (try argumentBytes(from, "FROM"), UInt8(ascii: "/"))
         var destination = try argumentBytes(to, "TO")
         guard prefix else {
+            // An import from Consul has a key such as `a/` for each folder, which must not move alone.
+            if source.last == slash { throw UsageError("\(quoted(source)) is a folder: add --prefix.") }
             if destination.last == slash {
                 destination += source.dropFirst(source.lastIndex(of: slash).map { $0 + 1 } ?? 0)
             }
             if source == destination { throw UsageError("FROM and TO are the same key, \(quoted(source)).") }
             return (source, destination)
         }
-        // Otherwise `pay` would take `payroll/` along.
-        for (last, name) in [(from.last, source), (to.last, destination)] {
-            guard let last, last.isLetter || last.isNumber else { continue }
-            throw UsageError("--prefix expects folders: did you mean \(quoted(name + [slash]))?")
+        // Otherwise `pay` would also match `payroll/`, and `a/x` would become `payx`.
+        let unterminated = [source, destination].filter { !Self.separators.contains($0.last ?? slash) }
+        if !unterminated.isEmpty {
+            let folders = unterminated.map { quoted($0 + [slash]) }.joined(separator: " and ")
+            throw UsageError("--prefix expects folders: did you mean \(folders)?")
         }
         if source.starts(with: destination) || destination.starts(with: source) {
             throw UsageError(
@@ -156,11 +162,12 @@ struct CopyArguments: ParsableArguments {
             ? command("import", Array(file.utf8), ["--select=\(old)", "--prefix=\(new)"])
             : command("put", destination, ["--file", file])
         let delete = verb == .move ? [command("delete", source, prefix ? ["--prefix"] : [])] : []
-        let steps = ([read, write] + delete).joined(separator: " &&\n  ")
+        let steps = ([read, write] + delete + ["rm \(file)"]).joined(separator: " &&\n  ")
+        let leased = verb == .move ? "delete leased keys without copying them" : "skip leased keys"
         return """
             \(quoted(source)) is too large for one transaction (\(CopyPlan.keysMax) keys or 4 MiB). Nothing \
             was changed. Stop its writers, and use these steps, which overwrite existing keys \
-            and \(prefix ? "do not copy keys with a lease" : "omit the content type"):
+            and \(prefix ? leased : "omit the content type"):
               \(steps)
             """
     }

@@ -106,7 +106,7 @@ function showRefusal(text) {
 async function signIn() {
   const typed = $('token').value.trim();
   $('token').value = '';
-  if (!/^[!-~]+$/.test(typed)) { showRefusal('This is not a token: tokens are ASCII text without spaces.'); return; }
+  if (!/^[!-~]+$/.test(typed)) { showRefusal('Invalid token: tokens are ASCII text without spaces.'); return; }
   const answer = await request('token', { headers: { Authorization: `Bearer ${typed}` } });
   if (!accessOf(answer)) {
     showRefusal(answer.status === 401 ? 'This token is unknown or has expired.' : explain(answer));
@@ -157,7 +157,7 @@ function showExamples() {
   // The page's own address is that of the API, behind a proxy, too.
   const root = new URL('.', location.href).href, folder = escaped(granted('read')[0] || '');
   const curl = access.name ? 'curl -u ":$RAST_TOKEN"' : 'curl';
-  setText($('grants'), isAdmin() ? '' : `${grantsText('read')} ${grantsText('write')}`);
+  setText($('grants'), isAdmin() ? '' : grantsText('write'));
   setText($('examples'), `${curl} -L -X PUT ${root}kv/${folder}greeting -d hello
 ${curl} -L ${root}kv/${folder}greeting
 ${curl} -L '${root}kv?prefix=${folder}flags/'

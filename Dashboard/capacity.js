@@ -17,11 +17,12 @@ function barOf(part, whole, label) {
  */
 function gaugeOf(label, used, limit) {
   const level = used >= limit * .95 ? ' is-full' : used >= limit * .8 ? ' is-high' : '';
+  const percent = limit ? Math.floor(100 * used / limit) : 100;
   return make('span', { class: `gauge${level}`, title: `${label}: ${size(used)} of memory in use` },
-    barOf(used, limit, label), `${limit ? Math.floor(100 * used / limit) : 100}% of ${size(limit)}`);
+    barOf(used, limit, label), `${used && !percent ? '<1' : percent}% of ${size(limit)}`);
 }
 /** @param {Quota} quota */
-const quotaGauge = ({ prefix, usedBytes, bytes }) => gaugeOf(`Quota of ${prefix}`, usedBytes, bytes);
+const quotaGauge = ({ prefix, usedBytes, bytes }) => gaugeOf(`Quota for ${prefix}`, usedBytes, bytes);
 
 /**
  * Reads the quotas every five seconds.
@@ -46,8 +47,8 @@ function showCapacity() {
   }
   const { memoryBytes, maxBytes, keys } = status.store;
   const rows = quotas.all.filter(({ prefix }) => folder.startsWith(prefix))
-    .map(quota => [`Quota of ${quota.prefix || 'all keys'}`, quotaGauge(quota)]);
-  if (!folder) rows.push([`Store, ${count(keys, 'key')}`, gaugeOf('Memory of the store', memoryBytes, maxBytes)]);
+    .map(quota => [`Quota for ${quota.prefix || 'all keys'}`, quotaGauge(quota)]);
+  if (!folder) rows.push([`Store memory · ${count(keys, 'key')}`, gaugeOf('Store memory', memoryBytes, maxBytes)]);
   $('capacity').replaceChildren(...rows.map(([name, gauge]) =>
     make('div', null, make('dt', null, name), make('dd', null, gauge))));
 }

@@ -103,7 +103,7 @@ function showDeleted({ seen }) {
   Object.assign(open, { seen, revision: 0, lease: undefined, ttl: undefined });
   showAbout();
   showLive(isLive);
-  const hint = may('write', open.key) ? ' “Create” stores the value below its name again.' : '';
+  const hint = may('write', open.key) ? ' Choose “Create” to restore it.' : '';
   notify('bad', make('strong', null, 'This key was deleted.'), hint);
 }
 const areEqual = (one, other) => one.length === other.length && one.every((byte, place) => byte === other[place]);
@@ -121,7 +121,7 @@ function showConflict(entry) {
   if (!entry.revision) { showDeleted(entry); return; }
   open.seen = entry.seen;
   const { isBase64, shown } = shape(bytesOf(entry)), isNew = !open.revision;
-  const head = isNew ? 'This key exists already' : 'This key has changed';
+  const head = isNew ? 'This key already exists' : 'This key has changed';
   const seen = isNew ? '' : `, and you started from ${open.revision}`;
   const text = `: it is at revision ${entry.revision}${seen}. Nothing was overwritten.`;
   const value = (isBase64 ? dump(bytesOf(entry)) : shown.slice(0, 20000)) || '(empty)';
@@ -130,16 +130,18 @@ function showConflict(entry) {
     if (open.key === null) { open = null; go(addressOf(entry.key)); } else { edit(entry); follow(); }
   };
   notify('bad', make('strong', null, head), text,
-    masked(entry.key, [bytesOf(entry)], make('pre', { tabindex: '0', 'aria-label': 'The present value' }, value)),
-    make('div', { class: 'row' }, button('Take the present value', '', take),
-      button('Overwrite it with mine', 'danger', () => busy(() => save(entry.revision)))));
+    masked(entry.key, [bytesOf(entry)], make('pre', { tabindex: '0', 'aria-label': 'Current value' }, value)),
+    make('div', { class: 'row' }, button('Use the current value', '', take),
+      button('Overwrite with mine', 'danger', () => busy(() => save(entry.revision)))));
 }
 
 let isBusy = false, waiting = null;
 async function busy(act) {
   if (isBusy) return;
+  const focused = document.activeElement;
   setBusy(true);
   try { await act(); } finally { setBusy(false); }
+  restoreFocus(focused);
   $('outcome').scrollIntoView({ block: 'nearest' });
   const entry = waiting;
   waiting = null;
@@ -196,5 +198,5 @@ $('file').addEventListener('change', async () => {
   if (file.type) $('type').value = file.type;
   showView(false);
   showDirty();
-  notify('', `${size(bytes.length)} of “${file.name}”, not saved yet.`);
+  notify('', `Loaded “${file.name}” (${size(bytes.length)}), not saved yet.`);
 });

@@ -27,7 +27,8 @@ async function openKey(key) {
   const draft = drafts.get(key);
   edit(draft ? draft.entry : answer.entry);
   if (draft) restore(draft, answer.entry);
-  else if (!answer.entry.revision) notify('', 'No key has this name. Save a value to create it.');
+  else if (!answer.entry.revision) notify('', 'This key does not exist. Save a value to create it.');
+  restoreFocus($('title'));
   follow();
   keepVersions();
 }
@@ -122,7 +123,7 @@ function showAbout() {
   const left = secondsLeft(open);
   if (left !== null) facts.push(['expires in', duration(left)]);
   if (lease !== undefined) facts.push(['lease', isAdmin() ? make('a', { href: '#/leases' }, lease) : lease]);
-  if (contact > 1000) facts.push(['leader last heard', `${duration(contact / 1000)} before`]);
+  if (contact > 1000) facts.push(['last leader contact', `${duration(contact / 1000)} ago`]);
   const rows = facts.map(([name, value]) => make('div', null, make('dt', null, name), make('dd', null, value)));
   $('about').replaceChildren(...rows);
   keepAuthor();
@@ -138,7 +139,7 @@ function showValue({ isBase64, isCRLF, shown }) {
   Object.assign(open, { isBase64, isCRLF, shown });
   $('value').value = shown;
   $('value').classList.toggle('is-base64', isBase64);
-  const hint = isBase64 ? ' (binary, as base64)' : isCRLF ? ' (keeps its CR LF line ends)' : '';
+  const hint = isBase64 ? ' (binary, as base64)' : isCRLF ? ' (CRLF line endings are preserved)' : '';
   setText($('value-label'), `Value${hint}`);
   showBytes();
 }
@@ -167,7 +168,7 @@ $('indent').addEventListener('click', () => {
   $('value').value = joined(indented($('value').value));
   showView(false);
   showDirty();
-  notify('', 'The text is indented now, and not saved yet.');
+  notify('', 'Indented, but not saved yet.');
 });
 $('editor').addEventListener('input', () => {
   showDirty();
@@ -183,6 +184,6 @@ function notify(kind, ...content) {
 function showError(answer) {
   const leader = status?.cluster.leader;
   const isElsewhere = answer.status === 0 || answer.status === 307 || answer.body?.reason === 'not_leading';
-  const hint = isElsewhere && leader && leader.id !== status.node.id ? [' Do it on ', pageOf(leader), '.'] : [];
+  const hint = isElsewhere && leader && leader.id !== status.node.id ? [' Try again on ', pageOf(leader), '.'] : [];
   notify('bad', explain(answer), ...hint);
 }

@@ -24,6 +24,11 @@ function setChildren(element, children) {
     if (element.children[place] !== child) element.insertBefore(child, element.children[place] || null);
   });
 }
+/** Focuses an element if the focused one was removed, hidden or disabled. */
+function restoreFocus(element) {
+  const active = document.activeElement;
+  if (active === document.body || !active.getClientRects().length) element?.focus({ preventScroll: true });
+}
 /** A message of the node, which has commands in backticks. */
 const withCode = text => text.split(/`([^`]+)`/).map((part, place) => place % 2 ? make('code', null, part) : part);
 

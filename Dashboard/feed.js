@@ -141,7 +141,7 @@ async function readDiff(unread, place) {
   if (now.isUnknown || (!old.entry && !now.entry)) return note('The values of this change are not available.');
   const isExpiring = now.entry?.lease !== undefined || now.entry?.ttl !== undefined;
   if (isExpiring && undo) undo.replaceWith(make('span', { class: 'pill' }, now.entry.lease ? 'lease' : 'expires'));
-  return make('div', null, diffView(old.entry, now.entry), old.isUnknown ? note('The previous value is not kept.') : '');
+  return make('div', null, diffView(old.entry, now.entry), old.isUnknown ? note('The previous value is no longer available.') : '');
 }
 /**
  * A key at a revision. An absent key has no `entry`.
@@ -162,6 +162,7 @@ async function readVersion(key, at, bytesMax) {
 
 addEventListener('scroll', keepDiffs, { passive: true });
 $('change-list').addEventListener('toggle', keepDiffs, true);
+$('to-changes').addEventListener('click', () => { $('changes-title').focus(); $('changes').scrollIntoView(); });
 $('more-changes').addEventListener('click', () => { feed.limit = Math.min(feedMax, feed.limit * 3); renewFeed(); });
 $('pause-changes').addEventListener('click', () => {
   feed.isPaused = !feed.isPaused;

@@ -35,7 +35,7 @@ async function readLeases() {
   await readLeaseKeys([...rows.values()]);
 }
 const leasesText = (n, hasMore) => n
-  ? `${hasMore ? 'The first ' : ''}${count(n, 'lease')}. The keys of a lease are deleted when it ends.`
+  ? `${hasMore ? 'Showing the first ' : ''}${count(n, 'lease')}. When a lease expires, its keys are deleted.`
   : 'There are no leases. A lease deletes its keys when its client no longer renews it.';
 /** Only the response about a single lease names its keys. */
 async function readLeaseKeys(rows) {
@@ -56,7 +56,7 @@ function newLease({ id, by }) {
 }
 function showLease(row, now) {
   const left = Math.max(0, Math.round(row.remaining - (now - row.readAt) / 1000));
-  setText(row.left, `ends in ${duration(left)} of ${duration(row.ttl)}`);
+  setText(row.left, `expires in ${duration(left)} · TTL ${duration(row.ttl)}`);
   row.bar.max = row.ttl;
   row.bar.value = left;
 }

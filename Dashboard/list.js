@@ -12,7 +12,7 @@ function openFolder(folder, search = '') {
   items = new Map();
   clearTimeout(typing);
   if ($('search').value !== search) $('search').value = search;
-  $('search').placeholder = folder ? `Search in ${folder}` : 'Search names and values';
+  $('search').placeholder = folder ? `Search ${folder}` : 'Search names and values';
   $('browser').classList.toggle('has-search', !!search);
   showPath(folder);
   endSearch();
@@ -56,12 +56,13 @@ async function list(isQuiet) {
   const parts = [];
   if (entries.length) parts.push(count(entries.length, 'key'));
   if (prefixes.length) parts.push(count(prefixes.length, 'folder'));
-  const text = parts.join(' and ') || (folder ? 'No key begins with this.' : 'The store is empty.');
-  showNote(next ? `The first ${text}.` : text, isQuiet);
+  const text = parts.join(' and ') || (folder ? 'This folder is empty.' : 'The store is empty.');
+  showNote(next ? `Showing the first ${text}.` : text, isQuiet);
   $('more').hidden = !next || limit >= listMax;
 }
 /** The node never filters a list. So a folder that the token may not read shows its readable parts. */
 function showGranted(folder) {
+  listed.revision = status?.store.revision ?? -1;
   showItems([...grantedIn('read', folder).map(key => ({ key, isFolder: true })), ...singleKeysIn(folder)]);
   $('more').hidden = true;
   showNote(grantsText('read'));
@@ -80,7 +81,7 @@ function showNote(text, isQuiet) {
 }
 
 function showItems(found) {
-  const kept = new Map();
+  const kept = new Map(), hadFocus = $('list').contains(document.activeElement);
   for (const entry of found) {
     const id = `${entry.isFolder ? 'folder' : 'key'} ${entry.key}`, item = items.get(id) || newItem(entry);
     setText(item.querySelector('.expiry-kind'), entry.lease ? 'lease' : entry.ttl !== undefined ? 'expires' : '');
@@ -94,13 +95,15 @@ function showItems(found) {
   inSight.clear();
   for (const item of kept.values()) sight.observe(item);
   markItems();
+  if (!listTabStop()) setListTabStop($('list').querySelector('a'));
+  if (hadFocus) restoreFocus(listTabStop());
   showCapacity();
 }
 function newItem({ key, isFolder }) {
   const name = make('span', { class: 'name' }, ...withMatch(printable(key.slice(listed.folder.length) || key)));
   const address = isFolder ? folderAddress(key) : addressOf(key);
   const kind = isFolder ? 'folder' : 'key';
-  const link = make('a', { href: address, title: key, class: kind }, name,
+  const link = make('a', { href: address, title: key, class: kind, tabindex: '-1' }, name,
     make('span', { class: 'content' }, ...['preview', 'expiry-kind', 'quota'].map(part => make('span', { class: part }))),
     make('span', { class: 'changed' }));
   link.dataset.key = key;
@@ -121,6 +124,13 @@ function keepListed(now) {
   list(true);
 }
 
+/** The list is one tab stop, so Tab skips its other rows. The arrow keys move between them. */
+const listTabStop = () => $('list').querySelector('a[tabindex="0"]');
+function setListTabStop(link) {
+  listTabStop()?.setAttribute('tabindex', '-1');
+  link?.setAttribute('tabindex', '0');
+}
+$('list').addEventListener('focusin', ({ target }) => { if (target.matches('a')) setListTabStop(target); });
 $('list').addEventListener('keydown', event => {
   const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];
   if (!step && event.key !== 'Home' && event.key !== 'End') return;

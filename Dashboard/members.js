@@ -52,7 +52,7 @@ function roleOf(member) {
 }
 /** A link to the dashboard of another node, by the address that the node advertises. */
 function pageOf(node) {
-  const text = `the page of node ${node.id}`;
+  const text = `node ${node.id}`;
   return /^https?:\/\//.test(node.url) ? make('a', { href: node.url + '/' }, text) : text;
 }
 function newRow(id) {
@@ -71,7 +71,7 @@ function newRow(id) {
 function showRow(row, member, role, isCut, { low, high }) {
   const { node, raft } = status;
   setText(row.name, `Node ${member.id}`);
-  setText(row.role, isCut ? 'no answer' : role);
+  setText(row.role, isCut ? 'unreachable' : role);
   row.role.className = `pill${isCut ? ' cut' : role === 'leader' ? ' leads' : ''}`;
   const trouble = conditions[member.self ? node.condition : member.full ? 'disk_full' : ''];
   row.trouble.hidden = !trouble;
@@ -82,7 +82,7 @@ function showRow(row, member, role, isCut, { low, high }) {
   if (!row.link.hidden && row.link.getAttribute('href') !== member.url) row.link.href = member.url;
   setText(row.link, member.url.replace(/^https?:\/\//, ''));
   const text = member.self ? ownText(raft) : memberText(member, isCut);
-  const sync = member.syncMs !== undefined && !isCut && `${duration(member.syncMs / 1000)} a sync`;
+  const sync = member.syncMs !== undefined && !isCut && `fsync ${duration(member.syncMs / 1000)}`;
   const says = [text, sync, member.role === 'learner' && learnerText(member)].filter(Boolean).join(' · ');
   setText(row.says, says);
   row.says.className = isCut ? 'says bad' : 'says';
@@ -94,30 +94,30 @@ const isRising = member =>
   member.role === 'learner' && (!!member.rising || !!member.replaces || !status.cluster.format);
 function learnerText(member) {
   if (member.replaces) return `replaces node ${member.replaces} once it has caught up`;
-  return isRising(member) ? 'no vote until it has caught up' : 'read replica, without a vote';
+  return isRising(member) ? 'no vote until it has caught up' : 'non-voting read replica';
 }
 function ownText({ appliedIndex, commitIndex, lastIndex, lastLeaderContactMs }) {
   const waiting = commitIndex - appliedIndex, uncommitted = lastIndex - commitIndex;
   const parts = [`committed ${number(commitIndex)}`, waiting > 0 ? `${number(waiting)} to apply` : 'all applied'];
   if (uncommitted > 0) parts.push(`${number(uncommitted)} not committed yet`);
   if (status.node.role !== 'leader' && lastLeaderContactMs !== undefined) {
-    parts.push(`leader heard ${duration(lastLeaderContactMs / 1000)} ago`);
+    parts.push(`last leader contact ${duration(lastLeaderContactMs / 1000)} ago`);
   }
   return parts.join(' · ');
 }
 /** Describes another member. Unknown progress is never shown as 0. */
 function memberText(member, isCut) {
   const leader = status.cluster.leader?.id, progress = progressOf(member);
-  if (member.started === false) return 'has never run';
+  if (member.started === false) return 'never started';
   if (progress === undefined) {
     if (leader === undefined) return isCut ? 'cannot be reached from here' : 'progress unknown without a leader';
     if (isCut) return 'progress unknown: it has not answered this leader';
     return member.matchIndex === 0 ? 'progress unknown until it answers' : 'progress known to the leader only';
   }
   const lag = member.lag ? `${count(member.lag, 'entry', 'entries')} behind` : 'up to date';
-  const parts = [member.id === leader ? 'leads' : isCut ? `last seen ${lag}` : lag, `has ${number(progress)}`];
+  const parts = [member.id === leader ? 'leader' : isCut ? `last seen ${lag}` : lag, `index ${number(progress)}`];
   if (member.rttMs !== undefined && !isCut) {
-    parts.push(`${duration(member.rttMs / 1000)} round trip${status.node.role === 'leader' ? '' : ' with the leader'}`);
+    parts.push(`${duration(member.rttMs / 1000)} round trip${status.node.role === 'leader' ? '' : ' to the leader'}`);
   }
   return parts.join(' · ');
 }

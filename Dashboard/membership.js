@@ -75,7 +75,7 @@ function showEffect() {
     values.forEach((value, row) => setText($('quorum').rows[row].cells[column + 1], String(value)));
   });
   const [kind, text] = id !== null && !member ? ['bad', `Node ${id} is no longer a member.`] : verdictOf(now, after);
-  const leads = id === status.cluster.leader?.id ? 'Another node will lead.' : '';
+  const leads = id === status.cluster.leader?.id ? 'Leadership moves to another node.' : '';
   setText($('member-effect'), kind === 'bad' ? text : [action.note, text, leads].filter(Boolean).join(' '));
   $('member-effect').className = `notice ${kind}`;
   $('member-urls').hidden = $('member-urls').disabled = !action.hasNewNode;
@@ -84,9 +84,9 @@ function showEffect() {
   $('member-yes').disabled = kind === 'bad';
 }
 function verdictOf(now, after) {
-  if (lostAt !== null || !status.cluster.leader) return ['bad', 'Members change only while a leader can be reached.'];
-  if (!after.voters) return ['bad', 'The last voter must stay.'];
-  if (after.spare < 0) return ['bad', 'This would stop writes. First start or replace the nodes that do not answer.'];
+  if (lostAt !== null || !status.cluster.leader) return ['bad', 'Membership changes require a reachable leader.'];
+  if (!after.voters) return ['bad', 'The cluster needs at least one voter.'];
+  if (after.spare < 0) return ['bad', 'This would stop writes. First start or replace the unreachable nodes.'];
   if (!after.isKnown) return ['', 'The health of some voters is unknown. The leader refuses an unsafe change.'];
   if (!after.spare) return ['', 'Afterwards, the failure of one voter stops writes.'];
   const text = `Afterwards, writes survive the failure of ${count(after.spare, 'voter')}.`;
@@ -117,7 +117,7 @@ async function changeMembers() {
     return;
   }
   const isUnknown = answer.status === -1 || answer.body?.outcome === 'unknown';
-  const text = isUnknown ? 'The change is unconfirmed, and may still happen. You can repeat it.' : explain(answer);
+  const text = isUnknown ? 'The change is unconfirmed, and may still happen. It is safe to retry.' : explain(answer);
   if (!isShown) { announce('bad', text); return; }
   setText($('member-error'), text);
   showEffect();

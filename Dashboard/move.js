@@ -13,7 +13,7 @@ function openMove(move) {
   const { verb, from, isFolder } = moving = move;
   keepDraft();
   const unsaved = [...drafts.keys()].find(key => isFolder ? key.startsWith(from) : key === from);
-  if (unsaved) { conclude('', `Save or discard your changes of “${unsaved}” first.`); return; }
+  if (unsaved) { conclude('', `Save or discard your changes to “${unsaved}” first.`); return; }
   setText($('move-title'), `${capitalized(verb)} “${from}”`);
   $('move-error').replaceChildren();
   $('move-force').checked = false;
@@ -45,7 +45,7 @@ const isHeld = ({ key, value, ttl, lease }) => ttl !== undefined || lease !== un
 function checkNames({ from, isFolder }, to) {
   if (from === to) throw Error('Choose another name.');
   if (isFolder && (from.startsWith(to) || to.startsWith(from))) {
-    throw Error('The folders overlap. Use two steps, through a folder outside both.');
+    throw Error('The folders overlap. Use a temporary folder outside both.');
   }
   for (const right of ['write', 'read']) if (!(isFolder ? mayAll : may)(right, to)) throw Error(grantsText(right));
 }
@@ -107,7 +107,7 @@ async function askToMove(move) {
   if (answer.status !== 200) {
     conclude('bad', explain(answer), isUnconfirmed(answer) ? ' The recent changes show whether it took effect.' : '');
   } else if (!answer.body.succeeded) {
-    conclude('bad', 'Another client changed these keys meanwhile. Nothing was changed: try again.');
+    conclude('bad', 'Another client changed these keys in the meantime. Nothing was changed: try again.');
   } else {
     history.pushState(null, '', isFolder ? folderAddress(to) : addressOf(to));
     listed.folder = null;

@@ -3,7 +3,7 @@ const perSecond = n => `${number(n)}/s`;
 const plots = [
   { name: 'Writes', form: perSecond, floor: 5, lines: writeLines },
   {
-    name: 'Reads answered here', needs: true, form: perSecond, floor: 5,
+    name: 'Reads on this node', needs: true, form: perSecond, floor: 5,
     lines: () => [{ name: 'reads', of: p => p.reads }],
   },
   {
@@ -16,21 +16,21 @@ const plots = [
   },
   {
     name: 'Entries committed', instead: true, form: perSecond, floor: 5,
-    lines: () => [{ name: 'the cluster', of: p => p.commits }],
+    lines: () => [{ name: 'cluster', of: p => p.commits }],
   },
   { name: 'Lag', form: n => count(n, 'entry', 'entries'), tick: number, floor: 10, lines: lagLines },
   {
-    name: 'Round trip with the leader', wanted: () => status.members.length > 1, form: duration, floor: 1e-3,
+    name: 'Round trip to the leader', wanted: () => status.members.length > 1, form: duration, floor: 1e-3,
     lines: () => linesOf(member => member.id !== status.cluster.leader?.id, (p, id) => p.trips[id]),
   },
   {
-    name: 'Leader last heard', wanted: () => status.node.role !== 'leader', form: duration, floor: .2,
+    name: 'Last leader contact', wanted: () => status.node.role !== 'leader', form: duration, floor: .2,
     lines: () => [{ name: 'ago', of: p => p.contact }],
   },
 ];
 function writeLines() {
-  const lines = [{ name: 'the cluster', of: p => p.changes }];
-  return metricsState === 'here' ? [...lines, { name: 'answered here', of: p => p.writes }] : lines;
+  const lines = [{ name: 'cluster', of: p => p.changes }];
+  return metricsState === 'here' ? [...lines, { name: 'this node', of: p => p.writes }] : lines;
 }
 function linesOf(holds, value) {
   const members = status.members.filter(member => !member.self && holds(member)).slice(0, 6);
@@ -38,7 +38,7 @@ function linesOf(holds, value) {
 }
 function lagLines() {
   const others = linesOf(member => member.lag !== undefined, (p, id) => p.lag[id]);
-  return others.length ? others : [{ name: 'to be applied here', of: p => p.unapplied }];
+  return others.length ? others : [{ name: 'not applied yet', of: p => p.unapplied }];
 }
 /** Rounds up to 1, 2 or 5 times a power of ten. */
 function nice(n) {
@@ -140,9 +140,9 @@ function drawLine(line, place, lineCount, shown, { x, y, bottom }, picked) {
 function showLegend(plot, lines, point, high) {
   const values = lines.map(line => {
     const v = point ? line.of(point) : null;
-    return v == null ? '–' : plot.form(v);
+    return v == null ? '' : plot.form(v);
   });
-  const all = lines.map((line, place) => `${line.name}: ${values[place]}`).join('; ');
+  const all = lines.map((line, place) => `${line.name}: ${values[place] || 'no data'}`).join('; ');
   plot.svg.setAttribute('aria-label', `${plot.name}, last two minutes. ${all}. The axis ends at ${plot.form(high)}.`);
   while (plot.legend.children.length > lines.length) plot.legend.lastChild.remove();
   lines.forEach((line, place) => {

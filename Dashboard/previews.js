@@ -6,7 +6,7 @@ const sight = new IntersectionObserver(changes => {
   for (const { target, isIntersecting } of changes) inSight[isIntersecting ? 'add' : 'delete'](target);
   keepPreviews();
 });
-const revisionOf = ({ entry }) => entry.isFolder ? listed.revision : entry.revision;
+const revisionOf = ({ entry }) => entry.revision ?? listed.revision;
 function needsPreview(item) {
   const { entry, previewed } = item;
   if (!item.isConnected) return false;

@@ -65,29 +65,29 @@ function noteChange(answer) {
 }
 
 const reasons = {
-  no_quorum: 'No majority of the members can be reached.',
+  no_quorum: 'A majority of the members is unreachable.',
   election: 'A leader is being elected.',
-  starting: 'The cluster starts once every named member has answered.',
+  starting: 'The cluster starts once every initial member has responded.',
   disk_full: 'This node’s disk is full: free some space. Reads continue.',
   disk_failed: 'A write to this node’s disk has failed. Read its warning before you restart it.',
   wiped: 'This node lost its data: it votes again once it has caught up.',
   damaged: 'This node’s log is corrupted: the others are repairing it.',
   wrong_state: 'This node’s state differs from the majority’s: it serves again once it is repaired.',
   states_differ: 'No majority of the members has the same state: writes are refused.',
-  other_cluster: 'Its peers hold data of another cluster.',
+  other_cluster: 'This node’s peers belong to another cluster.',
   outdated_disk: 'The cluster ignores this node’s disk.',
   behind: 'This node is far behind its leader.',
-  stalled: 'The leader’s writes do not commit.',
+  stalled: 'The leader cannot commit writes.',
   leader_unreachable: 'This node cannot reach the leader.',
   removed: 'This node was removed from the cluster.',
-  not_leading: 'This node does not lead.',
+  not_leading: 'This node is not the leader.',
 };
 /** Explains a response without a leader. */
 function absenceText({ reason, detail, missing, reachable, lastLeader }) {
   const parts = [reasons[reason] || detail || 'There is no leader.'];
   if (missing?.length) {
-    const others = reachable?.length ? `, ${nodes(reachable)} can` : '';
-    parts.push(`From here ${nodes(missing)} cannot be reached${others}.`);
+    const others = reachable?.length ? `, but can reach ${nodes(reachable)}` : '';
+    parts.push(`This node cannot reach ${nodes(missing)}${others}.`);
   }
   if (lastLeader) parts.push(`The last leader was node ${lastLeader}.`);
   return parts.join(' ');
@@ -95,8 +95,8 @@ function absenceText({ reason, detail, missing, reachable, lastLeader }) {
 /** Explains an error response. */
 function explain(answer) {
   const { code, reason, detail, outcome } = answer.body || {};
-  if (answer.status === -1) return `This node does not answer (${answer.error}).`;
-  if (answer.status === 0 || answer.status === 307) return 'The request was redirected, and this page does not follow.';
+  if (answer.status === -1) return `This node is not responding (${answer.error}).`;
+  if (answer.status === 0 || answer.status === 307) return 'The request was redirected, and this page does not follow redirects.';
   if (answer.status === 401) return 'This node requires a token.';
   if (answer.status === 501) return `This node cannot do that: ${detail || ''}`;
   if (!answer.body && [502, 503, 504].includes(answer.status)) {

@@ -11,7 +11,7 @@ function explainHistory(answer) {
   if (code !== 'compacted') return explain(answer);
   // The response to a dry run names the cause, and the earliest state that works.
   const cause = answer.body.detail?.match(/exactly\. (.*)/s)?.[1] ?? 'Try a later change, a single key, or a backup.';
-  return `The cluster no longer knows that state exactly, so nothing was changed. ${cause}`;
+  return `The cluster no longer has the full history of that revision, so nothing was changed. ${cause}`;
 }
 /** Shows the result of an action, and moves the focus there, because its button may be gone. */
 function conclude(kind, ...content) {
@@ -27,7 +27,7 @@ function namedKeys(what, keys = [], total = keys.length) {
     make('pre', { tabindex: '0' }, names.join('\n')));
 }
 const skippedKeys = body =>
-  namedKeys('left alone, because of a lock, TTL or lease', body.skippedKeys, body.skipped);
+  namedKeys('skipped because of a lock, TTL or lease', body.skippedKeys, body.skipped);
 
 /** Sends a revert or an undo. Returns the response's body; null after an error. */
 async function sendChange(path, fields) {
@@ -59,9 +59,9 @@ async function askToUndo(revisions, cluster) {
   if (!plan.restored && !plan.deleted) { conclude('', 'There is nothing to undo.', skippedKeys(plan)); return; }
   const [first] = plan.undone, more = revisions.length > 1 ? ` and ${number(revisions.length - 1)} more` : '';
   const name = `revision ${first.revision}${more}${first.by === undefined ? '' : ` by ${first.by}`}`;
-  if (!await confirmed(`Undo ${name}? No other key changes.`, 'Undo', plan.deleted > 0, ...plannedKeys(plan))) return;
+  if (!await confirmed(`Undo ${name}? No other keys are affected.`, 'Undo', plan.deleted > 0, ...plannedKeys(plan))) return;
   const body = await sendChange('undo', { revisions, cluster });
-  if (body) showChanged(`Took back ${name}`, body);
+  if (body) showChanged(`Undid ${name}`, body);
 }
 /** Shows a dry run, and reverts if the user agrees. */
 async function askToRevert(scope, to) {
@@ -78,7 +78,7 @@ async function askToRevert(scope, to) {
   if (!await ask(plan, '')) return;
   // A revert has no condition, and the dialog may have been open for long.
   const now = await sendRevert(scope, to, true);
-  if (now && (keysOf(now) === keysOf(plan) || await ask(now, 'Keys have changed meanwhile. '))) {
+  if (now && (keysOf(now) === keysOf(plan) || await ask(now, 'Keys have changed in the meantime. '))) {
     await revert(scope, to);
   }
 }

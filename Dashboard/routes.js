@@ -45,7 +45,7 @@ function arrive() {
     if ((listed.folder === null && hasEditor) || isElsewhere) openFolder(folderOf(route.key || ''));
     if (!hasEditor) returnTo(route.folder || '', route.search || '');
     if (route.isNew) createKey(); else if (hasEditor) openKey(route.key); else closeEditor();
-    if (route.isInvalid) announce('bad', 'The address of this page names no key: keys are UTF-8, escaped with %.');
+    if (route.isInvalid) announce('bad', 'Invalid key in the URL: keys must be percent-encoded UTF-8.');
   } else {
     closeEditor();
     searching?.stop.abort();
@@ -62,6 +62,7 @@ function showPane(hasEditor) {
   if (hasEditor) listScroll = scrollY;
   classList.toggle('has-editor', hasEditor);
   scrollTo(0, hasEditor ? 0 : listScroll);
+  if (!hasEditor) restoreFocus(listTabStop());
 }
 /** Shows a folder. If it is on display already, its rows and the place in them stay. */
 function returnTo(folder, search) {

@@ -37,7 +37,7 @@ async function find(hasMasked = !!searching?.hasMasked) {
   $('search-progress').hidden = true;
   $('search-masked').hidden = !own.skipped;
   showFound();
-  const parts = [`${own.found.size ? count(own.found.size, 'key') : 'No key'} with “${own.text}”.`];
+  const parts = [`${own.found.size ? count(own.found.size, 'key') : 'No keys'} with “${own.text}”.`];
   if (isStopped || failure || own.isCut) parts.push(`The search stopped after ${count(own.searched, 'key')}.`);
   if (failure && !isStopped) parts.push(failure);
   if (own.skipped) parts.push(`${count(own.skipped, 'masked value was', 'masked values were')} not searched.`);
@@ -126,7 +126,7 @@ addEventListener('keydown', event => {
 
 let typing = 0;
 function searchTyped() {
-  if (!access) return;
+  if (!access || route.view !== 'keys') return;
   const search = $('search').value, address = folderAddress(listed.folder, search);
   if (route.key === undefined && !route.isNew) {
     // Typing does not fill the browser's history.
@@ -136,6 +136,11 @@ function searchTyped() {
   openFolder(listed.folder, search);
 }
 $('search').addEventListener('input', () => { clearTimeout(typing); typing = setTimeout(searchTyped, 250); });
+$('search').addEventListener('keydown', (/** @type {KeyboardEvent} */ event) => {
+  if (event.key !== 'ArrowDown' || event.isComposing) return;
+  event.preventDefault();
+  $('list').querySelector('a')?.focus();
+});
 $('find').addEventListener('submit', async (/** @type {Event} */ event) => {
   event.preventDefault();
   clearTimeout(typing);

@@ -1,4 +1,4 @@
-// Masks values that look like secrets until a click, against onlookers and shared screens. It is no access control.
+// Masks values that look like secrets until a click, against onlookers and shared screens. It is not access control.
 const maskText = '••••••••';
 const secretLabels = new RegExp([
   'password|passwd|passphrase|secret|token|credential|authorization|bearer|webhook',
@@ -20,7 +20,8 @@ const looseText = bytes => new TextDecoder().decode(bytes);
 /** The element with these values of a key, or a button that a click replaces by it. */
 function masked(key, values, element) {
   if (!looksSecret(key, ...values.map(bytes => bytes && looseText(bytes)))) return element;
-  const mask = button(`${maskText} Show`, 'mask', () => { mask.replaceWith(element); element.focus(); });
+  const mask = button(' Show value', 'mask', () => { mask.replaceWith(element); element.focus(); });
+  mask.prepend(make('span', null, maskText));
   return mask;
 }
 

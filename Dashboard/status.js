@@ -117,18 +117,18 @@ function health() {
   if (troubles.length) {
     const critical = troubles.find(({ severity }) => severity === 'critical');
     const texts = [(critical ?? troubles[0]).message];
-    if (troubles.length > 1) texts.push(`The view Cluster has ${count(troubles.length - 1, 'more warning', 'more warnings')}.`);
+    if (troubles.length > 1) texts.push(`The Cluster tab has ${count(troubles.length - 1, 'more warning', 'more warnings')}.`);
     if (!critical && members.some(member => member.healthy === false)) texts.push(reserveText(members));
     return { kind: critical ? 'bad' : 'warn', head: 'Degraded', text: texts.join(' ') };
   }
   if (members.some(member => !member.self && member.healthy === undefined)) {
-    if (!isAdmin()) return { kind: 'good', head: 'Has a leader', text: `Node ${cluster.leader.id} leads.` };
-    return { kind: 'wait', head: 'Has a leader', text: 'The leader’s view of the other members is missing.' };
+    if (!isAdmin()) return { kind: 'good', head: 'Has a leader', text: `Node ${cluster.leader.id} is the leader.` };
+    return { kind: 'wait', head: 'Has a leader', text: 'The health of the other members is unknown.' };
   }
   if (members.some(member => member.healthy === false || isRising(member))) {
     return { kind: 'warn', head: 'Degraded', text: `A member is missing or catching up. ${reserveText(members)}` };
   }
-  const text = members.length === 1 ? 'A single node, without replicas.' : `All ${members.length} members answer.`;
+  const text = members.length === 1 ? 'One node, no replicas.' : `All ${members.length} members are up.`;
   return { kind: 'good', head: 'Healthy', text };
 }
 /** Says whether another failure would stop writes. */
@@ -140,7 +140,7 @@ function lostHealth(answer) {
   if (answer.status === 403) return { kind: 'bad', head: 'No access', text: explain(answer) };
   if (code === 'not_ready') return { kind: 'wait', head: 'Starting', text: detail || 'This node is starting.' };
   if (code === 'shutting_down') return { kind: 'wait', head: 'Stopping', text: 'This node is shutting down.' };
-  const why = answer.status === -1 ? 'This node does not answer.' : explain(answer);
+  const why = answer.status === -1 ? 'This node is not responding.' : explain(answer);
   const next = status ? ' The page shows the last state, and keeps trying.' : ' The page keeps trying.';
   return { kind: 'bad', head: 'Unreachable', text: why + next, isLost: true };
 }
@@ -184,7 +184,7 @@ function show() {
   showClusterName(status.cluster.name || '');
   setText($('node'), `node ${node.id}`);
   $('role').hidden = false;
-  setText($('role'), lostAt ? 'no answer' : node.role);
+  setText($('role'), lostAt ? 'unreachable' : node.role);
   $('role').className = `pill${lostAt ? ' cut' : node.role === 'leader' ? ' leads' : ''}`;
   setText($('version'), `rast ${node.version}`);
   setText($('lease-count'), status.store.leases ? number(status.store.leases) : '');
@@ -217,7 +217,7 @@ function showFacts() {
     ['Term', number(cluster.term)], ['Revision', String(store.revision)], ['Keys', number(store.keys)],
     ['Store', size(store.bytes)], ['Memory', `${size(store.memoryBytes)} of ${size(store.maxBytes)}`],
     ['Leases', number(store.leases)], ['Watchers', number(store.watchers)], ['Log', size(disk.logBytes)],
-    ['Snapshot', size(disk.snapshotBytes)], ['Disk free', size(disk.freeBytes)], ['Up', duration(node.uptimeSeconds)],
+    ['Snapshot', size(disk.snapshotBytes)], ['Disk free', size(disk.freeBytes)], ['Uptime', duration(node.uptimeSeconds)],
     ['Format', formatText(cluster.format)],
   ];
   const box = $('facts');

@@ -1,7 +1,7 @@
 // Lists, creates, edits and revokes the cluster's tokens.
 /** The tokens on display, their rows by content, and the time and number of the last request. */
 const tokens = { all: [], rows: new Map(), at: 0, reading: 0 };
-const wayBack = 'The way back in is a node that is restarted with an admin token in a --tokens file.';
+const wayBack = 'To regain access, restart a node with an admin token in a --tokens file.';
 
 /** Only a cluster that requires no tokens gives rights without a name. */
 const isClusterOpen = () => !!access && !access.name;
@@ -34,7 +34,7 @@ async function readTokens() {
     return [content, tokens.rows.get(content) || newTokenRow(each)];
   }));
   setChildren($('token-list'), [...tokens.rows.values()]);
-  const file = status?.access?.tokensFile ? ' Tokens of a --tokens file are not listed.' : '';
+  const file = status?.access?.tokensFile ? ' Tokens from a --tokens file are not listed.' : '';
   setText($('tokens-note'), `The cluster has ${count(tokens.all.length, 'token')}.${file}`);
   $('token-table').hidden = !tokens.all.length;
   $('tokens-open').hidden = !isClusterOpen();
@@ -48,19 +48,19 @@ function newTokenRow(shown) {
   const time = new Date(expires).toLocaleString([], { dateStyle: 'medium', timeStyle: 'short' });
   const expiry = hasEnded(shown) ? make('span', { class: 'pill trouble', title: time }, 'expired')
     : expires ? time : 'never';
-  const rights = make('ul', null, ...rightsOf(shown).map(text => make('li', null, text)));
+  const rights = make('ul', null, ...rightsOf(shown).map(parts => make('li', null, ...parts)));
   const change = button('Edit…', 'small', () => openTokenDialog(shown));
   change.setAttribute('aria-label', `Edit ${name}`);
   return make('tr', null, head, ...[rights, expiry, make('span', null, change, end)].map(cell => make('td', null, cell)));
 }
 function rightsOf({ admin, backup, grants }) {
-  if (admin) return ['admin'];
+  if (admin) return [['admin']];
   const texts = grants.filter(({ read, write }) => read || write).map(({ prefix, exact, read, write }) => {
-    const keys = exact ? `the key “${prefix}”` : prefix ? `“${prefix}”` : 'all keys';
-    return `${read && write ? 'read and write' : read ? 'read' : 'write'} ${keys}`;
+    const keys = prefix ? make('code', null, printable(prefix)) : make('strong', null, 'all keys');
+    return [`${read && write ? 'read and write' : read ? 'read' : 'write'} ${exact ? 'the key ' : ''}`, keys];
   });
-  if (backup) texts.push('backup');
-  return texts.length ? texts : ['no keys'];
+  if (backup) texts.push(['backup']);
+  return texts.length ? texts : [['no keys']];
 }
 
 /** The token that the dialog edits; null for a new one. */
@@ -84,26 +84,36 @@ function openTokenDialog(existing) {
   showRightsFields();
   $('token-dialog').showModal();
 }
-function showRightsFields() { $('token-rights').hidden = $('token-admin').checked; }
+/** Also warns about grants that probably cover more than intended, like GrantOptions.swift. */
+function showRightsFields() {
+  $('token-rights').hidden = $('token-admin').checked;
+  const warnings = typedGrants().filter(({ prefix, exact }) => !exact && !prefix.endsWith('/'))
+    .map(({ prefix }) => !prefix ? 'An empty prefix covers all keys.' : prefix.endsWith('*') ? '“*” is not a wildcard.'
+      : `“${prefix}” also covers “${prefix}-other/”. Add a slash for a folder.`);
+  setText($('grant-warning'), [...new Set(warnings)].join(' '));
+}
 function addGrantRow({ prefix, exact, read, write }) {
   const row = $('grant-row').content.firstElementChild.cloneNode(true);
   // A text field drops line breaks, which would change the grant.
   Object.assign(row.querySelector('input'), { defaultValue: prefix, readOnly: /[\r\n]/.test(prefix) });
   row.querySelector('.tick input').checked = !!exact;
   row.querySelector('select').value = (read ? 'r' : '') + (write ? 'w' : '');
-  row.querySelector('button').addEventListener('click', () => { row.remove(); $('add-grant').focus(); });
+  row.querySelector('button').addEventListener('click', () => { row.remove(); showRightsFields(); $('add-grant').focus(); });
   $('token-grants').append(row);
   row.querySelector('input').focus();
+  showRightsFields();
 }
-function typedToken() {
-  const admin = $('token-admin').checked, end = $('token-expires').value;
-  const grants = [...$('token-grants').children].map(row => {
+function typedGrants() {
+  return [...$('token-grants').children].map(row => {
     const rights = row.querySelector('select').value, [field, exact] = row.querySelectorAll('input');
     return {
       prefix: field.readOnly ? field.defaultValue : field.value, exact: exact.checked || undefined,
       read: rights.includes('r'), write: rights.includes('w'),
     };
   });
+}
+function typedToken() {
+  const admin = $('token-admin').checked, end = $('token-expires').value, grants = typedGrants();
   return {
     name: $('token-name').value.trim(), admin, ...(admin ? {} : { grants, backup: $('token-backup').checked }),
     certificate: $('token-certificate').value.trim() || undefined,
@@ -136,13 +146,13 @@ async function updateToken() {
   const refuse = text => $('token-dialog').open ? setText($('token-error'), text) : announce('bad', text);
   if (!hasPath(name)) { refuse('A browser cannot send this name. Use the command “rast token update”.'); return; }
   if (name === access.name && !admin) {
-    refuse('This is your own token. Sign in as another admin to take its admin right away.');
+    refuse('This is your own token. Sign in as another admin to remove its admin permission.');
     return;
   }
   // An update has no condition, and the dialog may have been open for long.
   await readTokens();
   if (JSON.stringify(tokens.all.find(each => each.name === name)) !== JSON.stringify(old)) {
-    refuse('This token has changed meanwhile. Cancel, and edit it again.');
+    refuse('This token has changed in the meantime. Cancel, and edit it again.');
     return;
   }
   const answer = await request(`cluster/tokens/${encodeURIComponent(name)}?redirect=no&timeout=10s`, {
@@ -151,13 +161,13 @@ async function updateToken() {
   });
   if (answer.status !== 200) { refuse(explain(answer)); return; }
   $('token-dialog').close();
-  conclude('good', `Saved the rights of token “${name}”.`);
+  conclude('good', `Updated token “${name}”.`);
   readTokens();
 }
 /** A proxy's error can follow a request that the node has received. */
 const isUnconfirmed = ({ status, body }) => status === -1 || body?.outcome === 'unknown' || (!body && status >= 502);
 function showUnconfirmedToken({ name, certificate }, isFirst) {
-  const next = isFirst ? `If this page asks for a token, the cluster is closed. ${wayBack}`
+  const next = isFirst ? `If this page asks for a token, authentication is on. ${wayBack}`
     : 'If it appears in the list, revoke it and create it again.';
   const text = `Token “${name}” is unconfirmed, and may still be created.`;
   pinNotice('bad', certificate ? text : `${text} Its secret is lost. ${next}`);
@@ -169,7 +179,7 @@ function showSecret(name, secret, isFirst) {
     // Pages without TLS have no `navigator.clipboard`.
     const isCopied = await navigator.clipboard?.writeText(secret).then(() => true, () => false)
       || document.execCommand('copy');
-    setText(result, isCopied ? 'Copied.' : 'The browser refuses: copy the selected text.');
+    setText(result, isCopied ? 'Copied.' : 'Copying failed. Copy the selected text manually.');
   });
   const first = isFirst ? ' You are signed in with it, and need it again in another tab.' : '';
   const text = `Created token “${name}”. Store its secret now: it is shown only once.${first}`;
@@ -207,8 +217,8 @@ async function revokeToken(name) {
   });
   if (!isAdmin()) return;
   const isGone = answer.status === 200 || answer.body?.code === 'token_not_found';
-  if (isGone) announce('good', `Token “${name}” is revoked.`);
-  else if (isUnconfirmed(answer)) announce('bad', 'The revocation is unconfirmed. You can repeat it.');
+  if (isGone) announce('good', `Revoked token “${name}”.`);
+  else if (isUnconfirmed(answer)) announce('bad', 'The revocation is unconfirmed. It is safe to retry.');
   else announce('bad', explain(answer));
   $('new-token').focus();
   $('done').scrollIntoView({ block: 'nearest' });
@@ -216,7 +226,7 @@ async function revokeToken(name) {
 }
 $('new-token').addEventListener('click', () => openTokenDialog(null));
 $('add-grant').addEventListener('click', () => addGrantRow({ prefix: '', read: true }));
-$('token-admin').addEventListener('change', showRightsFields);
+$('token-form').addEventListener('input', showRightsFields);
 $('token-no').addEventListener('click', () => $('token-dialog').close());
 $('token-form').addEventListener('submit', event => {
   event.preventDefault();

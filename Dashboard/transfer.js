@@ -9,7 +9,7 @@ async function exportFolder() {
   if (answer.status !== 200) { conclude('bad', explain(answer)); return; }
   download(answer.text, `${prefix.split('/').filter(Boolean).join('-') || 'rast'}.jsonl`);
   const keys = count(answer.text.split('\n').length - 1, 'key');
-  announce('good', `Exported ${keys} of revision ${answer.headers.get('Rast-Revision')}.`);
+  announce('good', `Exported ${keys} at revision ${answer.headers.get('Rast-Revision')}.`);
 }
 
 /** Parses a line of an export. Throws the reason why it cannot be imported. */
@@ -21,7 +21,7 @@ function parseEntry(line, folder) {
     throw Error('this is not a JSON object with a key and a value');
   }
   if (entry.keyBase64) throw Error('the key is not UTF-8. Use “rast import”');
-  if (!key || toBytes(key).length > 1024) throw Error('a key has 1 to 1,024 bytes');
+  if (!key || toBytes(key).length > 1024) throw Error('a key must be 1 to 1,024 bytes long');
   if (!key.startsWith(folder)) throw Error(`“${key}” is outside “${folder}”. Import it in “All keys”`);
   if (!may('read', key) || !may('write', key)) throw Error(`your token may not read and write “${key}”`);
   if (!['utf-8', 'base64'].includes(encoding)) throw Error('the encoding is neither utf-8 nor base64');
@@ -53,7 +53,7 @@ function importCommand(name, start, folder) {
   return `rast import ${file}${options}`;
 }
 async function parseExport(file, folder) {
-  if (file.size > importBytesMax) throw Error(`it has more than ${size(importBytesMax)}. Use “rast import”`);
+  if (file.size > importBytesMax) throw Error(`it is larger than ${size(importBytesMax)}. Use “rast import”`);
   const bytes = new Uint8Array(await file.arrayBuffer()), entries = new Map();
   let text;
   // Windows PowerShell redirects output as UTF-16.
@@ -113,7 +113,7 @@ async function importFile(file) {
   const prefix = listed.folder;
   let all;
   try { all = await parseExport(file, prefix); } catch (error) {
-    const head = `Nothing of “${file.name}” was imported:`;
+    const head = `Nothing was imported from “${file.name}”:`;
     if (error.start === undefined) { conclude('bad', `${head} ${error.message}.`); return; }
     const text = 'this page reads only the JSON lines of an export. The command line reads other formats:';
     conclude('', `${head} ${text}`, ...commandBox(importCommand(file.name, error.start, prefix)));
@@ -128,7 +128,7 @@ async function importFile(file) {
     conclude('bad', `Nothing was imported: “${held.key}” belongs to a lease, and would become permanent.`);
     return;
   }
-  const left = named('left out, because of a lease', entry => entry.isLeased);
+  const left = named('skipped because of a lease', entry => entry.isLeased);
   const same = `Unchanged: ${count(entries.length - changed.length, 'key')}.`;
   if (!changed.length) { conclude('', `There is nothing to import. ${same}`, left); return; }
   const how = batches.length > 1 ? `${batches.length} transactions, so not atomically` : 'one transaction';

@@ -32,7 +32,7 @@ async function keepVersions() {
   // The next poll repeats a read that the node could not answer.
   if (answer.status > 0 && answer.status < 500) own.revision = revision;
   const found = answer.body?.versions || [];
-  const note = answer.status === 404 ? 'No version is kept.' : found.length ? '' : explainHistory(answer);
+  const note = answer.status === 404 ? 'No versions are available.' : found.length ? '' : explainHistory(answer);
   setText($('versions-note'), open.lease || open.ttl ? 'Keys with a TTL or lease keep no versions.' : note);
   own.rows = new Map(found.map((version, place) =>
     [version.revision, own.rows.get(version.revision) || versionRow(key, version, found[place + 1])]));
@@ -50,7 +50,7 @@ function versionRow(key, version, earlier) {
   const details = make('details', null, make('summary', null, timeOf(version), ' ',
     make('span', { class: 'quiet' }, `${name} · ${what}${writerOf(version)}`), ' ', make('span', { class: 'pill' }, 'current')));
   details.addEventListener('toggle', () => {
-    const text = earlier ? `Changes since revision ${earlier.revision}:` : 'The oldest kept version:';
+    const text = earlier ? `Changes since revision ${earlier.revision}:` : 'Oldest available version:';
     details.append(make('p', { class: 'quiet' }, text), diffView(earlier, version));
   }, { once: true });
   const restore = button('Restore…', 'small', () => restoreVersion(key, version));
@@ -64,6 +64,6 @@ async function restoreVersion(key, version) {
   if (!await confirmed(text, 'Restore', false, diffView(present, version))) return;
   if (open?.key !== key) return;
   if (open.revision === revision) await revert({ key }, version.revision);
-  else conclude('bad', 'The key has changed meanwhile. Nothing was restored.');
+  else conclude('bad', 'The key has changed in the meantime. Nothing was restored.');
 }
 $('versions').addEventListener('toggle', keepVersions);

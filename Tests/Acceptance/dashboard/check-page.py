@@ -65,7 +65,7 @@ def members(visitor, leader, follower):
         expect(page.locator("#members .pill", has_text="follower")).to_have_count(2)
         expect(page.locator("#health")).to_have_text("Healthy")
         expect(page.locator("#members")).not_to_contain_text("unknown")
-    expect(pages[1].locator("#members")).to_contain_text("round trip with the leader")
+    expect(pages[1].locator("#members")).to_contain_text("round trip to the leader")
     open_key(pages[1], "page/two")
     pages[1].fill("#value", "from a follower")
     pages[1].click("#save")
@@ -86,8 +86,8 @@ def answers(visitor, node):
         (503, {"status": 503, "code": "not_ready", "detail": "41 % of the data is read."}, "Starting", "41 %"),
         (403, {"code": "client_certificate_required", "detail": "No certificate."}, "No access", "No certificate."),
         (200, state | {"warnings": [slow]}, "Degraded", "A sync takes <b>400 ms."),
-        (200, state | {"warnings": [slow, full]}, "Degraded", "The store is full. The view Cluster has 1 more"),
-        (200, state | {"warnings": [even]}, "Healthy", "All 3 members answer."),
+        (200, state | {"warnings": [slow, full]}, "Degraded", "The store is full. The Cluster tab has 1 more"),
+        (200, state | {"warnings": [even]}, "Healthy", "All 3 members are up."),
         (200, state | {"warnings": [slow, behind]}, "Behind", "It is behind its leader."),
         (502, None, "Unreachable", "The proxy in front of this node gets no response"),
         (200, state | {"cluster": {"id": "another", "term": 1}}, "No leader", "A leader is being elected"),
@@ -118,7 +118,7 @@ def dead_leader(visitor, page, follower, leader):
     go(page, "#/cluster")
     row = page.locator("#members li", has_text=f"Node {leader}").first
     expect(row).to_contain_text("progress unknown", timeout=10000)
-    check("has 0" not in row.text_content() and "behind" not in row.text_content(), "a dead leader has 0 entries")
+    check("index 0" not in row.text_content() and "behind" not in row.text_content(), "a dead leader has 0 entries")
     visitor.take_picture(page, "dead-leader")
 
 

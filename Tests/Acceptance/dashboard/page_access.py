@@ -37,7 +37,7 @@ def signing_in(visitor, cluster, node):
     token, responses = cluster.secrets.admin, []
     page = visitor.visit(node, address="#/kv/app/colour", is_open=False)
     page.on("response", lambda response: responses.append(response))
-    for wrong, text in [("töken", "This is not a token"), ("wrong", "unknown or has expired")]:
+    for wrong, text in [("töken", "Invalid token"), ("wrong", "unknown or has expired")]:
         sign_in(page, wrong)
         expect(page.locator("#refusal")).to_contain_text(text)
     challenges = [each.header_value("WWW-Authenticate") for each in responses if each.status == 401]

@@ -84,7 +84,7 @@ def press(control: Locator) -> None:
 
 def open_folder(page: Page, folder: str) -> None:
     go(page, f"#/kv?prefix={folder}")
-    expect(page.locator("#search")).to_have_attribute("placeholder", f"Search in {folder}")
+    expect(page.locator("#search")).to_have_attribute("placeholder", f"Search {folder}")
 
 
 def previews(page: Page, store: Store, at: str, camera: Camera) -> None:
@@ -173,7 +173,7 @@ def transfer(page: Page, store: Store, at: str, camera: Camera) -> None:
                 {"key": f"{at}leased", "value": "", "lease": "7"}]
     upload(page, "\n".join(map(json.dumps, expiring)).encode())
     expect(page.locator("#ask-more strong")).to_have_text(
-        ["1 key to add", "1 key left out, because of a lease"])
+        ["1 key to add", "1 key skipped because of a lease"])
     press(page.locator("#ask-yes"))
     expect(page.locator("#done")).to_contain_text("Imported 1 key.")
     check("ttl" in store.entries(at)[-1], "an import made a key permanent")
@@ -194,7 +194,7 @@ def large_import(page: Page, store: Store) -> None:
 
 def undo(page: Page, control: Locator, result: str) -> None:
     press(control)
-    expect(page.locator("#ask-text")).to_contain_text("No other key changes")
+    expect(page.locator("#ask-text")).to_contain_text("No other keys are affected")
     press(page.locator("#ask-yes"))
     expect(page.locator("#done")).to_contain_text(result)
 
@@ -284,7 +284,7 @@ def folders(page: Page, store: Store, at: str, camera: Camera) -> None:
     check(len(store.values(at)) == 3, "a dry run changed keys")
     store.put({f"{at}old/late": ""})
     press(page.locator("#ask-yes"))
-    expect(page.locator("#ask-text")).to_contain_text("changed meanwhile")
+    expect(page.locator("#ask-text")).to_contain_text("changed in the meantime")
     camera.take("dry-run")
     press(page.locator("#ask-yes"))
     expect(page.locator("#done")).to_contain_text("0 restored, 3 deleted")
@@ -302,7 +302,7 @@ def folders(page: Page, store: Store, at: str, camera: Camera) -> None:
     check(store.values(at) == values | {f"{at}neighbour": "stays"}, "a deleted folder was not restored alone")
     page.route("**/revert?*", lambda route: route.fulfill(status=410, json={"code": "compacted"}), times=1)
     press(deletion.get_by_role("button", name="Revert folder"))
-    expect(page.locator("#done")).to_contain_text("no longer knows that state exactly")
+    expect(page.locator("#done")).to_contain_text("no longer has the full history of that revision")
 
 
 def limited_grants(page: Page, store: Store) -> None:
@@ -312,6 +312,10 @@ def limited_grants(page: Page, store: Store) -> None:
     go(page, "#/kv")
     expect(page.locator("#list .folder .name")).to_have_text(["app/", "shared/"])
     expect(page.locator("#list .key .preview")).to_have_text(["new"])
+    expect(page.locator("[data-key='shared/'] .preview")).to_contain_text("1 key")
+    store.put({"single": "newer", "shared/b": ""})
+    expect(page.locator("#list .key .preview")).to_have_text(["newer"])
+    expect(page.locator("[data-key='shared/'] .preview")).to_contain_text("2 keys")
     page.fill("#search", "sing")
     expect(page.locator("#list .name")).to_have_text(["single"])
     open_key(page, "single")
@@ -322,7 +326,7 @@ def limited_grants(page: Page, store: Store) -> None:
     expect(page.locator("#done")).to_contain_text("and exactly “single”")
     open_folder(page, "shared/")
     expect(page.locator("#import")).to_have_attribute("hidden", "")
-    page.locator("#change-list a").first.click()
+    page.locator("#change-list a[href$='shared/a']").first.click()
     expect(page.locator("#version-list li")).to_have_count(2)
     expect(page.locator("#version-list button, #change-list button")).to_have_count(0)
 

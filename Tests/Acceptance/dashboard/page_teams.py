@@ -35,7 +35,7 @@ VIEWS = [
     ("folder", "#/kv?prefix=shop/prod/", "#list li:last-child", "shop-deploy"),
     ("search", "#/kv?search=db7", "#list-note", "3 keys"),
     ("leases", "#/leases", "#lease-list li:has-text('lock/export') h3", "data-jobs"),
-    ("clients", "#/clients", "#client-list tr:has-text('shop-deploy') td:last-child", "12"),
+    ("clients", "#/clients", "#client-list tr:has-text('shop-deploy') [data-label=Watches]", "12"),
     ("tokens", "#/tokens", "#token-list", "payments-ci"),
     ("cluster", "#/cluster", "#members", "leader"),
     ("key", "#/kv/shop/prod/checkout", "#byline", "shop-deploy"),
@@ -58,6 +58,7 @@ def run(visitor: Visitor, rast: pathlib.Path, folder: pathlib.Path) -> None:
                                 f"Authorization: Bearer {tokens[name]}\r\n\r\n".encode())
         for screen, width, height in [("wide", 1280, 800), ("phone", 390, 844)]:
             page = visitor.visit(leader, width, height, is_open=False)
+            visitor.take_picture(page, f"sign-in-{screen}")
             sign_in(page, tokens["root"])
             visit_views(visitor, page, screen)
             page.context.close()
@@ -108,5 +109,8 @@ def visit_views(visitor: Visitor, page: Page, screen: str) -> None:
     page.click("#move-no")
     page.click("#to-edit")
     page.fill("#value", json.dumps(CHECKOUT, indent=2).replace("800", "800 ms"))
-    page.click("#key-menu summary")
     take("editor")
+    go(page, "#/tokens")
+    page.get_by_label("Edit payments-ci").click()
+    page.click("#add-grant")
+    take("grants")

@@ -114,7 +114,7 @@ def creating(visitor: Visitor, page: Page, port: int, admin: str) -> str:
     page.fill("#token-name", ODD_NAME)
     visitor.take_picture(page, "new-token-phone-dark")
     page.click("#token-yes")
-    shown = ["read and write “app/”", f"read “{ODD_PREFIX}”", "backup"]
+    shown = ["read and write app/", f"read {ODD_PREFIX}", "backup"]
     expect(row(page, ODD_NAME).locator("li")).to_have_text(shown)
     expect(page.locator("#token-list b, #token-list img, #pinned b")).to_have_count(0)
     visitor.take_picture(page, "secret-phone-dark")
@@ -135,8 +135,11 @@ def editing(visitor: Visitor, page: Page) -> None:
     """An edit keeps the other grants and the expiry. `revoking` signs in with the same secret."""
     row(page, ODD_NAME).get_by_role("button", name="Edit").click()
     page.click("#add-grant")
+    expect(page.locator("#grant-warning")).to_have_text("An empty prefix covers all keys.")
     page.keyboard.type("lock/deploy")
+    expect(page.locator("#grant-warning")).to_contain_text("also covers “lock/deploy-other/”")
     page.get_by_label("exact", exact=True).last.check()
+    expect(page.locator("#grant-warning")).to_be_hidden()
     visitor.take_picture(page, "edit-token-phone-dark")
     page.click("#token-yes")
     expect(row(page, ODD_NAME).locator("li")).to_have_count(4)
@@ -144,7 +147,7 @@ def editing(visitor: Visitor, page: Page) -> None:
     page.uncheck("#token-backup")
     page.click("#token-yes")
     expect(row(page, ODD_NAME).locator("li")).to_have_text(
-        ["read and write “app/”", f"read “{ODD_PREFIX}”", "read the key “lock/deploy”"])
+        ["read and write app/", f"read {ODD_PREFIX}", "read the key lock/deploy"])
     expect(row(page, ODD_NAME)).to_contain_text("2099")
     row(page, "root").get_by_role("button", name="Edit").click()
     page.uncheck("#token-admin")

@@ -29,7 +29,7 @@ def run(visitor: Visitor, rast: pathlib.Path, folder: pathlib.Path) -> None:
         store.put(VALUES)
         page = visitor.visit(1, is_open=False, is_patient=True)
         sign_in(page, token)
-        for step in [recent_changes, edit, search, refused_moves, move]:
+        for step in [recent_changes, edit, search, refused_moves, move, keyboard, clients]:
             step(page, store)
             expect(page.locator("img")).to_have_count(0)
             check("hunter2" not in page.content(), f"{step.__name__}: the page shows a secret")
@@ -49,6 +49,9 @@ def recent_changes(page: Page, store: Store) -> None:
     undo(page, latest.get_by_role("button", name="Undo…"), "1 restored, 0 deleted")
     expect(latest.locator(".author")).to_have_text("shop-team")
     check(store.values("shop/")["shop/app/config"] == CONFIG, "a change was not undone")
+    store.put({"shop/app/motd": VALUES["shop/app/motd"].replace("Welcome! DB7", "Goodbye! DB7")})
+    expect(latest.locator(".diff b")).to_have_text(["Welcome", "Goodbye"])
+    check(len(latest.locator(".diff").inner_text()) < 300, "a long line hides its change")
 
 
 def edit(page: Page, store: Store) -> None:
@@ -114,7 +117,7 @@ def refused_moves(page: Page, store: Store) -> None:
         store.post("/txn", {"then": [write]})
         before = store.values("shop/")
         press(page.locator("#ask-yes"))
-        expect(page.locator("#done")).to_contain_text("changed these keys meanwhile")
+        expect(page.locator("#done")).to_contain_text("changed these keys in the meantime")
         check(store.values("shop/") == before, f"a move has lost {write}")
 
 
@@ -136,3 +139,37 @@ def move(page: Page, store: Store) -> None:
     press(page.locator("#ask-yes"))
     expect(page.locator("#title")).to_have_text("shop/web/logo")
     check((contents("shop/app/"), contents("shop/web/")) == (before, [before[2]]), "the copy is not exact")
+
+
+def keyboard(page: Page, _: Store) -> None:
+    """The focus follows into a folder, to a key and back, although each step removes or hides its element."""
+    page.set_viewport_size({"width": 390, "height": 800})
+    open_folder(page, "shop/")
+    expect(page.locator("[data-key='shop/app/']")).to_be_visible()
+    config, env = "[data-key='shop/app/config']", "[data-key='shop/app/env']"
+    for key, focused in [
+        ("/", "#search"), ("ArrowDown", "[data-key='shop/app/']"), ("Enter", config), ("ArrowDown", env),
+        ("Tab", "#pause-changes"), ("Shift+Tab", env), ("Enter", "#title"), ("Shift+Tab", "#back"), ("Enter", env),
+        ("End", "[data-key='shop/app/motd']"), ("Enter", "#title"), ("Tab", "#value"),
+        ("Tab", "#type"), ("Tab", "#save"),
+    ]:
+        page.keyboard.press(key)
+        expect(page.locator(focused)).to_be_focused()
+    page.keyboard.press("Enter")
+    expect(page.locator("#outcome")).to_contain_text("Saved at revision")
+    expect(page.locator("#save")).to_be_focused()
+
+
+def clients(page: Page, store: Store) -> None:
+    """The response is mocked, because writes queue only under load."""
+    idle = {"token": "shop-team", "address": "10.0.0.7", "requestsPerSecond": 2, "connections": 3, "watches": 1}
+    busy = idle | {"token": MARKUP, "requestsPerSecond": 90, "waitingWrites": 170, "delayedWrites": 1200}
+    usage = json.loads(store.cluster.ask(1, "/usage/clients", timeout=90))
+    usage |= {"clients": [busy, idle], "clientCount": 2, "requestsPerSecond": 92}
+    page.route("**/usage/clients", lambda route: route.fulfill(json=usage))
+    with page.expect_event("load"):
+        press(page.locator("#sign-out"))
+    sign_in(page, store.post("/cluster/tokens", {"name": "operator", "admin": True})["token"])
+    press(page.locator("#to-clients"))
+    expect(page.locator("#client-list td")).to_have_text("90 3 1 170 1,200 2 3 1 0 0".split())
+    expect(page.locator("#client-list tr:has(.waiting) .author")).to_have_text([MARKUP])

@@ -65,6 +65,8 @@ struct LeaderChoice: Sendable {
 
     /// A disk is slow if entries take this many times as long as on the fastest one.
     static let slowDiskFactor: UInt64 = 8
+    /// Hysteresis: a leader stays until its disk is well beyond the limit for a successor.
+    static let slowDiskMin = Interval(nanoseconds: RaftTimes.slowSync.nanoseconds / 2 * 3)
 }
 
 extension Raft {
@@ -148,13 +150,13 @@ extension Raft {
 
     /// A disk that takes longer is slow. All voters have the same limit, so that no preferences form a cycle.
     var slowDiskTime: Interval {
-        guard let leadership else { return RaftTimes.slowDiskMin }
+        guard let leadership else { return LeaderChoice.slowDiskMin }
         var fastest = leadership.choice.ownDisk.delay(at: now)
         for peer in leadership.peers where isActiveVoter(peer.id) {
             fastest = min(fastest, diskTime(of: peer) ?? fastest)
         }
         return max(
-            RaftTimes.slowDiskMin, Interval(nanoseconds: LeaderChoice.slowDiskFactor * fastest.nanoseconds))
+            LeaderChoice.slowDiskMin, Interval(nanoseconds: LeaderChoice.slowDiskFactor * fastest.nanoseconds))
     }
 }
 

@@ -51,7 +51,7 @@ extension Raft {
     }
 
     /// Whether this member has answered within an election timeout.
-    func isHeard(_ voter: NodeID) -> Bool {
+    package func isHeard(_ voter: NodeID) -> Bool {
         if voter == id { return true }
         for peer in leadership?.peers ?? [] where peer.id == voter {
             return now - peer.lastHeard <= settings.electionTimeout

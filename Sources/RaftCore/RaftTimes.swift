@@ -1,7 +1,7 @@
 // The time constants of consensus.
 
 /// The times that no setting changes. ``Raft/Settings`` has the others.
-enum RaftTimes {
+package enum RaftTimes {
     /// A voter must be fitter for this time before it gets leadership, so that a short stall moves nothing.
     static let handoverDelay = Interval.milliseconds(2_000)
     /// The same if it only reaches more voters, or has a higher priority. Each election that has replaced it

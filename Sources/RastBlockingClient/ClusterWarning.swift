@@ -2,11 +2,11 @@
 
 /// A risk for the cluster.
 public struct ClusterWarning: Sendable, Equatable {
-    public fileprivate(set) var code: String
-    fileprivate let member: UInt64?
-    public fileprivate(set) var message: String
+    public let code: String
+    public let member: UInt64?
+    public let message: String
     /// The command that helps.
-    public fileprivate(set) var command: String?
+    public let command: String?
 
     init?(_ warning: JSONValue) {
         guard let message = warning["message"]?.string else { return nil }
@@ -46,29 +46,9 @@ extension ClusterView {
                 if let same { warnings[same] = own } else { warnings.append(own) }
             }
         }
-        // No leader will readmit the nodes without data.
-        if warnings.contains(where: { $0.code == "majority_lost" }) {
-            warnings.removeAll { $0.code == "wiped" }
-        }
         // The leader takes a node that it ignores for a silent one.
         let ignored = warnings.filter { ["outdated_disk", "other_cluster"].contains($0.code) }.map(\.member)
-        return warnings.filter { $0.code != "member_down" || !ignored.contains($0.member) }.map(corrected)
-    }
-
-    /// A node takes a member that it cannot reach for a stopped one. This client may know better.
-    private func corrected(_ warning: ClusterWarning) -> ClusterWarning {
-        guard ["member_down", "member_not_started"].contains(warning.code), let id = warning.member,
-            let row = rows.first(where: { $0.id == id && $0.status != nil }),
-            let reporter = mostInformed?.id, reporter != id
-        else { return warning }
-        var warning = warning
-        (warning.code, warning.command) = ("link_down", nil)
-        warning.message = """
-            Member \(id) runs, but node \(reporter) gets no answer at \(row.member?.peerURL ?? row.url). \
-            Check that address, the network between them, and their peer certificates or secret. \
-            Both logs may name the cause.
-            """
-        return warning
+        return warnings.filter { $0.code != "member_down" || !ignored.contains($0.member) }
     }
 
     /// Nil if only nodes of 0.1.0 responded. A corrupted node may have lost its record of the format.

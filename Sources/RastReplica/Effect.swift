@@ -40,13 +40,13 @@ public struct PeerRequest: Sendable {
 }
 
 /// The reason why no leader can accept a request.
-public enum Unavailability: Hashable, Sendable {
+public enum Unavailability: CaseIterable, Sendable {
     /// An election is in progress.
     case election
     /// No majority has answered for an election timeout.
     case noQuorum
-    /// The first start: these nodes have not answered yet.
-    case starting(waitingFor: [NodeID])
+    /// The first start: not all named nodes have answered yet.
+    case starting
     /// This node lost its data, or is new. It must not vote yet.
     case lostData
     /// This node's log is corrupted, and not repaired yet.
@@ -69,6 +69,8 @@ public enum Unavailability: Hashable, Sendable {
     case behind
     /// The leader's entries do not commit.
     case stalled
+    /// This node hears its leader, but cannot call it.
+    case unreachable
 }
 
 /// The reason why a request failed. Except for `timedOut(.unknown)`, a write was certainly not applied.

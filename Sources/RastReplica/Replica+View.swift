@@ -28,10 +28,6 @@ extension Replica {
         public let hasNoStateMajority: Bool
         public let clusterIdentity: ClusterIdentity
         public let isRunning: Bool
-        /// This node lost its data, and is not readmitted yet.
-        public let hasLostData: Bool
-        public let hasDiskFailed: Bool
-        public let hasOutdatedDisk: Bool
         public let diskSpace: DiskSpaceLevel
         /// Whether writes are refused because this node's disk or a majority's is full.
         public let lacksDiskSpace: Bool
@@ -45,7 +41,7 @@ extension Replica {
         /// The last index that the member durably holds. Only the leader knows it, once the member has
         /// answered.
         public var match: LogIndex?
-        /// Whether the member answers, and takes entries. Only known on the leader.
+        /// Whether the member answers, takes entries, and may serve them. Only known on the leader.
         public var isHealthy: Bool?
         /// Whether the member's disk is full, as last reported to the leader. Always known for this node.
         public var isFull: Bool?
@@ -66,26 +62,25 @@ extension Replica {
             votingStatus: raft.votingStatus, stateIntegrity: stateIntegrity,
             hasNoStateMajority: leading.hashCheck.lacksMajority, clusterIdentity: identity.state,
             isRunning: isRunning,
-            hasLostData: bootstrap.hasLostData, hasDiskFailed: disk.hasFailed,
-            hasOutdatedDisk: hasOutdatedDisk,
             diskSpace: raft.diskSpace, lacksDiskSpace: raft.lacksDiskSpace,
             members: memberViews)
     }
 
     private var memberViews: [MemberView] {
         let members = latestMembership
+        // A leader in conflict with another cluster refuses the requests of all members.
+        let mayServe = !identity.state.isInConflict
         return members.all.map { id in
             var view = MemberView(
                 id: id, isVoter: members.isVoter(id), isHealthy: raft.role == .leader ? false : nil)
             if id == settings.node {
                 view.isFull = raft.diskSpace != .plenty
-                if raft.role == .leader { (view.match, view.isHealthy) = (raft.durable, true) }
+                if raft.role == .leader { (view.match, view.isHealthy) = (raft.durable, mayServe) }
             } else if let peer = raft.progress(of: id) {
                 let hasStarted = peer.incarnation != nil || raft.membership.roster[id]?.hasStarted != false
                 view.isHealthy =
-                    now - peer.lastHeard <= settings.electionTimeout && hasStarted
-                    && !stuckMembers.contains(id)
-                    && contacts[id]?.report?.alarms.contains(.leaderUnreachable) != true
+                    mayServe && raft.isHeard(id) && hasStarted && !stuckMembers.contains(id)
+                    && contacts[id]?.report?.alarms.isDisjoint(with: [.leaderUnreachable, .otherCluster]) != false
                 (view.match, view.isFull) = (peer.knownMatch, peer.isFull)
             }
             return view

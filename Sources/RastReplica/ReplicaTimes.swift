@@ -45,14 +45,12 @@ public enum ReplicaTimes {
 
     // Troubles --------------------------------------------------------------------------------------------
 
-    /// A measured trouble is shown once it has lasted this long.
+    /// A measured warning appears after this time. Its end is logged after this time without it.
     public static let lastingTrouble = Interval.milliseconds(5_000)
     /// While a disk seems slow, an idle leader appends an empty entry this often, to measure it.
     static let syncProbe = Interval.milliseconds(1_000)
     /// Slow syncs no longer count after this time without another one.
     static let outdatedSync = Interval.milliseconds(30_000)
-    /// A disk is reported if most of its syncs take this long.
-    static let slowSync = Interval.milliseconds(100)
     /// A leader is reported as far only if its majority is at least this round trip away.
     static let farLeader = Interval.milliseconds(10)
     /// A clock is reported if it differs by this much from that of most members.

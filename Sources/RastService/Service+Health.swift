@@ -53,9 +53,14 @@ extension Service {
         return !isCertain && replica.obstacle != .stalled && replica.obstacle != .outdatedDisk
     }
 
-    /// The frontend adds whether the node is shutting down.
+    var condition: NodeCondition {
+        replica.readiness.data?.row.condition ?? (replica.raft.diskSpace == .plenty ? .healthy : .diskFull)
+    }
+
+    /// The checks of `/readyz`. The frontend adds whether the node is shutting down.
     var readinessChecks: [Readiness.Check] {
-        let (view, obstacle) = (replica.view, replica.obstacle)
+        let (view, found) = (replica.view, replica.readiness)
+        let obstacle = found.obstacle
         var checks: [Readiness.Check] = []
         func add(_ name: String, isOK: Bool, _ detail: String, alarm: Alarm? = nil) {
             checks.append(Readiness.Check(name, isOK: isOK, detail: detail, alarm: alarm))
@@ -63,12 +68,8 @@ extension Service {
         func problem(_ codes: Trouble.Code?...) -> String? {
             replica.problems.first { codes.contains($0.code) }?.text
         }
-        let hasLeader = view.leader != nil && !replica.isRemoved
-        let lack: NoLeaderReason? =
-            hasLeader ? (replica.cannotCallLeader ? .unreachable : nil) : NoLeaderReason(view.unavailability)
-        add("leader", isOK: lack == nil, lack?.rawValue ?? "")
-        var behind =
-            replica.applyBacklog.map { "\($0) committed entries are not applied yet" } ?? problem(.behind)
+        add("leader", isOK: found.leader == nil, found.leader?.row.reason.rawValue ?? "")
+        var behind = found.backlog.map { "\($0) committed entries are not applied yet" } ?? problem(.behind)
         // Until then, this node may lack writes that the former leader has acknowledged long ago.
         if obstacle == nil, replica.appliedTerm < view.term,
             !health.hasCaughtUp || now - (health.obstructedSince ?? now) > HealthRecord.graceTime
@@ -76,18 +77,12 @@ extension Service {
             behind = behind ?? "no entry of the new leader is applied yet"
         }
         add("applied", isOK: behind == nil, behind ?? "")
-        if obstacle == .stalled || obstacle == .noStateMajority {
-            let cause = "no majority of the members has the same state: compare their backups"
-            add("commit", isOK: false, problem(.writesStalled) ?? cause)
-        }
-        let condition = NodeCondition(view)
-        if condition != .healthy {
-            let cause =
-                condition == .lostData
-                ? problem(.notAdmitted, .majorityLost) : problem(Trouble.Code(rawValue: condition.rawValue))
-            add(
-                condition.checkName, isOK: condition == .diskFull, cause ?? condition.detail,
-                alarm: condition.alarm)
+        if let row = obstacle?.row, row.check == "commit" { add(row.check, isOK: false, problem(row.warning) ?? "") }
+        if let row = found.data?.row {
+            let cause = found.data == .lostData ? problem(.notAdmitted, .majorityLost) : problem(row.warning)
+            add(row.check, isOK: false, cause ?? conditionTrouble?.text ?? "", alarm: row.alarm)
+        } else if view.diskSpace != .plenty {
+            add("disk", isOK: true, "it is full, and writes get 507. \(DiskSpaceRecord.advice)", alarm: .noSpace)
         } else if view.role == .leader, view.lacksDiskSpace {
             add("disks", isOK: true, "those of a majority are full: writes get 507", alarm: .noSpace)
         }
@@ -102,65 +97,5 @@ extension Service {
             add("store", isOK: true, "it is full: writes that add to it get 507", alarm: .noSpace)
         }
         return checks
-    }
-}
-
-extension NodeCondition {
-    init(_ view: Replica.View) {
-        if view.hasDiskFailed {
-            self = .diskFailed
-        } else if view.clusterIdentity == .claimed {
-            self = .otherCluster
-        } else if view.hasOutdatedDisk {
-            self = .outdatedDisk
-        } else if view.hasLostData {
-            self = .lostData
-        } else if view.votingStatus == .corrupted {
-            self = .corrupted
-        } else if view.stateIntegrity != .trusted {
-            self = .divergedState
-        } else if view.clusterIdentity.isInConflict {
-            self = .otherCluster
-        } else {
-            self = view.diskSpace == .plenty ? .healthy : .diskFull
-        }
-    }
-
-    fileprivate var alarm: Alarm? {
-        switch self {
-        case .diskFull: .noSpace
-        case .corrupted, .divergedState: .corrupt
-        case .healthy, .diskFailed, .lostData, .outdatedDisk, .otherCluster: nil
-        }
-    }
-
-    /// The name of the readiness check that fails.
-    fileprivate var checkName: String {
-        switch self {
-        case .healthy, .diskFailed, .diskFull, .lostData, .outdatedDisk: "disk"
-        case .corrupted: "log"
-        case .divergedState: "state"
-        case .otherCluster: "cluster"
-        }
-    }
-
-    var detail: String {
-        switch self {
-        case .healthy, .outdatedDisk: ""
-        case .corrupted:
-            """
-            the log or the snapshot is corrupted; a leader repairs it. If none can be elected, stop all \
-            members, and compare them by `rast recover`
-            """
-        case .lostData: "the data were lost; this node votes again once the leader has readmitted it"
-        case .divergedState: "the state is not the majority's; it is being repaired"
-        case .otherCluster:
-            """
-            peers hold data of another cluster: keep one node's data directory, empty the others', and \
-            restart these
-            """
-        case .diskFull: "it is full, and writes get 507. \(DiskSpaceRecord.advice)"
-        case .diskFailed: "a write failed. \(DiskSpaceRecord.failureAdvice)"
-        }
     }
 }

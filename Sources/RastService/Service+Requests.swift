@@ -183,7 +183,7 @@ extension Service {
             // A restarted member waits for an election. (The cluster's id does not tell it from a first
             // start, which stores that before all members have answered. A term does.)
             let isRestart = replica.raft.term > .zero
-            let reason = NoLeaderReason(unavailability)
+            let reason = unavailability.row.reason
             return .noLeader(noLeader(reason == .starting && isRestart ? .election : reason))
         case .timedOut(let outcome): return .timedOut(outcome)
         case .overloaded: return .refused(.overloaded)
@@ -219,24 +219,4 @@ extension Service {
 extension Ticket {
     /// A connection's token is the ticket of its request.
     init(_ token: SlotToken) { self.init(token.rawValue) }
-}
-
-extension NoLeaderReason {
-    init(_ unavailability: Unavailability) {
-        switch unavailability {
-        case .election, .closing: self = .election
-        case .noQuorum: self = .noQuorum
-        case .starting: self = .starting
-        case .lostData: self = .lostData
-        case .corrupted: self = .corrupted
-        case .divergedState: self = .divergedState
-        case .noStateMajority: self = .statesDiffer
-        case .otherCluster: self = .otherCluster
-        case .diskFailed: self = .diskFailed
-        case .removed: self = .removed
-        case .outdatedDisk: self = .outdatedDisk
-        case .behind: self = .behind
-        case .stalled: self = .stalled
-        }
-    }
 }

@@ -14,7 +14,7 @@ extension Service {
                 id: node.rawValue, url: peer(node)?.clientURL ?? ""),
             version: settings.version, role: isLearner(in: view) ? "learner" : view.role.statusName)
         if replica.isRemoved { status.role = "removed" }
-        status.condition = NodeCondition(view)
+        status.condition = condition
         status.uptimeSeconds = (now - meters.startedAt).milliseconds / 1_000
         status.clusterID = view.cluster?.description
         status.clusterName = settings.clusterName
@@ -122,7 +122,7 @@ extension Service {
         metrics.commitIndex = view.commit.rawValue
         metrics.appliedIndex = view.applied.rawValue
         metrics.lastIndex = view.lastIndex.rawValue
-        metrics.condition = NodeCondition(view)
+        metrics.condition = condition
         metrics.failedChecks = readinessChecks.filter { !$0.isOK }.map(\.name)
         metrics.statesDiffer = view.hasNoStateMajority
         metrics.revision = replica.store.revision.rawValue

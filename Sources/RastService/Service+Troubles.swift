@@ -43,12 +43,47 @@ extension Service {
         let isExplained = own.contains {
             $0.code == .majorityLost || $0.member == node && ![.behind, .leaderUnreachable].contains($0.code)
         }
-        if !isExplained, let trouble = NodeCondition(replica.view).trouble(of: node) { own.append(trouble) }
+        if !isExplained, let trouble = conditionTrouble { own.append(trouble) }
         guard let throttled = troubleRecord.throttling.trouble(of: node) else {
             return own + replica.warnings
         }
         // Its own pauses look like a long way to the peers.
         return own + [throttled] + replica.warnings.filter { $0.code != .farLeader || $0.member != node }
+    }
+
+    /// The general warning for this node's condition. ``Replica/problems`` may know the cause.
+    var conditionTrouble: Trouble? {
+        let text: (fact: String, step: String)
+        switch condition {
+        case .healthy, .outdatedDisk: return nil
+        case .corrupted:
+            text = (
+                "has a corrupted log or snapshot",
+                "The leader will repair it. If no leader can be elected, stop all members, and compare "
+                    + "them with `rast recover`"
+            )
+        case .lostData: text = ("has lost its data", "It will vote again once the leader has readmitted it")
+        case .divergedState: text = ("has diverged from the majority", "It is being repaired")
+        case .otherCluster:
+            text = (
+                "and its peers hold data of different clusters",
+                "Keep the data directory with the right data, move the others away, and restart those nodes"
+            )
+        case .diskFull: text = ("has a full disk, so writes get 507", DiskSpaceRecord.advice)
+        case .diskFailed: text = ("failed to write to its disk", DiskSpaceRecord.failureAdvice)
+        }
+        return Trouble.Code(rawValue: condition.rawValue).map {
+            Trouble($0, node, "Node \(node) \(text.fact).", text.step + ".")
+        }
+    }
+
+    /// The socket's error, for a warning about a member that does not respond.
+    private func connectionError(behind trouble: Trouble) -> String {
+        guard [.memberDown, .memberNotStarted, .linkDown].contains(trouble.code),
+            let peer = peers.first(where: { $0.id == trouble.member }),
+            !peer.isReachable || trouble.code != .linkDown,            let error = peer.lastError
+        else { return "" }
+        return " Last error at \(peer.peerURL): \(error)."
     }
 
     /// Logs this node's own troubles at once, and the others when they have lasted.
@@ -72,7 +107,8 @@ extension Service {
                 case .warning: .warning
                 case .notice: .notice
                 }
-            log(level, "[\(trouble.code.rawValue)] \(trouble.text)")
+            let fact = trouble.fact + connectionError(behind: trouble)
+            log(level, "[\(trouble.code.rawValue)] \(fact) \(trouble.advice)")
         }
         var ended: [Trouble] = []
         for var entry in exchange(&troubleRecord.entries, with: []) {
@@ -86,14 +122,16 @@ extension Service {
         // A trouble has an entry for each of its steps.
         for trouble in ended
         where !troubleRecord.entries.contains(where: { $0.isLogged && $0.trouble.isSame(as: trouble) }) {
-            let member = trouble.member.map { " of node \($0)" } ?? ""
-            log(.notice, "the trouble \(trouble.code.rawValue)\(member) is over")
+            let member = trouble.member.map { " for node \($0)" } ?? ""
+            log(.notice, "warning \(trouble.code.rawValue)\(member) is resolved")
         }
     }
 }
 
 extension Trouble {
-    var text: String { message + (command.map { " Run: \($0)" } ?? "") }
+    var text: String { "\(fact) \(advice)" }
+
+    fileprivate var advice: String { step + (command.map { " Run: \($0)" } ?? "") }
 
     fileprivate func isSame(as other: Trouble) -> Bool { code == other.code && member == other.member }
 
@@ -101,13 +139,5 @@ extension Trouble {
         Status.StatusWarning(
             code: code.rawValue, severity: severity.rawValue, member: member?.rawValue, message: message,
             command: command)
-    }
-}
-
-extension NodeCondition {
-    /// An outdated disk has a trouble with more details.
-    fileprivate func trouble(of node: NodeID) -> Trouble? {
-        guard let code = Trouble.Code(rawValue: rawValue) else { return nil }
-        return Trouble(code, node, "Node \(node): \(detail).", "")
     }
 }

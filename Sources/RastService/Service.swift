@@ -117,7 +117,7 @@ public struct Service: ~Copyable {
         state.previousFloor = replica.store.history.previousFloor
         state.lastCompaction = replica.store.history.lastCompaction ?? Revision(0)
         state.leaderlessReason =
-            state.hasLeader ? nil : replica.obstacle.map(NoLeaderReason.init) ?? .election
+            state.hasLeader ? nil : replica.obstacle?.row.reason ?? .election
         // The entries that were just applied may be stamped by another clock, with a later time.
         state.clusterTime = max(replica.clusterTime, replica.store.clusterTime)
         state.doubtsMembers = replica.doubtsMembers
@@ -126,7 +126,7 @@ public struct Service: ~Copyable {
         } else if state.endOfStreams != nil || state.isRemoved || state.doubtsMembers
             || now >= health.nextReview
         {
-            state.endOfStreams = reviewHealth().map { noLeader(NoLeaderReason($0)) }
+            state.endOfStreams = reviewHealth().map { noLeader($0.row.reason) }
         }
         // A store that is being replaced must not open the node.
         if let tokens = replica.store.tokens, tokens !== state.tokens { state.tokens = tokens }

@@ -20,6 +20,8 @@ extension FormatVersion {
     package static var leaderPriorities: Self { Self(6) }
     /// A node's report has its memory for versions and history.
     package static var pastMemoryReports: Self { Self(7) }
+    /// A node's report has an alarm for a conflict with another cluster.
+    package static var conflictAlarms: Self { Self(7) }
     /// A node that reads this format takes several chunks at a time, whichever format is active.
     package static var pipelinedChunks: Self { Self(6) }
     /// Forwarded requests have numbers, and their entries name them.

@@ -48,6 +48,8 @@ public struct MemberAlarms: OptionSet, Hashable, Sendable {
     public static let noVote = MemberAlarms(rawValue: 16)
     /// Its last sync was slow, or most of the last ones were.
     public static let slowSync = MemberAlarms(rawValue: 32)
+    /// It serves nothing, because of a conflict with another cluster.
+    public static let otherCluster = MemberAlarms(rawValue: 64)
 }
 
 /// Request and response of `/raft/announce`. Its form is the same in all formats, because it negotiates them.

@@ -74,7 +74,7 @@ struct ClusterAgreementTests {
         try body(&client, servers[0], servers[1])
     }
 
-    @Test("the status advises to start only a member that this client cannot reach either")
+    @Test("the status has the leader's warnings unchanged, also about a member that answers this client")
     func cutOff() throws {
         let warnings = [2, 3].map {
             #"{"code":"member_down","member":\#($0),"message":"Start it.","command":"c"}"#
@@ -88,9 +88,8 @@ struct ClusterAgreementTests {
         }
         try withClient([status(1, "leader")], [status(2, "follower")]) { client, _, _ in
             let found = ClusterView(of: client.endpoints, timeoutNanoseconds: 60_000_000_000).warnings
-            try #require(found.map(\.command) == [nil, "c"] && found[1].message == "Start it.")
-            #expect(found.map(\.code) == ["link_down", "member_down"])
-            #expect(found[0].message.hasPrefix("Member 2 runs, but node 1 gets no answer at http://peer:2."))
+            #expect(found.map(\.member) == [2, 3])
+            #expect(found.allSatisfy { $0.code == "member_down" && $0.message == "Start it." })
         }
     }
 

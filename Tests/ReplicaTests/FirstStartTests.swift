@@ -49,7 +49,7 @@ struct FirstStartTests {
         member.put("a", "1", ticket: 1)
         #expect(
             member.takeEffects().failure(of: 1)
-                == .noLeader(.starting(waitingFor: [NodeID(3)])))
+                == .noLeader(.starting))
         #expect(member.replica.view.isRunning == false)
     }
 

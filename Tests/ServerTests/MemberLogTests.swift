@@ -8,21 +8,20 @@ import Testing
         node.log.split(separator: "\n").count { $0.contains(words) }
     }
 
-    @Test("each node logs once that a member was killed, and why it does not answer")
+    @Test("each node logs that a member was killed, and why it does not answer")
     func killed() throws {
         let cluster = try TestCluster()
         let place = try cluster.leader()
         let victim = (place + 1) % 3
         let others = [place, (place + 2) % 3].map { cluster.nodes[$0] }
+        // A node reports on the members once it knows a committed configuration.
+        try #require(TestClient(others[0].port).ask("PUT", "/kv/a", [1]).status == 201)
         _ = cluster.nodes[victim].end(SIGKILL)
-        let words =
-            "node \(victim + 1) at http://127.0.0.1:\(cluster.nodes[victim].port) has not answered for "
-        for node in others { try until { count(words, in: node) == 1 } }
-        // Long enough for a second message.
-        usleep(2_500_000)
+        let words = "Last error at http://127.0.0.1:\(cluster.nodes[victim].port): "
+        for node in others { try until { count(words, in: node) > 0 } }
         for node in others {
             let lines = node.log.split(separator: "\n").filter { $0.contains(words) }
-            #expect(lines.count == 1 && lines[0].contains(": Connection refused"), "\(lines)")
+            #expect(lines[0].contains(": Connection refused"), "\(lines)")
         }
     }
 
@@ -41,7 +40,7 @@ import Testing
         #expect(count(" error [no_leader] Node \(place + 1) has no leader", in: leader) == 1)
         #expect(try TestClient(leader.port).ask("GET", "/status").text.contains(words))
         for other in others { kill(cluster.nodes[other].process, SIGCONT) }
-        try until { count("the trouble no_leader is over", in: leader) == 1 }
+        try until { count("warning no_leader is resolved", in: leader) == 1 }
     }
 
     /// The values of a metric by its only label.

@@ -149,9 +149,12 @@ struct StatusTable {
         return ([command] + options.map(KeySelection.pasted)).joined(separator: " ")
     }
 
-    /// Why a member, or an endpoint that no member names, has not responded to this client.
+    /// Why a member, or an endpoint that no member names, has not responded to this client or to a peer.
     private func note(_ row: ClusterView.MemberRow) -> String? {
-        if row.status != nil { return nil }
+        if let id = row.status?.id {
+            let isCutOff = view.warnings.contains { $0.member == id && ["member_down", "member_not_started"].contains($0.code) }
+            return isCutOff ? "Node \(id) is running, but a peer cannot reach it: check the network." : nil
+        }
         let node = row.id.map { "Node \($0)" } ?? clean(row.url)
         let reason = clean(row.errorText ?? "unknown")
         if row.endpoint == nil { return "\(node) was not asked: \(reason)" }

@@ -305,5 +305,5 @@ final class HTTP2Connection {
 extension CallTable {
     /// Whether clients are better served by any other node: this one stops, or has a lasting fault of its
     /// own.
-    var refusesClients: Bool { phase.isStopping || service.endOfStreams?.reason.isFaultOfNode == true }
+    var refusesClients: Bool { phase.isStopping || service.endOfStreams?.reason.scope == .node }
 }

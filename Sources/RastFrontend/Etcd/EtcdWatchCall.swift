@@ -60,7 +60,7 @@ final class EtcdWatchCall: CallHandler {
             return true
         }
         // A node that is starting can serve watches with a start revision.
-        guard case .noLeader(let noLeader) = failure, !noLeader.reason.isFaultOfNode else { return false }
+        guard case .noLeader(let noLeader) = failure, noLeader.reason.scope != .node else { return false }
         receive(.accepted, call)
         return true
     }

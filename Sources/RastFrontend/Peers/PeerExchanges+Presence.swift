@@ -1,5 +1,5 @@
 // Which peers can be reached. Without a leader, that decides whether requests wait for an election (rule 16).
-public import RaftCore
+internal import RaftCore
 public import RastService
 
 /// The evidence of the connections to one peer.
@@ -15,18 +15,13 @@ struct PeerPresence {
 extension PeerExchanges {
     private static let descriptionInterval: UInt64 = 50_000_000
 
-    /// When this peer was last there; nil: never. A connection shows that, unless the process at the other
-    /// end is another node, or hangs.
-    public func lastSeen(_ peer: NodeID) -> UInt64? {
-        guard let place = place(of: peer), presence[place].otherNode == nil else { return nil }
-        let response = lastResponse(at: place)
-        if let since = presence[place].muteSince, since > response ?? 0 { return response }
-        // (A peer closes connections that were idle for long. They are made again.)
-        return presence[place].isAccepting == true ? now : response
-    }
-
-    public func isPresent(_ peer: NodeID) -> Bool {
-        lastSeen(peer).map { now - min(now, $0) < 2 * max(1_000_000_000, 2 * electionTimeout) } ?? false
+    /// A connection shows that a peer is there, unless the process at the other end is another node, or
+    /// hangs. So a peer that still loads its data is reachable, although it answers no request.
+    private func isReachable(at place: Int) -> Bool {
+        let (peer, response) = (presence[place], lastResponse(at: place))
+        guard peer.otherNode == nil, peer.isAccepting != false else { return false }
+        if peer.isAccepting == true, peer.muteSince ?? 0 <= response ?? 0 { return true }
+        return response.map { now - min(now, $0) < max(2_000_000_000, 4 * electionTimeout) } ?? false
     }
 
     /// Updates the state of the connections in ``Service/peers``.
@@ -35,7 +30,7 @@ extension PeerExchanges {
         for index in service.peers.indices {
             let peer = service.peers[index].id
             guard let place = place(of: peer) else { continue }
-            service.peers[index].isReachable = isPresent(peer) && presence[place].isAccepting != false
+            service.peers[index].isReachable = isReachable(at: place)
             service.peers[index].roundTrip = roundTrip(at: place)
         }
     }

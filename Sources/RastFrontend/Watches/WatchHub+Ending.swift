@@ -60,7 +60,7 @@ extension WatchHub {
             let reason = calls.service.leaderlessReason
         else { return nil }
         // Otherwise the fault is this node's own, and the others may have a leader.
-        guard reason.isFaultOfNode else { return .leaderless }
+        guard reason.scope == .node else { return .leaderless }
         return .failure(.noLeader(NoLeader(reason: reason, reachable: [], missing: [], lastLeader: nil)))
     }
 
@@ -107,18 +107,5 @@ extension WatchHub {
 }
 
 extension NoLeader {
-    /// Whether this node's store and history are sound.
-    var lacksOnlyLeader: Bool { [.noQuorum, .election, .unreachable, .notLeading].contains(reason) }
-}
-
-extension NoLeaderReason {
-    /// Whether other members may well serve the clients that this node cannot.
-    var isFaultOfNode: Bool {
-        switch self {
-        case .diskFailed, .lostData, .corrupted, .divergedState, .otherCluster, .removed, .outdatedDisk,
-            .behind:
-            true
-        case .noQuorum, .election, .starting, .statesDiffer, .notLeading, .unreachable, .stalled: false
-        }
-    }
+    var lacksOnlyLeader: Bool { reason.scope == .leadership }
 }

@@ -134,7 +134,7 @@ extension Replica {
         // node that really restarted sends it again, and soon no other incarnation answers.
         if let peer = raft.progress(of: hello.node),
             peer.incarnation ?? hello.incarnation != hello.incarnation,
-            now - peer.lastHeard <= settings.electionTimeout
+            raft.isHeard(hello.node)
         {
             return .zero
         }

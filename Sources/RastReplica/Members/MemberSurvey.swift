@@ -60,11 +60,9 @@ public struct MemberSurvey {
         MemberRefusal.formatNotActive(format, holders(of: format)).description
     }
 
-    /// Whether the member has answered recently, or was not asked for long yet.
+    /// Whether the member is this node, has answered recently, or was not asked for long yet.
     func isAnswering(_ id: NodeID) -> Bool {
-        if let peer = raft.progress(of: id) {
-            return now - peer.lastHeard <= raft.settings.electionTimeout
-        }
+        if raft.progress(of: id) != nil { return raft.isHeard(id) }
         return contacts[id]?.isSilent(at: now, for: raft.settings.electionTimeout) != true
     }
 

@@ -113,7 +113,7 @@ struct NodeIdentity: Sendable {
     var unavailability: Unavailability? {
         switch state {
         case .consistent: nil
-        case .checking(let peers): .starting(waitingFor: peers)
+        case .checking: .starting
         case .conflicting, .claimed: .otherCluster
         }
     }

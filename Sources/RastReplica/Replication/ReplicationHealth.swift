@@ -53,21 +53,6 @@ struct ReplicationHealth: Sendable {
 }
 
 extension Replica {
-    /// The reason why this node is of no use to clients now, if there is one.
-    public var obstacle: Unavailability? {
-        if knownLeader == nil || disk.hasFailed || stateIntegrity != .trusted { return unavailability }
-        if let unavailability = identity.unavailability { return unavailability }
-        if hasOutdatedDisk { return .outdatedDisk }
-        if leading.hashCheck.lacksMajority { return .noStateMajority }
-        return health.isStalled ? .stalled : health.isBehind ? .behind : nil
-    }
-
-    /// Whether this node serves all requests, and has applied almost all committed entries.
-    public var isReady: Bool { obstacle == nil && !cannotCallLeader && applyBacklog == nil && !isClosing }
-
-    /// The number of committed entries that are not applied, if there are too many to be ready.
-    public var applyBacklog: UInt64? { raft.commit > applied + 1_000 ? raft.commit - applied : nil }
-
     /// Whether this node is ready, has got an answer from its leader, and has applied an entry of its term.
     public var hasJoined: Bool {
         guard appliedTerm == raft.term, isReady, let leader = raft.leader else { return false }
@@ -83,7 +68,7 @@ extension Replica {
     }
 
     /// Whether this node hears its leader, but gets no answers to its own requests.
-    public var cannotCallLeader: Bool {
+    var cannotCallLeader: Bool {
         // A new leader may have just started, while the link to it still pauses.
         guard now - health.changedAt >= settings.electionTimeout else { return false }
         let patience = Interval(nanoseconds: 2 * settings.electionTimeout.nanoseconds)

@@ -299,7 +299,7 @@ extension Replica {
         if identity.state == .claimed { return .otherCluster }
         if hasOutdatedDisk { return .outdatedDisk }
         guard isRunning else {
-            return bootstrap.peers.isEmpty ? .election : .starting(waitingFor: bootstrap.missingPeers)
+            return bootstrap.peers.isEmpty ? .election : .starting
         }
         if raft.votingStatus == .corrupted { return .corrupted }
         if stateIntegrity != .trusted { return .divergedState }

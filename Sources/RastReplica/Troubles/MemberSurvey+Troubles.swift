@@ -41,7 +41,7 @@ extension MemberSurvey {
         let isGrowing = members.rising.contains { members.roster[$0]?.replaces == nil && isAnswering($0) }
         // If a voter is down, its own warning gives the command to run.
         if count % 2 == 0, members.outgoing.isEmpty, !isGrowing {
-            let isComplete = members.voters.allSatisfy { $0 == raft.id || isAnswering($0) }
+            let isComplete = members.voters.allSatisfy(isAnswering)
             let learner = members.learners.first(where: isAnswering)
             let addition = learner.map { "rast members promote \($0)" } ?? joinCommand + " --role voter"
             troubles.append(
@@ -100,7 +100,7 @@ extension MemberSurvey {
         if let new = members.roster.records.first(where: { $0.replaces == id })?.id {
             return Trouble(.memberDown, id, fact, "Member \(new) will replace it.")
         }
-        guard mayChange, members.isQuorum(where: { $0 == raft.id || isAnswering($0) }) else {
+        guard mayChange, members.isQuorum(where: isAnswering) else {
             return Trouble(.memberDown, id, fact, "Start it. If a majority is lost, see `rast recover`.")
         }
         let isNeeded = members.isVoter(id) && members.voters.count % 2 == 1

@@ -44,7 +44,7 @@ public struct NodeGauges: Sendable {
     private static let renewalSecondsMax: Int64 = 30 * 86_400
 
     var seemsSlow: Bool {
-        [syncs.last, syncs.median].contains { $0 ?? .milliseconds(0) >= ReplicaTimes.slowSync }
+        [syncs.last, syncs.median].contains { $0 ?? .milliseconds(0) >= RaftTimes.slowSync }
     }
 
     /// A certificate is due in the last quarter of its validity, but at most 30 days ahead. Automatic

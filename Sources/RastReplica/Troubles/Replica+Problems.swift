@@ -25,6 +25,7 @@ extension Replica {
         if cannotCallLeader { alarms.insert(.leaderUnreachable) }
         if raft.votingStatus != .healthy || disk.hasFailed { alarms.insert(.noVote) }
         if gauges.seemsSlow { alarms.insert(.slowSync) }
+        if identity.state.isInConflict, activeFormat >= .conflictAlarms { alarms.insert(.otherCluster) }
         return alarms
     }
 
@@ -127,7 +128,7 @@ extension Replica {
         guard knownLeader == nil, knownConfiguration.index > .zero, !isRemoved else { return nil }
         let (members, survey) = (latestMembership, survey)
         // The last leader may have begun to make an empty voter a learner.
-        let running = members.all.filter { $0 == settings.node || survey.isAnswering($0) }
+        let running = members.all.filter(survey.isAnswering)
         let empty = running.filter { id in
             guard id != settings.node else { return bootstrap.hasLostData && !bootstrap.isComplete }
             return contacts[id]?.report.map { $0.cluster == nil } ?? false

@@ -1,4 +1,4 @@
-// The one list of troubles. Log, /status, /metrics, `rast status` and the dashboard only render it (rule 46).
+// The warnings that the log, /status, /metrics, `rast status` and the dashboard show (rule 46).
 public import RaftCore
 
 /// A condition that an operator should correct.
@@ -74,23 +74,16 @@ public struct Trouble: Hashable, Sendable {
         (self.code, self.member, self.fact, self.step, self.command) = (code, member, fact, step, command)
     }
 
-    public var message: String { step.isEmpty ? fact : "\(fact) \(step)" }
+    public var message: String { "\(fact) \(step)" }
 
     public var severity: Severity {
         switch code {
         case .writesStalled, .noLeader, .majorityLost, .statesDiffer, .otherCluster, .storeFull, .diskFull,
             .diskFailed:
             .critical
-        case .noAdminToken: .notice
-        case .memberDown, .memberStuck, .memberOutdated, .learnerBehind, .behind, .removed, .notAdmitted,
-            .duplicateNode, .outdatedDisk, .lostData, .corrupted, .divergedState, .leaderUnreachable,
-            .linkDown,
-            .handshakeRefused, .slowDisk, .cpuThrottled, .farLeader, .clockSkew, .storeNearLimit,
-            .connectionsNearLimit,
-            .idempotencyNearLimit, .certificateExpires, .lessProtected, .tokensDiffer, .tokensReloadFailed,
-            .pastShortened, .quotaNearLimit, .pastExceedsDisk:
-            .warning
-        case .evenVoters, .memberNotStarted, .formatHeldBack, .pastLimitsDiffer, .versionsDropped: .notice
+        case .evenVoters, .memberNotStarted, .noAdminToken, .formatHeldBack, .pastLimitsDiffer, .versionsDropped:
+            .notice
+        default: .warning
         }
     }
 

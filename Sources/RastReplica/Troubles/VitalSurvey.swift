@@ -16,7 +16,7 @@ struct MemberVitals {
     /// The owner of the certificate that is due. Only the node itself knows it.
     var certificateName: String?
 
-    var hasSlowDisk: Bool { vitals.syncMicroseconds * 1_000 >= ReplicaTimes.slowSync.nanoseconds }
+    var hasSlowDisk: Bool { vitals.syncMicroseconds * 1_000 >= RaftTimes.slowSync.nanoseconds }
 }
 
 /// The measurements of this node, and of the members that answer it.
@@ -244,7 +244,7 @@ extension Replica {
                 url: settings.urls.peer, clockLead: 0, certificateName: ownDueCertificate?.name))
         return VitalSurvey(
             members: patients.sorted { $0.id < $1.id }, membership: members,
-            answering: members.all.filter { $0 == settings.node || survey.isAnswering($0) },
+            answering: members.all.filter(survey.isAnswering),
             node: settings.node, leader: knownLeader, storeBytesMax: storeBytesMax,
             seconds: (wallClock ?? 0) / 1_000)
     }

@@ -1,4 +1,4 @@
-// Logs which members answer, as far as this node can know it.
+// Keeps the members connected, and logs how they differ from `--peers`.
 internal import Logging
 internal import RaftCore
 internal import RastFrontend
@@ -9,7 +9,6 @@ internal import RastSystem
 
 /// The reports about the other members, as far as the log has them.
 struct MemberHealth {
-    var members: MemberMonitor
     /// Members that `--peers` does not name.
     var unnamed: [NodeID] = []
     /// The configuration that `--peers` was last compared with, and the differences from it.
@@ -20,25 +19,12 @@ struct MemberHealth {
     var isStopping = false
 
     static let interval: UInt64 = 100_000_000
-    /// A longer time between two checks is a pause of this process.
-    static let pauseMin: UInt64 = 500_000_000
-
-    init(_ configuration: NodeConfiguration) {
-        members = MemberMonitor(electionTimeout: configuration.electionTimeout)
-    }
 }
 
 extension ServiceHost {
-    /// Logs when a member stops answering, with the socket's error, and when it returns. The list of
-    /// troubles decides whether that is a warning.
-    ///
-    /// The leader knows this from the responses to its heartbeats. A follower exchanges no messages with
-    /// other followers, and only knows whether they accept connections.
     mutating func monitorMembers() {
         exchanges.keepConnected()
-        let pause = now - min(now, health.checkedAt)
-        if pause < MemberHealth.interval || health.isStopping { return }
-        if health.checkedAt > 0, pause >= MemberHealth.pauseMin { health.members.excuse(pause) }
+        if now < health.checkedAt + MemberHealth.interval || health.isStopping { return }
         health.checkedAt = now
         // Until it runs, a node reports the peers that its first start waits for.
         guard service.replica.view.isRunning, !service.replica.isRemoved else { return }
@@ -49,41 +35,8 @@ extension ServiceHost {
         }
         probeHandshakes()
         let membership = service.replica.raft.membership
-        health.members.keepOnly(membership.all)
-        for id in membership.all where id != configuration.node {
-            guard let place = peers.place(of: id) else {
-                if membership.roster.format < .memberRecords, configuration.join == nil { reportUnnamed(id) }
-                continue
-            }
-            let answeredAt =
-                service.replica.raft.leadership.map { answer(of: id, to: $0) } ?? exchanges.lastSeen(id)
-            if let report = health.members.observe(id, answeredAt: answeredAt, at: now) { log(report, place) }
-        }
-    }
-
-    /// When a member last answered this leader; nil: not in this term.
-    private func answer(of id: NodeID, to leadership: LeaderState) -> UInt64? {
-        leadership.peers.first { $0.id == id && $0.incarnation != nil }?.lastHeard.nanoseconds
-    }
-
-    private mutating func log(_ report: MemberMonitor.MemberNews, _ place: Int) {
-        let kind = LimitedMessages("node \(peers.members[place].id) answers", countMax: 6)
-        switch report {
-        case .silent(let id, let time):
-            let since = time.map { "for \(Self.seconds($0))" } ?? "since this node started"
-            let reason = peers.locations[place].failure.map { ": \($0)" } ?? ""
-            log.log(
-                .notice,
-                "node \(id) at \(peers.members[place].peerURL) has not answered \(since)\(reason)",
-                limitedAs: kind)
-        case .back(let id, let time):
-            let pause = time.map { " again after \(Self.seconds($0))" } ?? ""
-            log.log(.notice, "node \(id) answers\(pause)", limitedAs: kind)
-        }
-    }
-
-    private static func seconds(_ nanoseconds: UInt64) -> String {
-        "\(nanoseconds / 1_000_000_000).\(nanoseconds / 100_000_000 % 10) s"
+        guard membership.roster.format < .memberRecords, configuration.join == nil else { return }
+        for id in membership.all where id != configuration.node && peers.place(of: id) == nil { reportUnnamed(id) }
     }
 
     /// Logs how `--peers` differs from the members in the log, once for each difference.

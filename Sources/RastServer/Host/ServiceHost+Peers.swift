@@ -47,10 +47,12 @@ extension ServiceHost {
         service.peers = peers.members.indices.map { place in
             let member = peers.members[place]
             // With `--peer-listen`, an entry in `--peers` names a port that refuses clients.
-            return PeerStatus(
+            var status = PeerStatus(
                 id: member.id, clientURL: member.url.description,
                 acceptsClients: member.isURLConfirmed || !hasPeerPort,
                 peerURL: member.peerURL.description, host: peers.locations[place].place.host)
+            status.lastError = peers.locations[place].failure
+            return status
         }
         exchanges.describePeers(to: &service)
     }

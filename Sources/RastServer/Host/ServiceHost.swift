@@ -30,7 +30,7 @@ struct ServiceHost: ~Copyable {
     var exchanges: PeerExchanges
     var peers: PeerDialer
     var meters = HostMeters()
-    var health: MemberHealth
+    var health = MemberHealth()
     /// Nanoseconds of the monotonic clock at the beginning of the iteration.
     var now: UInt64
     /// The time for which the machine has been suspended, as far as the replica knows it.
@@ -74,7 +74,6 @@ struct ServiceHost: ~Copyable {
                 replacing: recovered.log.unneededCorruption),
             addresses: NodeAddressRules(configuration: configuration), usage: directory.usage(),
             now: Instant(nanoseconds: now))
-        health = MemberHealth(configuration)
         self.now = now
         self.configuration = configuration
         self.log = log

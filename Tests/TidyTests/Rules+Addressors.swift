@@ -1,4 +1,4 @@
-// A rule against a fault of the compiler that frees an object too early.
+// A rule against a fault of the compiler that frees an object too early. Tests/CompilerBugs has a reproducer.
 
 extension Rules {
     /// Finds addressors in extensions. Tokens do not show whether the extended type is a protocol.

@@ -1,4 +1,4 @@
-// A rule against a fault of the compiler that leaks memory.
+// A rule against a fault of the compiler that leaks memory. Tests/CompilerBugs has a reproducer.
 
 extension Rules {
     /// Finds `a?.b = c` and `a!.b = c` in files that declare or extend a `~Copyable` type.

@@ -6,7 +6,9 @@ extension Failures {
     @Suite("Nemesis", .serialized)
     struct Storms {
         /// The seed decides the order of the faults. Their exact effect also depends on the machine.
-        private func run(nodes: Int, seconds: Double, seed: UInt64, kinds: [NemesisFault]) throws {
+        private func run(
+            nodes: Int, seconds: Double, seed: UInt64, kinds: [NemesisFault], ending: (Nemesis) throws -> Void
+        ) throws {
             try withCluster(of: nodes, isStarted: false, hasNetworkFaults: true) { cluster in
                 cluster.options = TestCluster.frequentSnapshots
                 if EnvironmentSetting.isSet("NEMESIS_SECURE") { try cluster.secure() }
@@ -39,6 +41,7 @@ extension Failures {
                         print(String(format: "%4.0f s: %d faults; %@", passed, faults, clients.summary))
                         fflush(nil)
                     }
+                    try ending(nemesis)
                     try clients.verify(cluster)
                 } catch {
                     let log = nemesis.events + nemesis.effects.lines + [clients.summary]
@@ -88,23 +91,44 @@ extension Failures {
             ]
             let kinds = NemesisFault.allCases.filter { !long.contains($0) }
             try run(
-                nodes: nodes, seconds: 14, seed: UInt64.random(in: 1...1_000_000), kinds: kinds)
+                nodes: nodes, seconds: 14, seed: UInt64.random(in: 1...1_000_000), kinds: kinds
+            ) { nemesis in
+                let faults = nemesis.possible(MinorityFault.quick).shuffled(using: &nemesis.random)
+                try nemesis.checkMajority(
+                    besideLeaderWith: faults[0], othersWith: faults, seconds: 0, pauseMax: 60)
+            }
         }
 
         @Test(
             "histories of a long run are linearizable",
             .enabled(if: EnvironmentSetting.isSet("NEMESIS_MINUTES"), "only scripts/nemesis runs it"))
         func long() throws {
-            let chosen = ProcessInfo.processInfo.environment["NEMESIS_FAULTS"]?.split(separator: ",").map {
-                NemesisFault(rawValue: String($0))
-            }
-            let kinds = try (chosen ?? NemesisFault.allCases).map { try #require($0, "no such fault") }
+            let minority: [MinorityFault] = try Self.faults(in: "NEMESIS_MINORITY")
             try run(
                 nodes: Int(EnvironmentSetting.number("NEMESIS_NODES", 5)),
                 seconds: 60 * EnvironmentSetting.number("NEMESIS_MINUTES", 10),
                 seed: UInt64(
                     EnvironmentSetting.number("NEMESIS_SEED", Double(Int.random(in: 1...1_000_000)))),
-                kinds: kinds)
+                kinds: Self.faults(in: "NEMESIS_FAULTS")
+            ) { nemesis in
+                let faults = nemesis.possible(minority)
+                for fault in faults {
+                    try nemesis.checkMajority(
+                        besideLeaderWith: fault, othersWith: faults, seconds: 15, pauseMax: 15)
+                }
+            }
+        }
+
+        /// The faults that a variable lists; all if it is not set.
+        private static func faults<Kind: CaseIterable & RawRepresentable<String>>(
+            in variable: String
+        ) throws -> [Kind] {
+            guard let names = ProcessInfo.processInfo.environment[variable] else {
+                return Array(Kind.allCases)
+            }
+            return try names.split(separator: ",").map { name in
+                try #require(Kind(rawValue: String(name)), "no such fault: \(name)")
+            }
         }
     }
 }

@@ -69,7 +69,6 @@ final class Nemesis {
         try endLastingFaults { _ in true }
         try cluster.start()
         try cluster.ready(seconds: 60)
-        try checkMajorityBesideFailedMinority()
     }
 
     func note(_ fault: NemesisFault, _ what: String = "") {

@@ -23,16 +23,19 @@ package struct LinkFault: Equatable, Sendable {
     /// The percentage of segments that are lost, and arrive when they are sent again.
     package var lostPercent: Int
     package var bytesPerSecond: Int?
+    /// Larger packets are dropped, as with a wrong MTU. Only ``PacketRules`` sees packets.
+    package var packetBytesMax: Int?
 
     package init(
         isCut: Bool = false, delay: Double = 0, jitter: Double = 0, lostPercent: Int = 0,
-        bytesPerSecond: Int? = nil
+        bytesPerSecond: Int? = nil, packetBytesMax: Int? = nil
     ) {
         self.isCut = isCut
         self.delay = delay
         self.jitter = jitter
         self.lostPercent = lostPercent
         self.bytesPerSecond = bytesPerSecond
+        self.packetBytesMax = packetBytesMax
     }
 
     package static let cut = LinkFault(isCut: true)

@@ -106,6 +106,29 @@ struct CallerTests {
         #expect(member.replica.problems.map(\.code) == [.otherCluster])
     }
 
+    @Test("founders that their former cluster stops are not healthy", arguments: [0, 1])
+    func stoppedFounder(at place: Int) throws {
+        var network = try TestNetwork.led(3)
+        let (request, response) = (report(from: "http://4").encoded, report(listing: "http://1").encoded)
+        for _ in 0..<10 {
+            network.members[place].replica.receivedRequest(
+                .announce, body: request.span, exchange: Exchange(0))
+            network.advance(250)
+            for probe in network.members[place].replica.contacts.probes {
+                network.members[place].replica.receivedResponse(
+                    from: probe.id, route: .announce, body: response.span)
+            }
+        }
+        try #require(network.members[place].replica.readiness.data == .otherCluster)
+        let isLeaderServing = place != 0
+        #expect(
+            network.members[0].replica.view.members.map(\.isHealthy) == [
+                isLeaderServing, false, isLeaderServing,
+            ])
+        network.advance(5_000)
+        #expect(network.members[0].replica.view.members.map(\.isHealthy) == [true, true, true])
+    }
+
     @Test("a node warns while one of its members answers from a restored cluster")
     func restoredMember() {
         var member = Member(1, of: [1, 2, 3], in: Self.other)

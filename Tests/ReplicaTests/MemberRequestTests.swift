@@ -126,6 +126,26 @@ struct MemberRequestTests {
         #expect(network.membership.voters == [one, three] && network.members[2].replica.isReady)
     }
 
+    @Test("with --auto-join, a node returns after a removal that was under way at its start")
+    func removalBeforeStart() throws {
+        var network = try TestNetwork.led(3) { $0.joinsByItself = true }
+        // The removal stays in joint consensus while it waits for this disk.
+        network.hangDisk(of: 1)
+        try #require(network.change(.remove(three), isForced: true) == nil)
+        network.replay(2, on: Store())
+        network.advance(1_000)
+        try #require(network.members[2].replica.view.leader == one)
+        try #require(network.members[2].replica.raft.membership.outgoing.contains(three))
+        network.resumeDisk(of: 1)
+        network.advance(5_000)
+        #expect(network.members[0].replica.raft.configurations.contains { $0.membership.all == [one, two] })
+        #expect(network.membership.voters == [one, two, three])
+
+        #expect(network.change(.remove(three)) == .success(.done))
+        network.advance(5_000)
+        #expect(network.membership.all == [one, two], "an operator's removal stays")
+    }
+
     @Test("only an additional voter can replace another one")
     func replaceByVoter() throws {
         var network = try TestNetwork.led(4)

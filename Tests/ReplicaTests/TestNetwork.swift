@@ -154,12 +154,6 @@ struct TestNetwork {
     /// configurations in its log, and with them the format.
     mutating func restart(_ at: Int, incarnation: UInt64, changingHashBy change: UInt64 = 0) {
         let old = members[at].replica
-        var runs: [Message.Run] = []
-        for index in 1...old.raft.log.lastIndex.rawValue {
-            guard let term = old.raft.log.term(at: LogIndex(index)) else { continue }
-            let count = runs.last?.term == term ? runs.removeLast().count : 0
-            runs.append(Message.Run(term: term, count: count + 1))
-        }
         var store = Restoration(
             revision: old.store.revision, clusterTime: old.store.clusterTime,
             appliedIndex: old.store.appliedIndex, hash: old.store.hash ^ change)
@@ -174,22 +168,40 @@ struct TestNetwork {
         }
         members[at] = Member(
             members[at].id.rawValue, of: members[at].peers.map(\.rawValue), in: old.view.cluster,
-            term: old.raft.term, runs: runs, store: store.finish(), incarnation: incarnation,
+            term: old.raft.term, runs: runs(of: old), store: store.finish(), incarnation: incarnation,
             change: self.change)
     }
 
-    /// Restarts a member that has all its entries from one term, and applies them to this store.
+    /// Restarts a member with its whole log, and applies the committed entries to this store.
     mutating func replay(_ at: Int, on store: Store) {
         let old = members[at].replica
         var replay = Replay(store, checkpointsEvery: old.settings.checkpointInterval)
-        for index in 1...old.applied.rawValue {
+        var tail: [EntryBlock] = []
+        for index in 1...old.raft.log.lastIndex.rawValue {
             guard let line = lines[index], let entry = try? EntryLine.read(line.span, at: 0) else { continue }
-            replay.apply(line.span, entry)
+            if entry.id.index <= old.applied {
+                replay.apply(line.span, entry)
+            } else {
+                var block = EntryBlock(first: entry.id.index)
+                block.append(
+                    index: entry.id.index, term: entry.id.term, command: line.span.extracting(entry.command))
+                tail.append(block)
+            }
         }
         members[at] = Member(
             members[at].id.rawValue, of: members[at].peers.map(\.rawValue), in: old.view.cluster,
-            term: old.raft.term, runs: [Message.Run(term: old.raft.term, count: old.applied.rawValue)],
-            store: replay.store, replay: replay, incarnation: 50, change: change)
+            term: old.raft.term, runs: runs(of: old),
+            store: replay.store, replay: replay, incarnation: 50, tail: tail, change: change)
+    }
+
+    private func runs(of old: Replica) -> [Message.Run] {
+        var runs: [Message.Run] = []
+        for index in 1...old.raft.log.lastIndex.rawValue {
+            guard let term = old.raft.log.term(at: LogIndex(index)) else { continue }
+            let count = runs.last?.term == term ? runs.removeLast().count : 0
+            runs.append(Message.Run(term: term, count: count + 1))
+        }
+        return runs
     }
 
     mutating func hangDisk(of at: Int) {

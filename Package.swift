@@ -80,7 +80,7 @@ let package = Package(
         target(
             "RastReplica",
             [
-                "RaftCore", "RastWire", "RastKeyValue",
+                "RaftCore", "RastWire", "RastKeyValue", "RastJSON",
                 .product(name: "DequeModule", package: "swift-collections"),
                 .product(name: "HeapModule", package: "swift-collections"),
             ], settings: deterministic),

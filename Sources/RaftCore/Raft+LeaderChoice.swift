@@ -156,7 +156,8 @@ extension Raft {
             fastest = min(fastest, diskTime(of: peer) ?? fastest)
         }
         return max(
-            LeaderChoice.slowDiskMin, Interval(nanoseconds: LeaderChoice.slowDiskFactor * fastest.nanoseconds))
+            LeaderChoice.slowDiskMin, Interval(nanoseconds: LeaderChoice.slowDiskFactor * fastest.nanoseconds)
+        )
     }
 }
 

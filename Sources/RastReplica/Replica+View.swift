@@ -80,7 +80,8 @@ extension Replica {
                 let hasStarted = peer.incarnation != nil || raft.membership.roster[id]?.hasStarted != false
                 view.isHealthy =
                     mayServe && raft.isHeard(id) && hasStarted && !stuckMembers.contains(id)
-                    && contacts[id]?.report?.alarms.isDisjoint(with: [.leaderUnreachable, .otherCluster]) != false
+                    && contacts[id]?.report?.alarms.isDisjoint(with: [.leaderUnreachable, .otherCluster])
+                        != false
                 (view.match, view.isFull) = (peer.knownMatch, peer.isFull)
             }
             return view

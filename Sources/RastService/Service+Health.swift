@@ -77,18 +77,22 @@ extension Service {
             behind = behind ?? "no entry of the new leader is applied yet"
         }
         add("applied", isOK: behind == nil, behind ?? "")
-        if let row = obstacle?.row, row.check == "commit" { add(row.check, isOK: false, problem(row.warning) ?? "") }
+        if let row = obstacle?.row, row.check == "commit" {
+            add(row.check, isOK: false, problem(row.warning) ?? "")
+        }
         if let row = found.data?.row {
             let cause = found.data == .lostData ? problem(.notAdmitted, .majorityLost) : problem(row.warning)
             add(row.check, isOK: false, cause ?? conditionTrouble?.text ?? "", alarm: row.alarm)
         } else if view.diskSpace != .plenty {
-            add("disk", isOK: true, "it is full, and writes get 507. \(DiskSpaceRecord.advice)", alarm: .noSpace)
+            add(
+                "disk", isOK: true, "it is full, and writes get 507. \(DiskSpaceRecord.advice)",
+                alarm: .noSpace)
         } else if view.role == .leader, view.lacksDiskSpace {
-            add("disks", isOK: true, "those of a majority are full: writes get 507", alarm: .noSpace)
+            add("disks", isOK: true, "a majority of the disks is full: writes get 507", alarm: .noSpace)
         }
         if case .checking(let nodes) = view.clusterIdentity {
             let names = nodes.map(\.description).joined(separator: ", ")
-            add("cluster", isOK: false, "waiting for node \(names) to say whether it has data of its own")
+            add("cluster", isOK: false, "waiting for node \(names) to report whether it has its own data")
         }
         if state.requiresTokens, state.tokens == nil, replica.protection.report.fileHash.isEmpty {
             add("tokens", isOK: false, Refusal.noTokensHere.detail)

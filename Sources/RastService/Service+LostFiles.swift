@@ -19,11 +19,11 @@ extension Service {
         guard hasLostFiles else { return nil }
         let (fact, hasFailed) = ("Files of node \(node) were deleted.", journal.failure != nil)
         let code: Trouble.Code = hasFailed ? .diskFailed : .corrupted
-        let step = hasFailed ? "It cannot write them again." : "It writes them again from memory."
+        let step = hasFailed ? "It cannot recreate them." : "It is recreating them from memory."
         let isAlone = replica.raft.membership.all == [node]
         let backup =
             isAlone
-            ? "Its memory has the only copy of the data: take a backup before you stop it."
+            ? "The only copy of the data is in its memory: take a backup before you stop it."
             : "Unless a majority is healthy, take a backup from this node before you stop it."
         let restart = isAlone ? " Then restore that backup." : " Then start it with an empty data directory."
         return Trouble(

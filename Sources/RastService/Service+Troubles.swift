@@ -81,7 +81,7 @@ extension Service {
     private func connectionError(behind trouble: Trouble) -> String {
         guard [.memberDown, .memberNotStarted, .linkDown].contains(trouble.code),
             let peer = peers.first(where: { $0.id == trouble.member }),
-            !peer.isReachable || trouble.code != .linkDown,            let error = peer.lastError
+            !peer.isReachable || trouble.code != .linkDown, let error = peer.lastError
         else { return "" }
         return " Last error at \(peer.peerURL): \(error)."
     }

@@ -67,8 +67,8 @@ extension CLI {
                 isForPeers
                 ? peer("n1", ca: "bundle")
                 : "--tls-cert n --tls-key n --tls-client-ca bundle --allow-plain-http"
-            let log = try shell.start("\(serve) \(flags)", until: "renew it")
-            #expect(log.contains("the certificate of the CA 'root' is valid until"))
+            let log = try shell.start("\(serve) \(flags)", until: "Renew the certificate")
+            #expect(log.contains("the certificate of the CA 'root' expires at"))
             try shell.run(
                 "curl -sf --retry 9 --retry-all-errors --noproxy '*' http://127.0.0.1:\(ports[0])/metrics", 0,
                 "rast_certificate_expiry_timestamp_seconds \(ca.certificate.expires)\n")

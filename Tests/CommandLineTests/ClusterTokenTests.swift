@@ -87,9 +87,9 @@ extension CLI {
                     rast token create extra --admin --file third >/dev/null
                     until rast status | grep -o "tokens files differ"; do sleep 0.2; done
                     echo '{' >third
-                    until rast status | grep -o 'Member 3 cannot use'; do sleep 0.2; done
+                    until rast status | grep -o 'Member 3 failed to reload'; do sleep 0.2; done
                     """)
-                #expect(output == "010101\nheld a\n1\ntokens files differ\nMember 3 cannot use\n")
+                #expect(output == "010101\nheld a\n1\ntokens files differ\nMember 3 failed to reload\n")
             }
         }
     }

@@ -54,7 +54,8 @@ extension CLI {
         @Test("a cluster with TLS warns until its first token exists")
         func open() throws {
             try start("")
-            try shell.run("rast put a 1 && rast status", 0, "authenticates no client", "[less_protected]")
+            try shell.run(
+                "rast put a 1 && rast status", 0, "does not authenticate clients", "[less_protected]")
             try shell.run("rast token create root --admin --to root.token")
             #expect(try !shell.run("rast status --token-file root.token").contains("[no_a"))
         }

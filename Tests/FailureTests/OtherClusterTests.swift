@@ -84,7 +84,7 @@ extension Failures {
                 try cluster.start(2, only: ["--join", cluster[1].url])
                 try #require(cluster.reportsCondition(2, "other_cluster", under: "cluster"))
                 #expect(cluster.get(2, "/kv/a?consistency=local")?.status == 503)
-                #expect(cluster.logs(2, "which --join names at \(cluster[1].url)"))
+                #expect(cluster.logs(2, "which --join points to at \(cluster[1].url)"))
                 cluster.kill(2)
                 try FileManager.default.removeItem(atPath: cluster[2].data)
                 try cluster.start(2, only: ["--join", cluster[1].url])

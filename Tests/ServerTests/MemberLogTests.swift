@@ -35,7 +35,7 @@ import Testing
         try #require(TestClient(leader.port).ask("PUT", "/kv/a", [1]).status == 201)
         for other in others { kill(cluster.nodes[other].process, SIGSTOP) }
         let voters = others.map { "node \($0 + 1)" }.joined(separator: ", ")
-        let words = "quorum is lost. These voters do not answer it, or cannot vote: \(voters). "
+        let words = "quorum is lost. These voters are unreachable or cannot vote: \(voters). "
         try until { count(words, in: leader) == 1 }
         #expect(count(" error [no_leader] Node \(place + 1) has no leader", in: leader) == 1)
         #expect(try TestClient(leader.port).ask("GET", "/status").text.contains(words))

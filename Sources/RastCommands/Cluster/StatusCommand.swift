@@ -10,9 +10,9 @@ struct StatusCommand: ParsableCommand {
         commandName: "status",
         abstract: "Show all members of the cluster.",
         discussion: """
-            Asks the endpoints, and all members that they list. One node that this client can reach is \
+            Asks the endpoints, and all members that they list. One reachable node is \
             enough: it forwards the leader's report. Each node reports its own CONDITION. The leader reports \
-            HEALTHY, LAG (the entries that a member lacks) and RTT. SYNC is the median of a member's last \
+            HEALTHY, LAG (entries behind the leader) and RTT. SYNC is the median time of its recent \
             syncs. Times are in milliseconds; - means unknown. Warnings follow the table, each with its \
             next step. Nodes of different clusters get a table for each cluster.
 
@@ -30,11 +30,11 @@ struct StatusCommand: ParsableCommand {
 
     @Flag(help: "Refresh every second until Ctrl-C.")
     var watch = false
-    @Option(help: "text: a table; json: an object for each node.")
+    @Option(help: "Print a table (text), or one object per node (json).")
     var output = OutputFormat.text
     @Option(help: ClientOptions.endpointsHelp)
     var endpoints: String?
-    @Option(help: .time("The time limit for each node."))
+    @Option(help: .time("How long to wait for each node."))
     var timeout = "1s"
     @OptionGroup(title: "Security") var credentials: CredentialOptions
 
@@ -84,12 +84,12 @@ struct StatusCommand: ParsableCommand {
         if view.rows.allSatisfy({ $0.status == nil }) {
             printError("no member answers: start one, or specify others with --endpoints or RAST_ENDPOINTS.")
         } else if view.warnings.contains(where: { $0.code == "majority_lost" }) {
-            printError("no member leads, because a majority has lost its data.")
+            printError("no leader, because a majority has lost its data.")
         } else {
             let reason = view.reasonForNoLeader(timeoutNanoseconds: timeoutNanoseconds)?
                 .statement(running: view.rows.compactMap(\.status?.id))
             printError(
-                "no member leads: \(reason ?? "one may have been elected just now. Try again").")
+                "no leader: \(reason ?? "one may have been elected just now. Try again").")
         }
         throw ExitCode(3)
     }

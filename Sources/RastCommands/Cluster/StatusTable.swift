@@ -152,7 +152,9 @@ struct StatusTable {
     /// Why a member, or an endpoint that no member names, has not responded to this client or to a peer.
     private func note(_ row: ClusterView.MemberRow) -> String? {
         if let id = row.status?.id {
-            let isCutOff = view.warnings.contains { $0.member == id && ["member_down", "member_not_started"].contains($0.code) }
+            let isCutOff = view.warnings.contains {
+                $0.member == id && ["member_down", "member_not_started"].contains($0.code)
+            }
             return isCutOff ? "Node \(id) is running, but a peer cannot reach it: check the network." : nil
         }
         let node = row.id.map { "Node \($0)" } ?? clean(row.url)

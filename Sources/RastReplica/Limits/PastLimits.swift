@@ -1,5 +1,6 @@
 // Chooses how much of the past the cluster keeps, and warns when that is less than expected (rule 40).
 internal import RaftCore
+internal import RastJSON
 public import RastKeyValue
 internal import RastWire
 
@@ -215,7 +216,7 @@ extension Replica {
             .pastLimitsDiffer, nil,
             "The members have different limits for versions and history: "
                 + differences.joined(separator: "; ")
-                + ".", "Give all the same flags, because the defaults follow their memory.")
+                + ".", "Set the same flags on all members: the defaults depend on each node's memory.")
     }
 
     /// Only once the lowered limits are about to matter.
@@ -230,15 +231,16 @@ extension Replica {
             return Trouble(
                 .pastShortened, id,
                 "Node \(id) has too little memory for versions and history, so all members keep less.",
-                "Give it more memory, or accept that with --versions-bytes \(past.versionBytes) "
+                "Add memory to it, or set --versions-bytes \(past.versionBytes) "
                     + "--history-events \(limits.historyEvents) --history-bytes \(limits.historyBytes) "
                     + "on all members.")
         }
         let small = raft.membership.voters.sorted().filter { pastReport(of: $0)?.diskBytes ?? .max <= space }
         return Trouble(
             .pastShortened, nil,
-            "The disks are too small for versions and history: they are limited to \(past.versionBytes) and "
-                + "\(limits.memoryBytes) bytes, so that writes continue.",
+            "The disks are too small for versions and history: they are limited to "
+                + "\(readable(bytes: past.versionBytes)) and \(readable(bytes: limits.memoryBytes)), "
+                + "so that writes continue.",
             "Free some space on "
                 + small.map { "node \($0)" }.joined(separator: ", ") + ".")
     }
@@ -253,8 +255,7 @@ extension Replica {
             return Trouble(
                 .pastExceedsDisk, id,
                 "The disk of node \(id) is too small for versions and history: it may fill up.",
-                "Free some "
-                    + "space, or lower --versions-bytes and --history-bytes on all members.")
+                "Free some space, or lower --versions-bytes and --history-bytes on all members.")
         }
     }
 
@@ -264,7 +265,7 @@ extension Replica {
         else { return nil }
         return Trouble(
             .versionsDropped, nil,
-            "Old versions were dropped in the last 10 minutes: they exceed their budget of "
-                + "\(bytesMax) bytes.", "To keep more, \(remedy).")
+            "Old versions were dropped in the last 10 minutes: they exceed their limit of "
+                + "\(readable(bytes: bytesMax)).", "To keep more, \(remedy).")
     }
 }

@@ -1,5 +1,6 @@
 // Changes quotas, and warns of those that are nearly full (rules 34, 46).
 public import RaftCore
+internal import RastJSON
 internal import RastKeyValue
 internal import RastWire
 
@@ -20,13 +21,13 @@ extension Replica {
         let near = store.quotaUses().filter { $0.usedBytes * 100 > $0.quota.bytes * Self.quotaWarningPercent }
         guard !near.isEmpty else { return [] }
         var parts = near.prefix(Self.namedQuotasMax).map {
-            "\($0.quotedPrefix) uses \($0.usedBytes) of \($0.quota.bytes) bytes"
+            "\($0.quotedPrefix) uses \(readable(bytes: $0.usedBytes)) of \(readable(bytes: $0.quota.bytes))"
         }
         if near.count > parts.count { parts.append("and \(near.count - parts.count) more") }
-        let fact = "Quotas are over \(Self.quotaWarningPercent) % full: \(parts.joined(separator: ", "))."
+        let fact = "Quotas are over \(Self.quotaWarningPercent)% full: \(parts.joined(separator: ", "))."
         return [
             Trouble(
-                .quotaNearLimit, nil, fact, "Delete keys there, or raise the quota.",
+                .quotaNearLimit, nil, fact, "Delete keys under these prefixes, or raise the quota.",
                 command: "rast quota list")
         ]
     }

@@ -62,7 +62,7 @@ extension MemberSurvey {
         }
         for (id, report) in reports where report.isFileRefused {
             let text =
-                "Member \(id) cannot use its changed tokens file, and keeps the old tokens."
+                "Member \(id) failed to reload its tokens file, and keeps the old tokens."
             warnings.append(Trouble(.tokensReloadFailed, id, text, "See its log."))
         }
         let files = reports.filter { !$0.report.fileHash.isEmpty }
@@ -73,7 +73,7 @@ extension MemberSurvey {
             "\(String(decoding: $0.report.fileHash.prefix(8), as: UTF8.self)) on \($0.id)"
         }
         let text = "The members' tokens files differ: \(hashes.joined(separator: ", "))."
-        let step = "Copy one to all, or import it."
+        let step = "Copy the same file to all members, or import it."
         return warnings + [Trouble(.tokensDiffer, nil, text, step, command: "rast token import FILE")]
     }
 
@@ -85,21 +85,21 @@ extension MemberSurvey {
                 options.contains(.tls) ? "remove --allow-plain-http" : "add --tls-cert",
                 { $0.contains(.tls) && !$0.contains(.plainHTTP) }
             ),
-            ("check of client certificates", "add --tls-client-ca", { $0.contains(.clientCertificates) }),
+            ("client certificate check", "add --tls-client-ca", { $0.contains(.clientCertificates) }),
             ("audit log", "add --audit-log", { $0.contains(.auditLog) }),
-            ("check of peers' names", "add --peer-allow-name", { $0.contains(.peerNames) }),
+            ("peer name check", "add --peer-allow-name", { $0.contains(.peerNames) }),
         ]
         var lacks = parts.filter { !$0.has(options) && all.contains(where: $0.has) }.map { ($0.text, $0.fix) }
         if options.contains(.insecurePeers),
             hasClusterTokens || all.contains(where: { !$0.contains(.insecurePeers) })
         {
-            lacks.append(("check of peers", "remove --insecure-peers"))
+            lacks.append(("peer authentication", "remove --insecure-peers"))
         }
         if lacks.isEmpty { return nil }
         return Trouble(
             .lessProtected, id,
-            "Member \(id) is less protected than its cluster: "
+            "Member \(id) is less protected than the rest of the cluster: "
                 + "it has no \(lacks.map(\.0).joined(separator: ", no ")).",
-            "Restart it, and \(lacks.map(\.1).joined(separator: ", ")).")
+            "Restart it with these changes: \(lacks.map(\.1).joined(separator: ", ")).")
     }
 }

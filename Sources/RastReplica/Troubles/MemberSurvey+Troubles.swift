@@ -17,7 +17,7 @@ extension Replica {
         let (survey, members) = (survey, latestMembership)
         let stuck = stuckMembers.filter { raft.membership.isVoter($0) && survey.isAnswering($0) }.map {
             Trouble(
-                .memberStuck, $0, "Voter \($0) answers, but takes no entries.",
+                .memberStuck, $0, "Voter \($0) responds, but does not replicate the log.",
                 "Check its log, disk and network.")
         }
         let mayChange = knownLeader != nil && !cannotCallLeader
@@ -47,8 +47,8 @@ extension MemberSurvey {
             troubles.append(
                 Trouble(
                     .evenVoters, nil,
-                    "An even number of voters, \(count), tolerates no more failures than \(count - 1).",
-                    isComplete ? "Add or remove one." : "Attend to the voter that does not answer first.",
+                    "The number of voters is even: \(count) tolerate no more failures than \(count - 1).",
+                    isComplete ? "Add or remove a voter." : "Fix the unreachable voter first.",
                     command: isComplete ? addition : nil))
         }
         for holder in holders(of: own.reads) {
@@ -74,11 +74,11 @@ extension MemberSurvey {
     fileprivate func trouble(of id: NodeID, in members: Membership, mayChange: Bool) -> Trouble? {
         guard id != raft.id else { return nil }
         if let reads = contacts[id]?.reads, reads < members.roster.format {
-            let fact = "Member \(id) cannot read format \(members.roster.format), and gets no data."
+            let fact = "Member \(id) cannot read format \(members.roster.format), so it receives no data."
             return Trouble(.memberOutdated, id, fact, "Upgrade it.")
         }
         if let record = members.roster[id], !record.hasStarted {
-            let fact = "Member \(id) was added, but has never answered at \(record.urls.peer)."
+            let fact = "Member \(id) was added, but has never responded at \(record.urls.peer)."
             return Trouble(.memberNotStarted, id, fact, "Start it.", command: joinCommand + " --id \(id)")
         }
         // The path to a leader that this node hears has a trouble of its own.
@@ -96,18 +96,20 @@ extension MemberSurvey {
 
     private func trouble(ofSilent id: NodeID, in members: Membership, mayChange: Bool) -> Trouble {
         if isRunningBehindFault(id) { return .linkDown(from: raft.id, to: id, at: contacts[id]?.peerURL) }
-        let fact = "Member \(id) does not answer."
+        let fact = "Member \(id) is unreachable."
         if let new = members.roster.records.first(where: { $0.replaces == id })?.id {
             return Trouble(.memberDown, id, fact, "Member \(new) will replace it.")
         }
         guard mayChange, members.isQuorum(where: isAnswering) else {
-            return Trouble(.memberDown, id, fact, "Start it. If a majority is lost, see `rast recover`.")
+            return Trouble(
+                .memberDown, id, fact,
+                "Start it, or check the network. If a majority is lost, see `rast recover`.")
         }
         let isNeeded = members.isVoter(id) && members.voters.count % 2 == 1
         let action = isNeeded ? "replace" : "remove"
         return Trouble(
-            .memberDown, id, "\(members.isVoter(id) ? "Voter" : "Learner") \(id) does not answer.",
-            "Start it. Only if its machine is lost for good, \(action) it.",
+            .memberDown, id, "\(members.isVoter(id) ? "Voter" : "Learner") \(id) is unreachable.",
+            "Start it, or check the network. Do not \(action) it unless its machine is permanently lost.",
             command: "rast members \(action) \(id)" + (isNeeded ? " --url URL" : ""))
     }
 
@@ -126,15 +128,15 @@ extension Trouble {
     static func linkDown(from caller: NodeID, to member: NodeID, at url: String?) -> Trouble {
         Trouble(
             .linkDown, member,
-            "Member \(member) runs, but node \(caller) gets no answer at \(shellWord(url ?? "")).",
+            "Member \(member) is running, but node \(caller) cannot reach it at \(shellWord(url ?? "")).",
             "Check that address, the network between them, and their peer certificates or secret.")
     }
 
     static func leaderUnreachable(from node: NodeID, _ leader: NodeID, at url: String?) -> Trouble {
         Trouble(
             .leaderUnreachable, node,
-            "Node \(node) hears leader \(leader), but gets no answers from it at \(shellWord(url ?? "")). "
-                + "So its writes and linearizable reads fail.",
-            "Check that address, and the firewall on the way.")
+            "Node \(node) receives heartbeats from leader \(leader), but cannot reach it at "
+                + "\(shellWord(url ?? "")). Writes and linearizable reads fail on node \(node).",
+            "Check that address and any firewall between them.")
     }
 }

@@ -18,8 +18,8 @@ extension Replica {
         else { return nil }
         return Trouble(
             .lessProtected, nil,
-            "The cluster uses TLS, but authenticates no client: anyone who can connect may read and write "
-                + "all keys.",
+            "The cluster uses TLS, but does not authenticate clients: anyone who can connect can read "
+                + "and write all keys.",
             "If it had tokens before, it has lost its data: restore a backup. Otherwise create a token.",
             command: "rast token create root --admin --to root.token")
     }
@@ -40,8 +40,8 @@ extension Replica {
         }
         if hasAdmin { return nil }
         return Trouble(
-            .noAdminToken, nil, "No admin token is valid, so nobody can change tokens or members.",
-            "Create one in a tokens file, and give that file to a node with --tokens.",
+            .noAdminToken, nil, "There is no valid admin token, so tokens and members cannot be changed.",
+            "Create one in a tokens file, and pass that file to a node with --tokens.",
             command: "rast token create rescue --admin --file FILE --to rescue.token")
     }
 }

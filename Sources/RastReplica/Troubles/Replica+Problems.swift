@@ -34,8 +34,8 @@ extension Replica {
         return Trouble(
             .otherCluster, settings.node,
             "The node at \(settings.urls.peer) runs on a copy of the data of node \(settings.node), which "
-                + "has answered at \(shellWord(url)). The copy serves nothing.",
-            "Stop it. For a second cluster, restore a backup. "
+                + "responds at \(shellWord(url)). The copy refuses all requests.",
+            "Stop it. To create a second cluster, restore a backup. "
                 + "To move the member, stop it before you copy its data directory.")
     }
 
@@ -58,22 +58,23 @@ extension Replica {
         let (node, url) = (settings.node, shellWord(other.url ?? ""))
         let text =
             other.calledAt == nil
-            ? "Node \(node) holds data of another cluster than \(other.id), which --join names at \(url)."
-            : "Cluster \(other.id) expects node \(node) as its member"
-                + (other.url == nil ? "." : ", and calls from \(url).")
+            ? "Node \(node) does not belong to cluster \(other.id), which --join points to at \(url)."
+            : "Cluster \(other.id) lists node \(node) as a member"
+                + (other.url == nil ? "." : ", and connects from \(url).")
         if hasWrittenSinceRestore, !isBlocking, other.calledAt != nil {
             return Trouble(
-                .otherCluster, node, text + " This node was restored, has taken writes since, and goes on.",
+                .otherCluster, node,
+                text + " This node has accepted writes since its restore, and keeps serving.",
                 Self.oldClusterStep)
         }
         let correction = other.calledAt == nil ? "correct --join" : "stop that cluster if it is outdated"
         guard isBlocking || identity.state.isInConflict else {
             return Trouble(
-                .otherCluster, node, text, "This node goes on in its own cluster: \(correction).")
+                .otherCluster, node, text, "This node keeps serving its own cluster: \(correction).")
         }
         let step = bootstrap.cluster == nil ? "restart it" : "move its data directory away, and restart it"
         return Trouble(
-            .otherCluster, node, text + " This node serves nothing.",
+            .otherCluster, node, text + " This node refuses all requests.",
             "To join that cluster, \(step) with --join. Otherwise \(correction).",
             command: settings.urls.joinCommand(at: url) + survey.serveOptions)
     }
@@ -89,8 +90,8 @@ extension Replica {
     }
 
     private static let oldClusterStep =
-        "Stop the nodes of the old cluster, after a backup if clients have written there. Then move their "
-        + "data directories away, and restart them with --join."
+        "Stop the nodes of the old cluster; back it up first if clients have written to it. Then move "
+        + "their data directories away, and restart them with --join."
 
     /// This node has no data, and the members that it has learned do not lead to it.
     private var admissionProblem: Trouble? {
@@ -143,7 +144,7 @@ extension Replica {
                 + "empty the other directories,"
         return Trouble(
             .majorityLost, nil,
-            "No leader can be elected: these members run without their data: \(empty.names).",
+            "No leader can be elected: these members have lost their data: \(empty.names).",
             "If their volumes still exist, mount them, and restart these nodes. Otherwise stop all nodes, "
                 + "\(recovery) and start all nodes again. Writes that the recovered node lacks are lost.",
             command: "rast recover --data DIR")
@@ -162,17 +163,17 @@ extension Replica {
         guard members.isQuorum(where: { !missing.contains($0) }) else {
             return Trouble(
                 .noLeader, nil,
-                "Node \(node) has no leader, because the quorum is lost. These voters do not answer it, or "
+                "Node \(node) has no leader, because the quorum is lost. These voters are unreachable or "
                     + "cannot vote: \(missing.names).",
-                "Start them with their data, or repair the network. Only if they are lost for good, see "
-                    + "`rast recover`."
+                "Start them with their data, or repair the network. Use `rast recover` only if they are "
+                    + "permanently lost."
             ).onceLasting
         }
         // An election can take several rounds.
         guard now - (leaderlessSince ?? now) >= ReplicaTimes.lastingTrouble else { return nil }
         return Trouble(
-            .noLeader, nil, "Node \(node) has no leader, though a majority of the voters answers it.",
-            "Look for slow disks, and for links that work in one direction only."
+            .noLeader, nil, "Node \(node) has no leader, although it can reach a majority of the voters.",
+            "Check for slow disks and one-way network failures."
         ).onceLasting
     }
 
@@ -183,16 +184,16 @@ extension Replica {
             let url = contacts.all.first { $0.id == leader ?? $0.id }?.peerURL ?? "URL"
             return Trouble(
                 .outdatedDisk, node,
-                "Node \(node) runs with a data directory that another one has replaced, so the cluster "
-                    + "ignores it.", "Restart it with the newer directory, or with an empty one.",
+                "Node \(node) is using an outdated data directory, so the cluster ignores it.",
+                "Restart it with the newer directory, or with an empty one.",
                 command: settings.urls.joinCommand(at: shellWord(url)) + survey.serveOptions)
         }
         if obstacle == .stalled {
             return Trouble(
                 .writesStalled, leader,
-                "Writes do not commit on leader \(leader ?? node).",
-                "Check its warnings, and the network and "
-                    + "the disks of the members that lag.", command: "rast status")
+                "Leader \(leader ?? node) cannot commit writes.",
+                "Check its warnings, the disks of lagging members, and the network, including its MTU.",
+                command: "rast status")
         }
         if obstacle == .noStateMajority {
             return Trouble(
@@ -211,21 +212,21 @@ extension Trouble {
         _ node: NodeID, at text: String, insteadOf known: String?
     ) -> Trouble {
         let url = shellWord(text)
-        let start = "An empty node at \(url) runs as node \(node), and gets no data: "
+        let start = "An empty node at \(url) claims to be node \(node), but was not admitted: "
         guard let known else {
             return Trouble(
-                .notAdmitted, node, start + "it is no member.", "Add it, or stop it.",
+                .notAdmitted, node, start + "it is not a member.", "Add it, or stop it.",
                 command: "rast members add \(node) --url \(url) --role voter")
         }
         guard known != text else {
             return Trouble(
                 .notAdmitted, node,
-                start + "the leader cannot reach it there.", "Check the name and the network.")
+                start + "the leader cannot reach it there.", "Check the host name and the network.")
         }
         return Trouble(
             .notAdmitted, node,
-            start + "it does not answer at that member's address, \(shellWord(known)).",
-            "Correct its --id. Or replace the member, and restart the node with --join in place of --id "
+            start + "it does not respond at that member's address, \(shellWord(known)).",
+            "Correct its --id. Or replace the member, and restart the node with --join instead of --id "
                 + "and --peers.",
             command: "rast members replace \(node) --url \(url)")
     }

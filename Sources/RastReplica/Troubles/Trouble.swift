@@ -81,7 +81,8 @@ public struct Trouble: Hashable, Sendable {
         case .writesStalled, .noLeader, .majorityLost, .statesDiffer, .otherCluster, .storeFull, .diskFull,
             .diskFailed:
             .critical
-        case .evenVoters, .memberNotStarted, .noAdminToken, .formatHeldBack, .pastLimitsDiffer, .versionsDropped:
+        case .evenVoters, .memberNotStarted, .noAdminToken, .formatHeldBack, .pastLimitsDiffer,
+            .versionsDropped:
             .notice
         default: .warning
         }

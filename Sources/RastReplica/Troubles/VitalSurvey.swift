@@ -1,5 +1,6 @@
 // The troubles that follow from the members' measurements: disks, distances, clocks and limits (rule 46).
 internal import RaftCore
+internal import RastJSON
 internal import RastKeyValue
 internal import RastWire
 
@@ -56,8 +57,8 @@ struct VitalSurvey {
             .slowDisk, member.id,
             "The disk of node \(member.id) is slow: "
                 + "a sync takes \(member.vitals.syncMicroseconds / 1_000) ms. "
-                + (isNeeded ? "Writes and elections wait for it." : "Writes do not wait for it yet."),
-            "Look for other users of that disk, or move the data directory to a faster one."
+                + (isNeeded ? "This delays writes and elections." : "Writes are not delayed yet."),
+            "Check for other processes that use the disk, or move the data directory to a faster one."
         ).onceLasting
     }
 
@@ -79,7 +80,7 @@ struct VitalSurvey {
             .farLeader, leader.id,
             "Leader \(leader.id) is far from the others: it reaches a majority in \(distance / 1_000) ms, "
                 + "and node \(best.id) in \((best.vitals.majorityMicroseconds + 999) / 1_000) ms.",
-            "Transfer leadership. To make that last, give node \(leader.id) a lower --leader-priority.",
+            "Transfer leadership. To make this permanent, lower node \(leader.id)'s --leader-priority.",
             command: "rast transfer-leader \(best.id)"
         ).onceLasting
     }
@@ -96,17 +97,17 @@ struct VitalSurvey {
         guard !member.alarms.contains(.storeFull), member.vitals.storeBytes < UInt64(storeBytesMax) / 4 * 3
         else {
             return
-                "Find the largest folders, and delete keys, or revoke leases with `rast lease`. Or raise "
-                + "--max-store-bytes and the memory."
+                "Find the largest folders and delete keys, or revoke leases with `rast lease`. "
+                + "Otherwise add memory and raise --max-store-bytes."
         }
-        return "Other members have room: raise --max-store-bytes and the memory of node \(member.id)."
+        return "Other members have room: add memory to node \(member.id) and raise its --max-store-bytes."
     }
 
     private func fullStore(_ member: MemberVitals) -> Trouble? {
         guard member.alarms.contains(.storeFull) else { return nil }
         return Trouble(
             .storeFull, member.id,
-            "The store is full on node \(member.id): it takes \(member.vitals.storeBytes) bytes.",
+            "The store is full on node \(member.id): it uses \(readable(bytes: member.vitals.storeBytes)).",
             storeStep(for: member), command: "rast usage")
     }
 
@@ -119,8 +120,8 @@ struct VitalSurvey {
         else { return nil }
         return Trouble(
             .storeNearLimit, member.id,
-            "The store takes \(percent(ofStoreAt: member)) % of the \(limit) bytes that it may on node "
-                + "\(member.id).",
+            "The store uses \(percent(ofStoreAt: member))% of its \(readable(bytes: limit)) limit on "
+                + "node \(member.id).",
             storeStep(for: member), command: "rast usage")
     }
 
@@ -135,10 +136,9 @@ struct VitalSurvey {
         guard limit > 0, count * 100 >= limit * Self.nearPercent else { return nil }
         return Trouble(
             .connectionsNearLimit, member.id,
-            "Node \(member.id) has \(min(count, limit)) of \(limit) connections, and refuses clients "
-                + "beyond that.",
-            "Find the client that has most of them. Or give the node more memory, and raise "
-                + "--max-connections.",
+            "Node \(member.id) uses \(min(count, limit)) of \(limit) connections, and refuses new clients "
+                + "at the limit.",
+            "Find the client with the most connections, or add memory and raise --max-connections.",
             command: "rast usage --clients"
         ).onceLasting
     }
@@ -153,8 +153,8 @@ struct VitalSurvey {
             .idempotencyNearLimit, member.id,
             percent >= 100
                 ? "Leader \(member.id) refuses writes with an Idempotency-Key, for lack of memory."
-                : "Idempotency keys take \(percent) % of their memory on leader \(member.id).",
-            "Each is kept for 10 minutes. Send fewer of them, or give all nodes more memory.",
+                : "Idempotency keys use \(percent)% of their memory limit on leader \(member.id).",
+            "Each key is kept for 10 minutes. Send fewer keys, or add memory to all nodes.",
             command: "rast usage --clients")
     }
 
@@ -167,8 +167,8 @@ struct VitalSurvey {
         let date = Timestamp(seconds: Int(end))
         return Trouble(
             .certificateExpires, member.id,
-            "On node \(member.id), \(subject) \(end > seconds ? "is" : "was") valid until \(date).",
-            "Find it in the folder of certificates, and renew it. The node needs no restart.",
+            "On node \(member.id), \(subject) \(end > seconds ? "expires" : "expired") at \(date).",
+            "Renew the certificate. No restart is needed.",
             command: "rast cert list DIR")
     }
 
@@ -180,8 +180,8 @@ struct VitalSurvey {
             .handshakeRefused, member.id,
             "New connections from node \(member.id) to \(refused.names) are refused, because their "
                 + "certificates or secrets do not match. Open connections still work, until a node restarts.",
-            "Restart no node. Put the old and the new CA into --peer-tls-ca of all members, or both secrets "
-                + "into --peer-secret-file. The log of node \(member.id) has the reason.")
+            "Do not restart any node. On all members, add both the old and the new CA to --peer-tls-ca, or "
+                + "both secrets to --peer-secret-file. See the log of node \(member.id) for details.")
     }
 
     /// Another member gets no answers from a node that is running.
@@ -205,7 +205,7 @@ struct VitalSurvey {
         let usual = leads[(leads.count - 1) / 2]
         let limit = ReplicaTimes.clockSkew.milliseconds
         let step =
-            "Synchronise the clocks by NTP. The times of writes, tokens and certificates depend on them."
+            "Synchronise the clocks with NTP. Timestamps, token expiry and certificates depend on them."
         guard leads.count(where: { ($0 - usual).magnitude < limit }) > leads.count / 2 else {
             let spread = (leads[leads.count - 1] - leads[0] + 500) / 1_000
             return [

@@ -36,7 +36,9 @@ extension ServiceHost {
         probeHandshakes()
         let membership = service.replica.raft.membership
         guard membership.roster.format < .memberRecords, configuration.join == nil else { return }
-        for id in membership.all where id != configuration.node && peers.place(of: id) == nil { reportUnnamed(id) }
+        for id in membership.all where id != configuration.node && peers.place(of: id) == nil {
+            reportUnnamed(id)
+        }
     }
 
     /// Logs how `--peers` differs from the members in the log, once for each difference.

@@ -114,7 +114,7 @@ def dead_leader(visitor, page, follower, leader):
     kill(leader)
     wait_until("a new leader", lambda: status(follower)["cluster"].get("leader", {}).get("id") not in (None, leader))
     expect(page.locator("#health")).to_have_text("Degraded", timeout=20000)
-    expect(page.locator("#health-text")).to_contain_text(f"Voter {leader} does not answer.")
+    expect(page.locator("#health-text")).to_contain_text(f"Voter {leader} is unreachable.")
     go(page, "#/cluster")
     row = page.locator("#members li", has_text=f"Node {leader}").first
     expect(row).to_contain_text("progress unknown", timeout=10000)
@@ -149,7 +149,7 @@ def unreachable(visitor, page, phone, leader, follower):
     """Without a majority, pages say so. A page whose node restarts goes on by itself."""
     open_key(page, "page/one")
     page.fill("#value", "typed before the restart")
-    expect(page.locator("#health-text")).to_contain_text("does not answer", timeout=20000)
+    expect(page.locator("#health-text")).to_contain_text("is unreachable", timeout=20000)
     kill(leader)
     expect(page.locator("#health")).to_have_text("Unreachable", timeout=20000)
     expect(page.locator("#health-text a")).to_have_count(1)

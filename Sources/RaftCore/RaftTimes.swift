@@ -7,8 +7,8 @@ package enum RaftTimes {
     /// The same if it only reaches more voters, or has a higher priority. Each election that has replaced it
     /// doubles this time.
     static let preferenceDelay = Interval.milliseconds(4_000)
-    /// A disk that takes less time never costs its node the leadership.
-    static let slowDiskMin = Interval.milliseconds(150)
+    /// A disk that syncs in less time causes no warning, and is fast enough for a leader.
+    package static let slowSync = Interval.milliseconds(100)
     /// A node that gave leadership up for a fault refuses it for this time. Each further fault doubles it.
     static let candidacyPause = Interval.milliseconds(8_000)
     /// After this time without a fault, the doubling starts again.

@@ -81,10 +81,16 @@ public struct Trouble: Hashable, Sendable {
         case .writesStalled, .noLeader, .majorityLost, .statesDiffer, .otherCluster, .storeFull, .diskFull,
             .diskFailed:
             .critical
-        case .evenVoters, .memberNotStarted, .noAdminToken, .formatHeldBack, .pastLimitsDiffer,
-            .versionsDropped:
-            .notice
-        default: .warning
+        case .noAdminToken: .notice
+        case .memberDown, .memberStuck, .memberOutdated, .learnerBehind, .behind, .removed, .notAdmitted,
+            .duplicateNode, .outdatedDisk, .lostData, .corrupted, .divergedState, .leaderUnreachable,
+            .linkDown,
+            .handshakeRefused, .slowDisk, .cpuThrottled, .farLeader, .clockSkew, .storeNearLimit,
+            .connectionsNearLimit,
+            .idempotencyNearLimit, .certificateExpires, .lessProtected, .tokensDiffer, .tokensReloadFailed,
+            .pastShortened, .quotaNearLimit, .pastExceedsDisk:
+            .warning
+        case .evenVoters, .memberNotStarted, .formatHeldBack, .pastLimitsDiffer, .versionsDropped: .notice
         }
     }
 

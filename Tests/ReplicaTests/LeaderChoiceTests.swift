@@ -160,6 +160,19 @@ import Testing
         #expect(network.leader == 0)
     }
 
+    @Test("a member that is too small for the store warns before it has received the store")
+    func smallMemberWarns() throws {
+        var network = try TestNetwork.led(3) { if $0.node == NodeID(3) { $0.storeBytesMax = 10_000 } }
+        network.drops = { _, to, bytes in to == 2 && bytes > 2_000 }
+        try network.put("large", String(repeating: "v", count: 20_000))
+        network.advance(2_000)
+        let small = network.members[2].replica
+        try #require(small.store.count == 0)
+        let warning = try #require(small.warnings.first { $0.code == .storeNearLimit })
+        #expect(warning.member == NodeID(3))
+        #expect(warning.step.contains("may run out of memory") && warning.step.contains("--max-store-bytes"))
+    }
+
     @Test(
         "every leader enforces the limit of the store that a majority allows",
         arguments: [[1], [2], [1, 2], [2, 3]] as [[UInt64]])

@@ -87,9 +87,10 @@ struct VitalSurvey {
 
     // Limits ------------------------------------------------------------------------------------------------
 
-    /// The part of a member's own limit that its store takes.
+    /// The part of a member's own limit that the store takes. One that catches up will get the leader's.
     private func percent(ofStoreAt member: MemberVitals) -> UInt64 {
-        member.leadership.map { member.vitals.storeBytes * 100 / UInt64(max(1, $0.storeBytesMax)) } ?? 0
+        let bytes = max(member.vitals.storeBytes, self[leader]?.vitals.storeBytes ?? 0)
+        return member.leadership.map { bytes * 100 / UInt64(max(1, $0.storeBytesMax)) } ?? 0
     }
 
     /// Does not advise deleting keys if a majority has enough memory for them.
@@ -100,7 +101,8 @@ struct VitalSurvey {
                 "Find the largest folders and delete keys, or revoke leases with `rast lease`. "
                 + "Otherwise add memory and raise --max-store-bytes."
         }
-        return "Other members have room: add memory to node \(member.id) and raise its --max-store-bytes."
+        return "The other members allow a larger store, so node \(member.id) may run out of memory. Add "
+            + "memory to it and raise its --max-store-bytes, or lower that flag on the others."
     }
 
     private func fullStore(_ member: MemberVitals) -> Trouble? {

@@ -2319,11 +2319,13 @@ components:
         connections: { $ref: '#/components/schemas/Count' }
         watches: { $ref: '#/components/schemas/Count' }
         requestsPerSecond: { type: number, minimum: 0 }
+        waitingWrites: { $ref: '#/components/schemas/Count' }
+        delayedWrites: { $ref: '#/components/schemas/Count' }
         maxConnections: { $ref: '#/components/schemas/Count' }
         clientCount: { $ref: '#/components/schemas/Count', description: 'The number of clients, including those that are not listed.' }
         clients:
           type: array
-          description: The busiest pairs of token and address, by the sum of their three numbers.
+          description: The busiest pairs of token and address, by the sum of their connections, watches, rate and waiting writes.
           maxItems: 100
           items:
             type: object
@@ -2335,6 +2337,8 @@ components:
               connections: { $ref: '#/components/schemas/Count' }
               watches: { $ref: '#/components/schemas/Count' }
               requestsPerSecond: { type: number, minimum: 0 }
+              waitingWrites: { $ref: '#/components/schemas/Count', description: 'Writes that wait for their turn now. Absent while 0.' }
+              delayedWrites: { $ref: '#/components/schemas/Count', description: 'Writes that had to wait in the last 5 to 10 s. Absent while 0.' }
         leaseCount: { $ref: '#/components/schemas/Count' }
         leases:
           type: array

@@ -32,13 +32,6 @@ extension EtcdRequest {
 }
 
 extension Transaction {
-    fileprivate var itemCount: Int {
-        func add(_ count: Int, _ step: Step) -> Int {
-            if case .nested(let inner) = step { count + 1 + inner.itemCount } else { count + 1 }
-        }
-        return otherwise.reduce(then.reduce(comparisons.count, add), add)
-    }
-
     /// The oldest past revision that it may read.
     public var pastRevision: Revision? {
         (then + otherwise).compactMap { step -> Revision? in

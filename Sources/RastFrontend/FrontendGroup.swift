@@ -46,6 +46,7 @@ public final class FrontendGroup: Sendable {
     let connectionShare = FairShare()
     let streamShare = FairShare()
     let lastingShare = FairShare()
+    let bodyShare = FairShare()
     /// The number of pins that the service has revoked so far.
     let revocations = Atomic(0)
     /// The memory that old copies of the store hold, and the part of it that is in ``bytesHeld``.

@@ -17,7 +17,7 @@ public struct Shutdown {
         /// The same, until the leader lets this node go (rule 47). `logged` is the last reason in the log.
         case awaitingPermit(since: UInt64, logged: StopVerdict?)
         /// Until this moment at most, long polls and locks get the results of acknowledged writes. A follower
-        /// first learns these writes through `read`.
+        /// first learns these writes through `read`. Queued writes may still begin.
         case endingWaits(until: UInt64, read: SlotToken?)
         /// No request is taken any more. Those in flight may finish until this moment.
         case draining(until: UInt64)
@@ -137,7 +137,7 @@ public struct Shutdown {
         case .endingWaits(let until, let read):
             if let read, service.isWaiting(read), now < until { return }
             frontend.phase.lastPolledRevision = frontend.phase.lastPolledRevision ?? service.state.revision
-            if now < until, frontend.hasWaits || host.hasWaits { return }
+            if now < until, frontend.hasWaits || host.hasWaits || service.hasQueuedWrites { return }
             service.close()
             (stage, isDraining) = (.draining(until: now + FrontendTimes.shutdownDrain), true)
             transferLeadership(&service, at: now)

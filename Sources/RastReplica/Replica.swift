@@ -198,7 +198,6 @@ public struct Replica: Sendable {
             longEntries.appliedSince = freshness.tickedAt
         }
         progress.effortLeft = ApplyProgress.effortMax
-        progress.undoCheckEffort = 0
     }
 
     /// The time at which consensus or replication needs the next iteration.

@@ -35,6 +35,7 @@ extension Service {
         reportDiskSpace()
         scrub()
         erasePurgedValues()
+        continueQueue()
         replica.iterationEnded()
         replica.takeEffects(into: &effects)
     }

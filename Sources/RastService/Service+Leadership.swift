@@ -79,8 +79,11 @@ extension Service {
     /// From now on, no leader counts on this node when it lets another one stop.
     public mutating func beginExit() { replica.beginExit() }
 
-    /// Takes no further request of a client.
-    public mutating func close() { replica.close() }
+    /// Takes no further request of a client, and fails the writes that have not begun.
+    public mutating func close() {
+        replica.close()
+        restartQueue()
+    }
 
     /// Whether a client's transfer is under way.
     public var isTransferring: Bool { transfer != nil }

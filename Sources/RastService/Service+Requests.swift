@@ -14,10 +14,13 @@ extension Service {
     }
 
     public mutating func execute(_ request: consuming ServiceRequest) {
-        if isCrowded(forWriteOf: Int(request.bodyBytes)), request.operation.isProposal, state.isLeader {
-            return executeFromReserve(consume request)
+        guard request.source != nil else { return execute(admitted: consume request) }
+        switch request.operation {
+        case .administer(.undo(let undo, _)), .forwardedWrite(.administer(.undo(let undo, _)), _):
+            return check(undo, of: request)
+        default: break
         }
-        execute(admitted: consume request)
+        admit(write: consume request)
     }
 
     mutating func execute(admitted request: consuming ServiceRequest) {
@@ -78,8 +81,7 @@ extension Service {
         case .forward(let order): forward(order, of: request.client, for: call)
         case .forwardedWrite(let write, let origin):
             let inner = ServiceRequest(
-                ticket: call, deadline: deadline, operation: write, token: request.token,
-                client: request.client, bodyBytes: request.bodyBytes)
+                ticket: call, deadline: deadline, operation: write, token: request.token)
             execute(inner, from: origin)
         case .changeMembers(let change, let isForced):
             changeMembers(change, isForced: isForced, for: ticket, until: deadline)
@@ -96,7 +98,7 @@ extension Service {
     private mutating func execute(_ write: ServiceRequest, from origin: RequestOrigin) {
         guard replica.raft.term == origin.term else { return fail(write.ticket, .noLeader(.election)) }
         replica.forwarded.nextOrigin = origin.write
-        execute(write)
+        execute(admitted: write)
         replica.forwarded.nextOrigin = nil
     }
 
@@ -110,7 +112,7 @@ extension Service {
         case .revert(let range, let point, let key):
             let named = replica.logFormat >= .folderVersions ? point : point.withoutFraction
             revert(.revert(range, to: named, key), in: .versions, key)
-        case .undo(let undo, let key): if !replica.refuses(undo, ticket) { revert(command, in: .undo, key) }
+        case .undo(_, let key): revert(command, in: .undo, key)
         case .setQuota(let prefix, let bytes):
             replica.setQuota(prefix, bytes: bytes, for: ticket, until: deadline)
         case .compact, .createToken, .updateToken, .revokeToken, .forget, .importKeys:

@@ -1,8 +1,14 @@
-// Each client gets a fair share of the writes and reads that may wait at the replica.
+// Each client gets a fair share of the writes and reads that may wait at the service.
 internal import DequeModule
 internal import RaftCore
 internal import RastCollections
 internal import RastReplica
+
+/// The parts of the reserves that one write holds.
+struct WriteClaims {
+    fileprivate var count: ShareClaim?
+    fileprivate var bytes: ShareClaim?
+}
 
 /// The reserves of the replica's limits.
 struct WaitingShares {
@@ -10,35 +16,27 @@ struct WaitingShares {
     fileprivate let writeBytes = FairShare()
     fileprivate let reads = FairShare()
     /// An entry counts until it is applied, also if its client has left or timed out.
-    fileprivate var entries: Deque<(index: LogIndex, count: ShareClaim?, bytes: ShareClaim?)> = []
+    fileprivate var entries: Deque<(index: LogIndex, claims: WriteClaims)> = []
+
+    mutating func keep(_ claims: WriteClaims, until index: LogIndex) {
+        if claims.count != nil || claims.bytes != nil { entries.append((index, claims)) }
+    }
 }
 
 extension Service {
-    /// Whether a write of this size needs the reserve.
-    @inline(__always)
-    func isCrowded(forWriteOf bytes: Int) -> Bool {
-        let backlog = replica.backlog
-        return backlog.writes >= FairShare.openPart(of: replica.settings.proposalsMax)
-            || backlog.writeBytes + bytes > FairShare.openPart(of: replica.settings.proposalBytesMax)
-    }
-
-    /// Executes such a write, unless its client has its share.
-    @inline(never)
-    mutating func executeFromReserve(_ request: consuming ServiceRequest) {
+    /// Nil if the client has its share. The queue and the leader's log share one limit.
+    mutating func claimShares(forWriteOf cost: Int, by client: ClientID) -> WriteClaims? {
         while let first = shares.entries.first, first.index <= replica.applied {
             shares.entries.removeFirst()
         }
-        let (backlog, last, client) = (replica.backlog, replica.raft.log.lastIndex, request.client)
-        var (count, bytes): (ShareClaim?, ShareClaim?)
-        guard
-            shares.writes.admits(
-                1, used: backlog.writes, of: replica.settings.proposalsMax, for: client, &count),
-            shares.writeBytes.admits(
-                Int(request.bodyBytes), used: backlog.writeBytes, of: replica.settings.proposalBytesMax,
-                for: client, &bytes)
-        else { return fail(request.ticket, .overloaded) }
-        execute(admitted: request)
-        if replica.raft.log.lastIndex > last { shares.entries.append((last.next, count, bytes)) }
+        let count = queue.waiting.count + replica.backlog.writes
+        let bytes = queue.waiting.cost + (state.isLeader ? replica.backlog.writeBytes : 0)
+        let (countMax, bytesMax) = (replica.settings.proposalsMax, replica.settings.proposalBytesMax)
+        var claims = WriteClaims()
+        guard shares.writes.admits(1, used: count, of: countMax, for: client, &claims.count),
+            shares.writeBytes.admits(cost, used: bytes, of: bytesMax, for: client, &claims.bytes)
+        else { return nil }
+        return claims
     }
 
     /// Stores a read, and returns its ticket for the replica. It fails instead if its client has its share.

@@ -106,6 +106,8 @@ extension Service {
         var metrics = Metrics(version: settings.version, requests: RequestCounts())
         metrics.commits = meters.commits
         metrics.applies = meters.applies
+        metrics.waitingWrites = UInt64(queue.waiting.count + undos.count)
+        metrics.delayedWrites = queue.delayedCount
         for member in view.members where member.id != node {
             guard let isHealthy = member.isHealthy else { continue }
             let lag = member.match.map { view.lastIndex > $0 ? view.lastIndex - $0 : 0 }

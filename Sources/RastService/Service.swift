@@ -42,6 +42,8 @@ public struct Service: ~Copyable {
     /// Reads whose state is not current enough yet.
     var waitingReads = SlotMap<WaitingRead>()
     var shares = WaitingShares()
+    var queue = WriteQueue()
+    var undos = UndoQueue()
     var transfer: RequestedTransfer?
     var health = HealthRecord()
     var troubleRecord = TroubleRecord()
@@ -77,13 +79,13 @@ public struct Service: ~Copyable {
     /// Whether there is something to do though no event comes.
     public var hasWork: Bool {
         replica.hasEffects || replica.hasUnappliedEntries || replica.hasUpkeep || !operations.isEmpty
-            || !tasks.isEmpty || replies.contains { !$0.isEmpty }
+            || !tasks.isEmpty || queue.isDue || replies.contains { !$0.isEmpty }
     }
 
     /// When the next iteration is due though nothing happens. It checks leases, TTLs and timeouts.
     public var wakeAt: Instant {
         let idle = min(50_000_000, replica.settings.heartbeat.nanoseconds / 2)
-        var moment = now + Interval(nanoseconds: replica.hasWaiting ? 10_000_000 : idle)
+        var moment = now + Interval(nanoseconds: replica.hasWaiting || hasQueuedWrites ? 10_000_000 : idle)
         if let next = replica.nextDeadline { moment = min(moment, next) }
         if let next = forwards.wakeAt { moment = min(moment, next) }
         if let next = journal.wakeAt { moment = min(moment, next) }

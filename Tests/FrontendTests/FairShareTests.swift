@@ -1,10 +1,12 @@
 // A greedy client gets nearly all of each shared limit, and other clients are still served.
 import RaftCore
+import RastCollections
 import RastFrontend
 import RastKeyValue
 import RastReplica
 import RastService
 import RastSimulation
+import RastWire
 import Testing
 
 @Suite("Fair shares")
@@ -112,11 +114,76 @@ struct FairShareTests {
         let (leader, body) = (try #require(cluster.leader), String(repeating: "x", count: bytes))
         let greedy = open(40, line, body, on: leader)
         #expect(greedy.count == admitted)
-        for client in greedy { client.close() }
+        // Large writes have not begun, and are dropped with their client.
+        if bytes <= 1 { for client in greedy { client.close() } }
         #expect(open(3, line, body, on: leader).isEmpty)
         #expect(open(1, line, String(body.prefix(100)), at: "other", on: leader).count == 1)
         cluster.run(milliseconds: 6_000)
         #expect(open(40, line, body, on: leader).count == admitted)
+    }
+
+    @Test("the large bodies of one client leave memory to those of another one")
+    func bodies() throws {
+        let node = try Self.node { ($0.connectionBytesMax, $0.valueBytesMax) = (128 * 20_000, 20_000) }
+        func uploads(_ count: Int, as token: String) -> [LocalClient] {
+            let head = "PUT /kv/a HTTP/1.1\r\nHost: a\r\n\(Self.bearer(token))Content-Length: 20000\r\n\r\n"
+            return (0..<count).map { _ in LocalClient(node) }.filter {
+                $0.send(text: head + String(repeating: "x", count: 19_999))
+                return $0.pipe.written.isEmpty
+            }
+        }
+        let greedy = uploads(140, as: "data")
+        #expect(greedy.count == 120)
+        #expect(uploads(9, as: "shop").count == 4)
+        for client in greedy { client.close() }
+        #expect(uploads(140, as: "data").count == 116)
+    }
+
+    @Test(
+        "a client that fills the link to the leader leaves room on it",
+        arguments: [(1, 4_800, 160), (65_536, 150, 5)])
+    func forwardingLink(bytes: Int, first: Int, second: Int) throws {
+        let node = try #require(try ThreeNodes().follower)
+        let leader = try #require(node.service.state.otherLeader)
+        var exchanges = PeerExchanges(electionTimeout: .milliseconds(500), seed: 1)
+        exchanges.assign(0, to: leader, at: "leader")
+        let order = Forwarding(
+            to: leader, .write, Array(repeating: 0, count: max(bytes - 200, 0)), timeout: .milliseconds(900))
+        func accepted(_ count: Int, of host: String) -> Int {
+            (0..<count).count { _ in
+                node.service.execute(
+                    ServiceRequest(
+                        ticket: .withoutConnection, deadline: Instant(nanoseconds: .max),
+                        operation: .forward(order), client: ClientID(host: host)))
+                guard case .forward(let request) = node.service.tasks.popLast() else { return false }
+                exchanges.forward(request, for: &node.service)
+                return node.service.awaitsForwarded(request.number)
+            }
+        }
+        #expect(accepted(first + 400, of: "greedy") == first)
+        #expect(accepted(400, of: "modest") == second)
+    }
+
+    @Test(
+        "other requests are served while the leader searches for the keys of an undo", arguments: [200, 403])
+    func oldUndo(status: Int) throws {
+        let own = Grant(prefix: [0x74], mayRead: false, mayWrite: true)
+        let node = try LocalNode(credentials: MemoryHost().credentials([("root", nil), ("t", own)])) {
+            $0.store = Store.HistoryLimits(historyEvents: 10, historyBytes: 1 << 20)
+        }
+        node.wait(for: .milliseconds(5_000))
+        try node.ask("PUT /kv/\(status == 200 ? "t" : "u")", "1", as: Self.bearer("root"))
+        for batch in 0..<40 {
+            let puts = (0..<1_000).map { #"{"put":{"key":"\#(batch)/\#($0)","value":""}}"# }
+            try node.ask("POST /txn", #"{"then":[\#(puts.joined(separator: ","))]}"#, as: Self.bearer("root"))
+        }
+        let (client, last) = (LocalClient(node), node.service.replica.raft.log.lastIndex)
+        client.send("POST /undo", #"{"revisions":[2]}"#, fields: Self.bearer("t"))
+        #expect(try node.ask("PUT /kv/b", "1", as: Self.bearer("root")).status == 201)
+        #expect(client.pipe.written.isEmpty)
+        node.wait(for: .milliseconds(200))
+        #expect(try client.response()?.status == status)
+        #expect(node.service.replica.raft.log.lastIndex == last + (status == 200 ? 2 : 1))
     }
 
     @Test("the leader refuses a forbidden undo without an entry")

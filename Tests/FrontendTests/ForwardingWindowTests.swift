@@ -27,8 +27,9 @@ struct ForwardingWindowTests {
         let peer = LocalClient(leader)
         for _ in 0..<sent { peer.pipe.unread += head.utf8 + body }
         peer.send(text: "")
-        #expect(leader.service.replica.raft.log.lastIndex == to.log.lastIndex + UInt64(window))
-        cluster.run(milliseconds: 200)
+        let proposed = Int(leader.service.replica.raft.log.lastIndex - to.log.lastIndex)
+        #expect(try leader.metric("rast_writes_waiting") == window - proposed)
+        cluster.run(milliseconds: 1_000)
         #expect(leader.service.replica.store.record(Array("a".utf8).span)?.version == UInt64(sent))
     }
 }

@@ -38,6 +38,7 @@ private struct Family: Decodable {
         "rast_store_keys": "gauge", "rast_store_bytes": "gauge", "rast_leases": "gauge",
         "rast_store_memory_bytes": "gauge", "rast_store_max_bytes": "gauge",
         "rast_history_memory_bytes": "gauge", "rast_versions_memory_bytes": "gauge",
+        "rast_writes_waiting": "gauge", "rast_writes_delayed_total": "counter",
         "rast_watchers": "gauge", "rast_disk_free_bytes": "gauge", "rast_disk_log_bytes": "gauge",
         "rast_disk_reserve_bytes": "gauge", "rast_last_backup_timestamp_seconds": "gauge",
         "rast_certificate_expiry_timestamp_seconds": "gauge",

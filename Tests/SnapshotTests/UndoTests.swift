@@ -135,11 +135,13 @@ struct UndoTests {
 
     @Test("the check of an undo ends at its first forbidden key")
     func earlyRefusal() {
-        var (model, effort) = (Modelled(events: 1_000, budget: 1 << 20), 0)
+        var model = Modelled(events: 1_000, budget: 1 << 20)
         model.put((0..<500).map { "users/\($0)" }, "x")
         let token = AccessToken(
             name: "t", hash: [], grants: [Grant(prefix: [0x74], mayRead: true, mayWrite: true)])
-        #expect(model.store.earlyRefusal(of: Undo([Revision(2)], by: token), effort: &effort) == .forbidden)
+        var check = UndoCheck(Undo([Revision(2)], by: token))
+        let effort = check.advance(in: model.store)
+        #expect(check.refusal == .forbidden)
         #expect(effort == 1)
     }
 

@@ -25,15 +25,20 @@ public struct ClientUsage: Sendable {
     public var watches = 0
     /// Requests in 1,000 seconds, at the present rate.
     public var requestRate = 0
+    /// Writes that wait in the queue now, and those that had to wait in the period of the rate.
+    public var waitingWrites = 0
+    public var delayedWrites = 0
 
     public init(_ name: Name) { self.name = name }
 
-    /// Its rank among the clients. A connection, a watch and a request per second count the same.
-    var weight: Int { (connections + watches) * 1_000 + requestRate }
+    /// Its rank. A connection, a watch, a waiting write and a request per second count the same.
+    var weight: Int { (connections + watches + waitingWrites) * 1_000 + requestRate }
 
     public mutating func add(_ other: ClientUsage) {
         connections += other.connections
         watches += other.watches
         requestRate += other.requestRate
+        waitingWrites += other.waitingWrites
+        delayedWrites += other.delayedWrites
     }
 }

@@ -81,6 +81,8 @@ public struct Metrics: Sendable {
     public var quotas: [QuotaUse] = []
     public var leases: UInt64 = 0
     public var watchers: UInt64 = 0
+    public var waitingWrites: UInt64 = 0
+    public var delayedWrites: UInt64 = 0
     public var freeBytes: UInt64 = 0
     public var reserveBytes: UInt64 = 0
     public var logBytes: UInt64 = 0
@@ -208,6 +210,8 @@ public struct Metrics: Sendable {
             replyBytesMax)
         text.gauge("rast_leases", "Number of leases.", leases)
         text.gauge("rast_watchers", "Number of open watches on this node.", watchers)
+        text.gauge("rast_writes_waiting", "Writes that wait for their turn on this node.", waitingWrites)
+        text.counter("rast_writes_delayed_total", "Writes that had to wait for their turn.", delayedWrites)
         text.gauge("rast_disk_free_bytes", "Free space of the data directory's file system.", freeBytes)
         text.gauge(
             "rast_disk_reserve_bytes", "Free space reserved for a snapshot; with less, writes are refused.",

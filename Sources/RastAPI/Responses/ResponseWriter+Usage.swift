@@ -81,5 +81,7 @@ extension JSONWriter {
         field("watches", client.watches)
         let tenths = UInt64(client.requestRate + 50) / 100
         field("requestsPerSecond", encoded: shortestDecimal(tenths, per: 10).utf8)
+        if client.waitingWrites > 0 { field("waitingWrites", client.waitingWrites) }
+        if client.delayedWrites > 0 { field("delayedWrites", client.delayedWrites) }
     }
 }

@@ -43,8 +43,12 @@ struct ClientUsageReport {
 
     func write(as output: OutputFormat, limit: Int) throws {
         if output == .json { return try writeOutput(nodes.flatMap(\.body)) }
-        let titles = ["NODE", "CONNECTIONS", "WATCHES", "REQUESTS/S", "ADDRESS", "TOKEN"]
-        try writeTable([titles] + nodes.flatMap { Self.clientRows(of: $0.usage, limit: limit) })
+        let waits = nodes.contains { $0.usage["waitingWrites"] != nil || $0.usage["delayedWrites"] != nil }
+        let titles =
+            ["NODE", "CONNECTIONS", "WATCHES", "REQUESTS/S"] + (waits ? ["WAITING", "DELAYED"] : [])
+        let fields = ["watches", "requestsPerSecond"] + (waits ? ["waitingWrites", "delayedWrites"] : [])
+        let clients = nodes.flatMap { Self.clientRows(of: $0.usage, fields, limit: limit) }
+        try writeTable([titles + ["ADDRESS", "TOKEN"]] + clients)
         // Grants do not advance the revision, so the node with the most leases decides among equal ones.
         func progress(_ usage: JSONValue) -> (UInt64, UInt64) {
             (usage["revision"]?.number ?? 0, usage["leaseCount"]?.number ?? 0)
@@ -61,13 +65,11 @@ struct ClientUsageReport {
         try writeTable([["LEASES", "KEYS", "TOKEN"]] + rows)
     }
 
-    private static func clientRows(of usage: JSONValue, limit: Int) -> [[String]] {
+    private static func clientRows(of usage: JSONValue, _ fields: [String], limit: Int) -> [[String]] {
         func row(_ client: JSONValue, _ address: String, limit: String = "") -> [String] {
-            [
-                usage["node"]?.digits ?? "", (client["connections"]?.digits ?? "") + limit,
-                client["watches"]?.digits ?? "", client["requestsPerSecond"]?.digits ?? "", address,
-                client["token"]?.string ?? "",
-            ]
+            let start = [usage["node"]?.digits ?? "", (client["connections"]?.digits ?? "") + limit]
+            let numbers = fields.map { client[$0]?.digits ?? "0" }
+            return start + numbers + [address, client["token"]?.string ?? ""]
         }
         let rows = usage.list("clients").prefix(limit).map { row($0, $0["address"]?.string ?? "(others)") }
         let count = usage["clientCount"]?.number ?? 0

@@ -130,6 +130,7 @@ extension CallTable {
                 close(id)
                 continue
             }
+            if let delayed = calls[id].delayed, let refusal = lapse(id) { delayed.withdraw(after: refusal) }
             let phase = calls[id].phase
             if calls[id].hasOpenStream || phase.isStreaming {
                 if let refusal = lapse(id) { cutOff(id, .failure(.refused(refusal))) }

@@ -63,6 +63,8 @@ struct Call: ~Copyable {
     var tokenCheck = TokenCheck()
     /// Its response is made from an old state of the store.
     var pin: StorePin?
+    /// Its write waits in the service's queue.
+    var delayed: DelayedWrite?
     /// The state of its API; nil for a request that needs none.
     var handler: (any CallHandler)?
     /// Its subscriptions, while it waits for changes.
@@ -74,6 +76,7 @@ struct Call: ~Copyable {
     mutating func releaseRequest() {
         message.clear()
         stream?.clear()
+        delayed = nil
         (hasRequest, heldAt, timedFrom) = (false, 0, 0)
         (memory.inputBytes, memory.parsedBytes) = (0, 0)
     }

@@ -119,8 +119,11 @@ internal import RastWire
     var isForwarded: Bool { call.phase.isForwarded }
 
     /// Has the leader execute the request with this body. `line` replaces the method and the target.
-    func forward(to leader: NodeID, as line: [UInt8]? = nil, _ body: ByteSlice, _ kind: Forwarding.Kind) {
-        calls.forwarder.forward(id, to: leader, as: line, body, kind, &calls)
+    func forward(
+        to leader: NodeID, as line: [UInt8]? = nil, _ body: ByteSlice, _ kind: Forwarding.Kind,
+        itemCount: Int = 1
+    ) {
+        calls.forwarder.forward(id, to: leader, as: line, body, kind, itemCount: itemCount, &calls)
     }
 
     // Respond ---------------------------------------------------------------------------------------------

@@ -15,6 +15,7 @@ struct CallMemory {
     /// The part of them that belongs to a request which waits for changes.
     var lastingBytes = 0
     var lastingClaim: ShareClaim?
+    var requestClaim: ShareClaim?
     /// It is in ``ConnectionMemory/starved``, and waits for this much memory; nil: it does not.
     var bytesAwaited: Int?
     /// It has been in ``ConnectionMemory/starved`` since it last got memory.
@@ -105,6 +106,7 @@ extension CallTable {
     mutating func updateMemory(_ id: CallID) {
         let held = calls[id].bytesHeld
         memory.add(held - exchange(&calls[id].memory.bytesCounted, with: held))
+        if calls[id].memory.requestBytes == 0 { calls[id].memory.requestClaim = nil }
         if calls[id].memory.lastingBytes > 0, !calls[id].hasRequest {
             memory.add(lasting: -exchange(&calls[id].memory.lastingBytes, with: 0))
             calls[id].memory.lastingClaim = nil
@@ -126,7 +128,7 @@ extension CallTable {
             logLimit("watches and waiting requests hold a quarter of --max-connection-memory", refusing: id)
             return false
         }
-        guard growth <= 0 || reserve(shares.required(for: growth), for: id) else {
+        guard growth <= 0 || reserve(forRequest: shares.required(for: growth), id) else {
             claim?.release(max(0, lasting))
             return false
         }
@@ -175,6 +177,21 @@ extension CallTable {
     /// The same, except that small buffers and responses are always granted.
     mutating func reserve(ifLarge count: Int, for id: CallID) -> Bool {
         count <= BufferPool.bufferBytes || reserve(count, for: id)
+    }
+
+    /// Whether a request may hold `count` further bytes, also within its client's share.
+    mutating func reserve(forRequest count: Int, _ id: CallID) -> Bool {
+        guard reserve(count, for: id) else { return false }
+        let (limit, held) = (settings.connectionBytesMax, calls[id].memory.requestBytes)
+        let open = FairShare.openPart(of: limit)
+        // A reserve for less than two values cannot be divided.
+        if bytesMax(id) > limit || (limit - open) / 2 < settings.valueBytesMax { return true }
+        calls[id].memory.requestClaim = nil
+        var claim: ShareClaim?
+        let isAdmitted = identity.group.bodyShare.admits(
+            held + count, used: memory.bytesHeld - held, of: limit, for: calls[id].clientID, &claim)
+        calls[id].memory.requestClaim = claim
+        return isAdmitted || evict(downTo: open - count, sparing: id)
     }
 
     /// Returns how large a response may become whose size is not known in advance.

@@ -152,22 +152,23 @@ struct CallTable: ~Copyable {
     mutating func ask(_ operation: consuming ServiceOperation, isWrite: Bool, for id: CallID) {
         if calls[id].phase.isClosed { return }
         calls[id].phase.ask(isWrite: isWrite)
-        if isWrite, let origin = calls[id].origin?.source, operation.isProposal {
-            return notify(.forwardedWrite(operation, origin), as: calls[id].caller?.token, for: id)
-        }
-        notify(operation, as: calls[id].caller?.token, for: id)
+        let token = calls[id].caller?.token
+        guard isWrite, operation.isProposal else { return notify(operation, as: token, for: id) }
+        if let origin = calls[id].origin?.source { operation = .forwardedWrite(operation, origin) }
+        notify(operation, as: token, from: calls[id].writeSource, for: id)
     }
 
     /// Passes a request to the service without waiting.
     mutating func notify(
-        _ operation: consuming ServiceOperation, as token: AccessToken? = nil, for id: CallID
+        _ operation: consuming ServiceOperation, as token: AccessToken? = nil,
+        from source: WriteSource? = nil, for id: CallID
     ) {
         let deadline = Instant(nanoseconds: now) + .milliseconds(calls[id].remainingMilliseconds(at: now))
         requests.append(
             ServiceRequest(
                 ticket: id, deadline: deadline, operation: operation, token: token,
                 client: calls[id].clientID,
-                bodyBytes: UInt32(truncatingIfNeeded: calls[id].message.body?.count ?? 0)))
+                bodyBytes: UInt32(truncatingIfNeeded: calls[id].message.body?.count ?? 0), source: source))
         if calls[id].stream != nil { budget.noteStreamRequest() }
     }
 

@@ -68,6 +68,7 @@ extension Frontend {
     private mutating func deliver(_ reply: ServiceReply) {
         // The client may have left meanwhile.
         guard let id = calls.isOpen(reply.ticket) ? reply.ticket : peerConnection(of: reply) else {
+            if case .queued(let place) = reply.result { place.withdraw() }
             // The service has noted this write, and takes its repetition for one that has been executed.
             if case .forwardedRequest(let request, let number, let source?) = reply.result {
                 execute(request, for: PeerRequestID(call: reply.ticket, number: number, source: source))
@@ -75,6 +76,8 @@ extension Frontend {
             return
         }
         switch reply.result {
+        case .queued(let place): calls.noteQueued(id, at: place)
+        case .dequeued: calls[id].delayed = nil
         case .peerResponse(let body, let number):
             respond(to: PeerRequestID(call: id, number: number), body, contentType: "application/json")
         case .peerRefusal(let refusal, let number): refuse(PeerRequestID(call: id, number: number), refusal)
@@ -120,6 +123,7 @@ extension Frontend {
         case .accepted where calls[id].tokenCheck.confirmation == .awaited: calls.receivedTokens(nil, id)
         case .failed(let failure):
             calls[id].phase.noteRefusal(failure)
+            if let refusal = calls[id].delayed.take()?.refusal { return calls.refuse(id, refusal) }
             calls.fail(id, failure)
         case .accepted: if calls.keepsAccess(id) { calls.inviteBody(id) }
         case .written(.tokenRefused(.unauthorized), _): calls.refusedByTokens(id)

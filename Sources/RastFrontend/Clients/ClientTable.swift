@@ -8,6 +8,8 @@ final class ClientAccount: Sendable {
     fileprivate let connections = Atomic(0)
     fileprivate let watches = Atomic(0)
     fileprivate let requests = Atomic(0)
+    fileprivate let waitingWrites = Atomic(0)
+    fileprivate let delayedWrites = Atomic(0)
 
     fileprivate init(_ name: ClientUsage.Name) { self.name = name }
 
@@ -16,6 +18,13 @@ final class ClientAccount: Sendable {
     func noteRequest() { requests.store(requests.load(ordering: .relaxed) &+ 1, ordering: .relaxed) }
 
     func addWatches(_ count: Int) { watches.add(count, ordering: .relaxed) }
+
+    func beginWait() {
+        waitingWrites.add(1, ordering: .relaxed)
+        delayedWrites.add(1, ordering: .relaxed)
+    }
+
+    func endWait() { waitingWrites.subtract(1, ordering: .relaxed) }
 }
 
 /// Counts one connection in an account for as long as it exists. It is the account of the latest request.
@@ -42,8 +51,9 @@ struct ClientConnection: ~Copyable {
 struct ClientTable {
     private struct Entry {
         var account: ClientAccount
-        /// The account's requests at the last two samples.
+        /// The account's requests and delayed writes at the last two samples.
         var sampled = (older: 0, newer: 0)
+        var delayed = (older: 0, newer: 0)
     }
 
     private var entries: [Entry] = []
@@ -74,6 +84,8 @@ struct ClientTable {
         for index in entries.indices.reversed() {
             let requests = entries[index].account.requests.load(ordering: .relaxed)
             entries[index].sampled = (entries[index].sampled.newer, requests)
+            let delayed = entries[index].account.delayedWrites.load(ordering: .relaxed)
+            entries[index].delayed = (entries[index].delayed.newer, delayed)
             guard entries[index].sampled.older == requests,
                 isKnownUniquelyReferenced(&entries[index].account)
             else { continue }
@@ -92,6 +104,8 @@ struct ClientTable {
             usage.watches = entry.account.watches.load(ordering: .relaxed)
             let requests = entry.account.requests.load(ordering: .relaxed) - entry.sampled.older
             usage.requestRate = requests * 1_000_000 / milliseconds
+            usage.waitingWrites = entry.account.waitingWrites.load(ordering: .relaxed)
+            usage.delayedWrites = entry.account.delayedWrites.load(ordering: .relaxed) - entry.delayed.older
             return usage
         }
     }

@@ -16,6 +16,8 @@ extension Frontend {
             connections[token].noteReadable()
             if readiness.isEnding {
                 calls[id].sender.isEnding = true
+                // TCP does not tell whether the client has left. One that still reads gets `429`.
+                calls[id].delayed?.place.withdraw()
                 // The client has closed its side, so the long poll has no reader.
                 if calls[id].phase.isPolling { return calls.close(id) }
                 if calls[id].phase.isListening { calls.report(.clientEnded, to: id) }

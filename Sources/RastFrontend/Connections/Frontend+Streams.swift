@@ -213,7 +213,7 @@ extension Frontend {
         guard Swift.exchange(&calls[id].memory.inputBytes, with: held) != held else { return true }
         calls.updateMemory(id)
         // Probes must get through, and their heads are small.
-        if held <= 2 * HTTP2Stream.smallBytesMax || calls.reserve(0, for: id) { return true }
+        if held <= 2 * HTTP2Stream.smallBytesMax || calls.reserve(forRequest: 0, id) { return true }
         refuseBody(id, .bodyMemoryFull)
         return false
     }

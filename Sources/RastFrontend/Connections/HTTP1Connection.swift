@@ -204,7 +204,7 @@ struct HTTP1Connection: ~Copyable {
         // The buffer grows with the bytes that arrive: a client that announces much and sends nothing holds
         // nothing.
         let capacity = ReceiveBuffer.capacity(holding: count, of: length, bytesHeld: held)
-        if capacity > max(held, BufferPool.bufferBytes), !calls.reserve(capacity - held, for: id) {
+        if capacity > max(held, BufferPool.bufferBytes), !calls.reserve(forRequest: capacity - held, id) {
             calls.refuse(id, .bodyMemoryFull)
             return .next
         }
@@ -229,7 +229,7 @@ struct HTTP1Connection: ~Copyable {
         phase = .chunks(decoder)
         inbound.reserve(hasLargeChunks ? Self.chunkBytes : BufferPool.bufferBytes, pool: &calls.memory.pool)
         noteMemory(headBytes: parser.head.count, &calls)
-        if hasLargeChunks, !calls.reserve(0, for: id) { return refuse(.bodyMemoryFull, &calls) }
+        if hasLargeChunks, !calls.reserve(forRequest: 0, id) { return refuse(.bodyMemoryFull, &calls) }
         return awaitBody(after: decoded.count, &calls)
     }
 

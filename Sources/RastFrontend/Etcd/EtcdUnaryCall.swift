@@ -26,7 +26,8 @@ final class EtcdUnaryCall: CallHandler {
 
     func begin(_ call: borrowing CallContext) {
         let kind: Forwarding.Kind = procedure == .timeToLive ? .repeatable : .write
-        if request.isForLeader, !call.executesAsLeader(call.body, kind) { return }
+        let itemCount = if case .write(let transaction) = request { transaction.itemCount } else { 1 }
+        if request.isForLeader, !call.executesAsLeader(call.body, kind, itemCount: itemCount) { return }
         switch request {
         case .get(let key, let isSerializable):
             call.ask(.read(.record(key: ByteSlice(key)), isSerializable ? .afterOwnWrites : .current))

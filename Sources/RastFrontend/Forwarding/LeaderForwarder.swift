@@ -13,8 +13,7 @@ internal import RastWire
 final class LeaderForwarder {
     /// Calls that were certainly not applied, each with the client's answer if no leader comes in time.
     /// `ledTerm` is the term if it had a leader then. The leader of another term ends the pause.
-    @safe @exclusivity(unchecked) private var held:
-        [(id: CallID, failure: ServiceFailure, retryAt: UInt64, ledTerm: UInt64?)] = []
+    private var held: [(id: CallID, failure: ServiceFailure, retryAt: UInt64, ledTerm: UInt64?)] = []
 
     /// When the next held call is to be continued.
     var wakeAt: UInt64 { held.reduce(.max) { min($0, $1.retryAt) } }
@@ -24,7 +23,7 @@ final class LeaderForwarder {
     /// Has the leader execute a request. `line` replaces the client's method and target.
     func forward(
         _ id: CallID, to leader: NodeID, as line: [UInt8]?, _ body: ByteSlice, _ kind: Forwarding.Kind,
-        _ calls: inout CallTable
+        itemCount: Int, _ calls: inout CallTable
     ) {
         if calls[id].phase.isClosed { return }
         let milliseconds = calls[id].remainingMilliseconds(at: calls.now)
@@ -41,8 +40,10 @@ final class LeaderForwarder {
         let needsQuorum = isExtended && !calls[id].awaitsQuorum
         let order = Forwarding(
             to: leader, kind, start, rest: isLarge ? body : nil, timeout: .milliseconds(milliseconds),
-            leaderlessTimeout: needsQuorum ? .milliseconds(Request.procedureTimeoutMilliseconds) : nil)
-        calls.notify(.forward(order), for: id)
+            leaderlessTimeout: needsQuorum ? .milliseconds(Request.procedureTimeoutMilliseconds) : nil,
+            itemCount: itemCount)
+        let source = kind == .write || kind == .writeAfterGrant ? calls[id].writeSource : nil
+        calls.notify(.forward(order), from: source, for: id)
     }
 
     /// The head as the leader gets it: without the fields that concern the client's connection only.

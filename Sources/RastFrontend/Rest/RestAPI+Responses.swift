@@ -78,7 +78,7 @@ extension RestAPI {
             call.respond { $0.append(snapshotIndex: index, bytes: bytes, to: &$1) }
         // The frontend or a handler takes each of these, or it is late.
         case .failed, .accepted, .notForwarded, .peerResponse, .peerRefusal, .forwardedRequest, .records,
-            .leaderReplaced, .pinned, .changed, .unchanged, .hasEvents, .keptAlive:
+            .leaderReplaced, .pinned, .changed, .unchanged, .hasEvents, .keptAlive, .queued, .dequeued:
             return
         }
     }

@@ -75,11 +75,13 @@ enum RestAPI {
     }
 
     private static func forward(to leader: NodeID, _ call: borrowing CallContext) throws(Refusal) {
+        var itemCount = 1
         if call.request.action == .transaction {
             do throws(Refusal) {
                 let transaction = try transaction(call)
                 // This node answers it like other reads, so that no large response crosses two nodes.
                 if transaction.isReadOnly { return query(transaction, call) }
+                itemCount = transaction.itemCount
             } catch {
                 // Otherwise the leader's limits decide.
                 if inspector(call) != nil { throw error }
@@ -87,7 +89,7 @@ enum RestAPI {
         }
         if call.request.action == .revert, try isDryRun(call) { return try revert(call) }
         if call.request.action == .terraform { return try beginTerraform(call) }
-        call.forward(to: leader, call.body, forwardingKind(of: call.request))
+        call.forward(to: leader, call.body, forwardingKind(of: call.request), itemCount: itemCount)
     }
 
     private static func forwardingKind(of request: Request) -> Forwarding.Kind {

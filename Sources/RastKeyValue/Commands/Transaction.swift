@@ -95,6 +95,14 @@ extension Transaction {
             || then.contains(where: \.namesLongKey) || otherwise.contains(where: \.namesLongKey)
     }
 
+    /// The number of its comparisons and operations, with the nested ones.
+    public var itemCount: Int {
+        func add(_ count: Int, _ step: Step) -> Int {
+            if case .nested(let inner) = step { count + 1 + inner.itemCount } else { count + 1 }
+        }
+        return otherwise.reduce(then.reduce(comparisons.count, add), add)
+    }
+
     /// Whether no branch can change a key.
     public var isReadOnly: Bool { then.allSatisfy(\.isReadOnly) && otherwise.allSatisfy(\.isReadOnly) }
 }

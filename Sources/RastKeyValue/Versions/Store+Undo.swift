@@ -20,22 +20,6 @@ extension KeyChange {
     }
 }
 
-/// Ends the search for an undo's changes at the first forbidden key, and at the limit of keys.
-private struct UndoGuard {
-    private let allowed: KeyCoverage?
-    private var keys = Tree()
-
-    init(_ undo: Undo) { allowed = undo.allowed }
-
-    var keyCount: Int { keys.count }
-
-    mutating func check(_ name: Record) throws(UndoRefusal) {
-        guard keys.put(name) == nil else { return }
-        guard allowed?.contains(name.key) != false else { throw .forbidden }
-        guard keys.count <= Transaction.rangeChangesMax else { throw .tooManyKeys }
-    }
-}
-
 extension PastState {
     fileprivate init(_ record: Record?) {
         switch record?.mark {
@@ -55,10 +39,9 @@ extension RevertPlan {
 
     /// The plan that an undo would have now, unless its leader refuses it.
     public init(dryRunOf undo: Undo, in store: Store) throws(UndoRefusal) {
-        var effort = 0
-        if !store.hasBoundedUndo, let refusal = store.earlyRefusal(of: undo, effort: &effort) {
-            throw refusal
-        }
+        var check = UndoCheck(undo)
+        while !store.hasBoundedUndo, !check.isComplete { check.advance(in: store) }
+        if let refusal = check.refusal { throw refusal }
         try self.init(undo, in: store.afterEviction)
     }
 
@@ -127,24 +110,16 @@ extension Store {
         }
     }
 
-    /// The refusal of an undo that is forbidden or too large. Later entries cannot change that, so a leader
-    /// need not propose it. The work is added to `effort`; see ``effort``.
-    public func earlyRefusal(of undo: Undo, effort: inout Int) -> UndoRefusal? {
-        var limits = UndoGuard(undo)
-        defer { effort += limits.keyCount + searchEffort(for: undo) }
-        do throws(UndoRefusal) {
-            try forEachChange(at: undo.revisions.filter { $0 <= revision }) { _, change throws(UndoRefusal) in
-                try limits.check(change.name)
-            }
-            return nil
-        } catch {
-            // A repeated undo must still get its stored reply once its versions are gone.
-            return error == .forbidden || error == .tooManyKeys ? error : nil
-        }
-    }
+    func isBeyondEvents(_ revisions: [Revision]) -> Bool { revisions.first ?? revision <= oldestReadable }
 
     private func searchEffort(for undo: Undo) -> Int {
-        undo.revisions.first ?? revision <= oldestReadable ? (tree.count + versions.slots.count) / 8 : 0
+        isBeyondEvents(undo.revisions) ? (tree.count + versions.slots.count) / 8 : 0
+    }
+
+    func forEachChangedKey(
+        at revisions: [Revision], in range: KeyRange, _ body: (Record) throws(UndoRefusal) -> Void
+    ) throws(UndoRefusal) {
+        try forEachChange(at: revisions, in: range) { _, change throws(UndoRefusal) in try body(change.name) }
     }
 
     fileprivate var hasBoundedUndo: Bool { format >= Undo.boundedFormat }
@@ -170,7 +145,7 @@ extension Store {
     fileprivate func changes(for undo: Undo) throws(UndoRefusal) -> [[KeyChange]] {
         var found = [[KeyChange]](repeating: [], count: undo.revisions.count)
         var limits = UndoGuard(undo)
-        try forEachChange(at: undo.revisions) { place, change throws(UndoRefusal) in
+        try forEachChange(at: undo.revisions, in: .all) { place, change throws(UndoRefusal) in
             if hasBoundedUndo { try limits.check(change.name) }
             found[place].append(change)
         }
@@ -178,11 +153,14 @@ extension Store {
     }
 
     /// Calls `body` with each known change of these ascending revisions, and the index of its revision.
+    ///
+    /// A search may take the kept versions range by range. All events follow the range without an end.
     private func forEachChange(
-        at revisions: [Revision], _ body: (Int, KeyChange) throws(UndoRefusal) -> Void
+        at revisions: [Revision], in range: KeyRange, _ body: (Int, KeyChange) throws(UndoRefusal) -> Void
     ) throws(UndoRefusal) {
         let older = revisions.prefix { $0 <= oldestReadable }
-        if !older.isEmpty { try forEachKeptChange(at: Array(older), body) }
+        if !older.isEmpty { try forEachKeptChange(at: Array(older), in: range, body) }
+        guard range.end == nil else { return }
         for index in older.count..<revisions.count {
             var refusal: UndoRefusal?
             history.forEach(after: .end(of: Revision(revisions[index].rawValue - 1))) { event in
@@ -195,7 +173,7 @@ extension Store {
     }
 
     private func forEachKeptChange(
-        at revisions: [Revision], _ body: (Int, KeyChange) throws(UndoRefusal) -> Void
+        at revisions: [Revision], in range: KeyRange, _ body: (Int, KeyChange) throws(UndoRefusal) -> Void
     ) throws(UndoRefusal) {
         let (first, last) = (revisions[0], revisions[revisions.count - 1])
         // Imported keys have the revisions of their source, which mean other changes here.
@@ -215,14 +193,14 @@ extension Store {
             let before = record.version == 1 ? .absent : known ?? .unknown
             try body(place, KeyChange(name: record, before: before, after: PastState(record)))
         }
-        try versions.forEachList(in: .all) { list throws(UndoRefusal) in
+        try versions.forEachList(in: range) { list throws(UndoRefusal) in
             for (index, entry) in list.entries.enumerated() {
                 guard let place = place(of: entry) else { continue }
                 try add(entry, after: index > 0 ? list.entries[index - 1] : nil, at: place)
             }
             return true
         }
-        try tree.forEach(in: .all) { record throws(UndoRefusal) in
+        try tree.forEach(in: range) { record throws(UndoRefusal) in
             if let place = place(of: record) {
                 try add(record, after: record.withKey { versions.list(of: $0) }.entries.last, at: place)
             }

@@ -21,8 +21,6 @@ public struct ApplyProgress: Sendable {
     /// The last purge, until the journal learns of it.
     var purge: LogIndex?
     var effortLeft = Self.effortMax
-    /// The effort with which the leader has checked undos in this iteration, before it proposes them.
-    var undoCheckEffort = 0
 
     /// This many puts take 10 to 20 ms. The entry that exceeds it is still applied.
     static let effortMax = 20_000

@@ -115,19 +115,8 @@ extension Replica {
             until: deadline, append)
     }
 
-    /// Answers an undo that is forbidden or too large, so that no other member works on it. Returns whether
-    /// it does.
-    public mutating func refuses(_ undo: Undo, _ ticket: Ticket) -> Bool {
-        guard isServing, raft.leadership != nil, logFormat >= .undo else { return false }
-        if progress.undoCheckEffort >= ApplyProgress.effortMax {
-            effects.append(.failed(ticket, .overloaded))
-        } else if let refusal = store.earlyRefusal(of: undo, effort: &progress.undoCheckEffort) {
-            effects.append(.replied(ticket, .undoRefused(refusal), revision: store.revision))
-        } else {
-            return false
-        }
-        return true
-    }
+    /// Whether this node would propose an undo.
+    public var acceptsUndos: Bool { isServing && raft.role == .leader && logFormat >= .undo }
 
     /// Fails a request that needs a format which the leader has not activated. Returns whether it does.
     public mutating func refuses(_ format: FormatVersion, _ ticket: Ticket) -> Bool {

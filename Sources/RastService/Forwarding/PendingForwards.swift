@@ -28,6 +28,8 @@ struct PendingForward {
     var response: ForwardedResponse?
     /// The leader's `504`. This node's log may still tell more.
     var timeoutResponse: ForwardedResponse?
+    /// A write's part of the window.
+    var flight: WriteWindow.Flight?
 
     /// Whether the log has its result.
     var isTraceable: Bool { kind == .write || kind == .writeAfterGrant }
@@ -59,6 +61,12 @@ struct PendingForwards {
     func contains(_ number: UInt64) -> Bool { position(of: number) != nil }
 
     mutating func append(_ pending: PendingForward) { requests.append(pending) }
+
+    mutating func attachToLast(_ flight: WriteWindow.Flight) { requests[requests.count - 1].flight = flight }
+
+    mutating func takeFlight(of number: UInt64) -> WriteWindow.Flight? {
+        position(of: number).flatMap { requests[$0].flight.take() }
+    }
 
     mutating func update(_ pending: PendingForward) {
         if let at = position(of: pending.number) { requests[at] = pending }

@@ -45,9 +45,10 @@ extension Service {
     /// The leader has answered `/raft/propose` with status 200. The bytes hold the client's response. They
     /// are empty if the leader had the request before.
     public mutating func forwarded(_ bytes: ByteSlice, number: UInt64) {
+        let response = ForwardedResponse(bytes)
+        endFlight(ofForwarded: number, isApplied: response.map { $0.status < 300 } ?? false)
         guard var pending = forwards[number] else { return }
         let isRepetition = bytes.count == 0 && pending.isTraceable
-        let response = ForwardedResponse(bytes)
         guard response != nil || isRepetition else { return notForwarded(number, wasSent: true) }
         (pending.request, pending.resendAt, pending.mayHaveArrived) = (nil, nil, true)
         if let response, !pending.isTraceable || !response.isTimeout {
@@ -65,6 +66,7 @@ extension Service {
 
     /// An attempt gets no response. `wasSent`: the leader may have executed it.
     public mutating func notForwarded(_ number: UInt64, wasSent: Bool) {
+        endFlight(ofForwarded: number, isApplied: false)
         guard var pending = forwards[number], pending.response == nil else { return }
         if pending.isTraceable, wasSent || pending.mayHaveArrived, !pending.isWithdrawn {
             pending.resendAt = pending.mayHaveArrived ? now + ForwardingTimes.resendPause : now
@@ -109,6 +111,7 @@ extension Service {
         if pending.kind == .writeAfterGrant, pending.mayBeMissed { return }
         replied(entry.reply, revision: entry.revision, to: pending.ticket)
         if case .granted = entry.reply, pending.kind == .writeAfterGrant { return }
+        endFlight(ofForwarded: entry.number, isApplied: true)
         forwards.remove(entry.number)
     }
 
@@ -162,6 +165,7 @@ extension Service {
     }
 
     private mutating func finish(_ number: UInt64, _ result: ServiceResult) {
+        endFlight(ofForwarded: number, isApplied: false)
         if let pending = forwards.remove(number) { reply(result, to: pending.ticket) }
     }
 }

@@ -24,14 +24,17 @@ public struct Forwarding: Sendable {
     public let start: [UInt8]
     public let rest: ByteSlice?
     /// The rest of the client's time.
-    public let timeout: Interval
+    public internal(set) var timeout: Interval
     /// After this time, the request fails as soon as this node has long been without a leader.
-    public let leaderlessTimeout: Interval
+    public internal(set) var leaderlessTimeout: Interval
+    /// The comparisons and operations of a transaction; otherwise 1.
+    let itemCount: Int
 
     public init(
         to leader: NodeID, _ kind: Kind, _ start: [UInt8], rest: ByteSlice? = nil, timeout: Interval,
-        leaderlessTimeout: Interval? = nil
+        leaderlessTimeout: Interval? = nil, itemCount: Int = 1
     ) {
+        self.itemCount = itemCount
         (self.leader, self.kind, self.start, self.rest) = (leader, kind, start, rest)
         (self.timeout, self.leaderlessTimeout) = (timeout, leaderlessTimeout ?? timeout)
     }

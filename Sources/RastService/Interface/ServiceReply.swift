@@ -24,6 +24,10 @@ public struct ServiceReply: Sendable {
 public enum ServiceResult: Sendable {
     /// A write was applied; `revision` is the store's after it.
     case written(Reply, revision: Revision)
+    /// The write waits for its turn. `.dequeued` or `.failed` follows.
+    case queued(QueuePlace)
+    /// Its turn has come. Its result follows.
+    case dequeued
     /// The request may go on.
     case accepted
     /// The request was not executed, or its outcome is not known.

@@ -21,12 +21,15 @@ public struct ServiceRequest: Sendable {
     /// The request counts toward this client's shares, a write also with the size of its body.
     public let client: ClientID
     public let bodyBytes: UInt32
+    /// Set for a write that takes turns with those of other clients. All other requests begin at once.
+    public let source: WriteSource?
 
     @inlinable
     public init(
         ticket: SlotToken, deadline: Instant, operation: ServiceOperation, token: AccessToken? = nil,
-        client: ClientID = .node, bodyBytes: UInt32 = 0
+        client: ClientID = .node, bodyBytes: UInt32 = 0, source: WriteSource? = nil
     ) {
+        self.source = source
         self.client = client
         self.bodyBytes = bodyBytes
         self.token = token

@@ -105,6 +105,15 @@ public enum Mutant: String, CaseIterable, Sendable {
     /// Some entries have no effect on nodes that do not lead.
     case divergeAtApply
 
+    // The queue before the log (rule 50).
+
+    /// Waiting writes begin in the order of their arrival.
+    case writesInOrderOfArrival
+    /// No write waits before the log.
+    case windowUnlimited
+    /// The writes of an earlier leadership keep their part of the window.
+    case windowOutlivesLeader
+
     // Leases, cluster time, idempotency keys, transactions and lists.
 
     /// A new leader gives each lease only a quarter of its time (rule 22).

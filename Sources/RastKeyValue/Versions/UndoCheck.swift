@@ -1,0 +1,56 @@
+// Finds out in bounded steps whether an undo is forbidden or too large (rule 40).
+
+/// Ends the search for an undo's changes at the first forbidden key, and at the limit of keys.
+struct UndoGuard: Sendable {
+    private let allowed: KeyCoverage?
+    private var keys = Tree()
+
+    init(_ undo: Undo) { allowed = undo.allowed }
+
+    mutating func check(_ name: Record) throws(UndoRefusal) {
+        guard keys.put(name) == nil else { return }
+        guard allowed?.contains(name.key) != false else { throw .forbidden }
+        guard keys.count <= Transaction.rangeChangesMax else { throw .tooManyKeys }
+    }
+}
+
+/// The store may change between two steps. No later entry lifts a refusal, and the undo's own entry finds any
+/// that this check misses.
+public struct UndoCheck: Sendable {
+    public private(set) var refusal: UndoRefusal?
+    private let revisions: [Revision]
+    private var limits: UndoGuard
+    /// The first key of the next step.
+    private var next: [UInt8]? = []
+
+    public init(_ undo: Undo) { (revisions, limits) = (undo.revisions, UndoGuard(undo)) }
+
+    public var isComplete: Bool { next == nil }
+
+    /// Searches up to `scansMax` keys and as many lists of versions. Returns its ``Store/effort``.
+    @discardableResult
+    public mutating func advance(in store: Store, scansMax: Int = 8_192) -> Int {
+        guard let start = next.take() else { return 0 }
+        var (range, scans, changes) = (KeyRange(start: start), 0, 0)
+        for tree in store.isBeyondEvents(revisions) ? [store.tree, store.versions.slots] : [] {
+            let limit = scans + scansMax
+            tree.forEach(in: range) { record in
+                scans += 1
+                if scans > limit { range.end = record.key }
+                return scans <= limit
+            }
+        }
+        do throws(UndoRefusal) {
+            let known = revisions.filter { $0 <= store.revision }
+            try store.forEachChangedKey(at: known, in: range) { name throws(UndoRefusal) in
+                changes += 1
+                try limits.check(name)
+            }
+            next = range.end
+        } catch {
+            // A repeated undo must still get its stored reply once its versions are gone.
+            if error == .forbidden || error == .tooManyKeys { refusal = error }
+        }
+        return changes + scans / 8
+    }
+}

@@ -1,0 +1,29 @@
+// The sender of a write, and a frontend's handle on a write that waits in the queue.
+public import RaftCore
+internal import Synchronization
+
+/// The connection of a write, by a number that is unique within its frontend.
+public enum WriteSource: Sendable {
+    case client(connection: UInt32)
+    /// A follower has forwarded the write.
+    case peer(connection: UInt32)
+}
+
+/// The time by which a waiting write must begin. Otherwise it fails as overloaded. Any thread may shorten it.
+public final class QueuePlace: Sendable {
+    /// An estimate of the write's memory beside its body.
+    public let copiedBytes: Int
+    private let latestStart = Atomic(UInt64.max)
+
+    init(copiedBytes: Int) { self.copiedBytes = copiedBytes }
+
+    /// The last quarter of the client's time is left for the commit, so that the outcome is rarely unknown.
+    public func limit(toDeadline deadline: Instant, at now: Instant) {
+        latestStart.min(now.nanoseconds + (deadline - now).nanoseconds / 4 * 3, ordering: .relaxed)
+    }
+
+    /// Ends the wait. The write may have begun meanwhile, so only its reply tells the outcome.
+    public func withdraw() { latestStart.store(0, ordering: .relaxed) }
+
+    func isOver(at now: Instant) -> Bool { now.nanoseconds >= latestStart.load(ordering: .relaxed) }
+}

@@ -1,0 +1,154 @@
+// Limits the writes in flight to the amount that keeps links and disks busy (write-path.md).
+public import RaftCore
+
+/// A congestion window over the cost of writes, in bytes. It learns from the latency of completed writes.
+///
+/// It times one write at a time, which makes a *round*. The window is the cost that completes within
+/// a little more than twice the *base latency*, which is that of a write without others before it. Slow
+/// rounds mean a backlog, or a slower disk or link. A *probe* tells which: it lets the writes in flight
+/// drain, and measures the base latency again.
+public struct WriteWindow: Sendable {
+    /// An admitted write, until its owner passes it to ``WriteWindow/end(_:isApplied:at:)``.
+    public struct Flight: Sendable {
+        fileprivate let number: UInt64
+        fileprivate let cost: Int
+        fileprivate let isExpress: Bool
+    }
+
+    private struct Round {
+        let beganAt: Instant
+        /// The timed write, its start, and the cost in flight with it.
+        var number: UInt64
+        var admittedAt: Instant
+        var load: Int
+        var isLoaded: Bool
+    }
+
+    private struct Sample {
+        var load = 0
+        var microseconds = Int.max
+        var isLoaded = false
+    }
+
+    /// Small writes have an allowance beside the window, so they need not wait for a large one to complete.
+    private static let expressCostMax = 4 << 10
+    private static let expressBytesMax = 32 << 10
+    /// This load delays no write noticeably.
+    private static let lightBytes = 16 << 10
+    private static let bytesMin = 64 << 10
+    /// A burst after a light load begins at 16 MB/s.
+    private static let assumedBytesPerMicrosecond = 16
+    /// Scheduling alone varies the latency by this much.
+    private static let jitterMicroseconds = 15_000
+    /// Under load, only a probe notices a lower base latency. Each costs up to two rounds.
+    private static let roundsPerProbe = 32
+
+    private var bytes = bytesMin
+    private var bytesMax = Int.max
+    private var inFlight = (count: 0, bytes: 0, expressBytes: 0)
+    private var baseMicroseconds = 0
+    private var lastNumber: UInt64 = 0
+    /// The flights up to this number belong to an earlier leader.
+    private var lastForgotten: UInt64 = 0
+    private var round: Round?
+    /// A stall delays one round, so a single sample neither shrinks the window nor raises the base latency.
+    private var samples = (older: Sample(), newer: Sample())
+    /// The highest latency that has lasted for two rounds since the load began.
+    private var slowestMicroseconds = 0
+    private var isProbing = true
+    private var roundsSinceProbe = 0
+
+    public init() {}
+
+    /// With group commit, a write waits for the running sync, and then for its own.
+    private var targetMicroseconds: Int { baseMicroseconds * 9 / 4 + Self.jitterMicroseconds }
+    private var isLoaded: Bool { inFlight.count > 1 && inFlight.bytes > Self.lightBytes }
+
+    /// Whether a write may overtake those of other connections that wait for the window.
+    public func isExpress(_ cost: Int) -> Bool {
+        cost <= Self.expressCostMax && inFlight.expressBytes + cost <= Self.expressBytesMax
+    }
+
+    /// Whether a write may begin. Two of any size fit, so that one is sent while the other one is synced.
+    public func admits(_ cost: Int) -> Bool {
+        let (count, limit) = isProbing ? (1, Self.lightBytes) : (2, min(bytes, bytesMax))
+        return inFlight.count < count || inFlight.bytes + cost <= limit || isExpress(cost)
+    }
+
+    public mutating func begin(_ cost: Int, at now: Instant) -> Flight {
+        lastNumber += 1
+        let flight = Flight(number: lastNumber, cost: cost, isExpress: isExpress(cost))
+        add(flight, times: 1)
+        // A forwarded one may overtake the load at the leader, and so does not measure it.
+        if flight.isExpress, inFlight.count > 0 { return flight }
+        var next = Round(
+            beganAt: round?.beganAt ?? now, number: lastNumber, admittedAt: now, load: inFlight.bytes,
+            isLoaded: isLoaded)
+        // The last write of a burst is timed, because only it waits for the whole burst.
+        if let round, Self.microseconds(now - round.beganAt) > baseMicroseconds / 4 {
+            next = round
+            next.isLoaded = round.isLoaded || isLoaded
+        }
+        round = next
+        return flight
+    }
+
+    public mutating func end(_ flight: Flight, isApplied: Bool, at now: Instant) {
+        guard flight.number > lastForgotten else { return }
+        add(flight, times: -1)
+        guard let timed = round, timed.number == flight.number else { return }
+        round = nil
+        let time = max(Self.microseconds(now - timed.admittedAt), 1)
+        // A quick refusal has not used links and disks.
+        guard isApplied || time > targetMicroseconds else { return }
+        let sample = Sample(load: timed.load, microseconds: time, isLoaded: timed.isLoaded)
+        if sample.isLoaded { learn(underLoad: sample) } else { learn(withoutLoad: sample) }
+        samples = (samples.newer, sample)
+    }
+
+    /// Forgets the writes in flight, which may never complete after a change of the leader.
+    public mutating func restart(bytesMax: Int) {
+        (lastForgotten, inFlight, round) = (lastNumber, (0, 0, 0), nil)
+        self.bytesMax = bytesMax
+    }
+
+    private mutating func add(_ flight: Flight, times sign: Int) {
+        if flight.isExpress {
+            inFlight.expressBytes += sign * flight.cost
+        } else {
+            inFlight.count += sign
+            inFlight.bytes += sign * flight.cost
+        }
+    }
+
+    private mutating func learn(underLoad sample: Sample) {
+        baseMicroseconds = min(baseMicroseconds, sample.microseconds)
+        bytes = max(bytes, capacity(by: sample))
+        if sample.microseconds > Self.jitterMicroseconds { roundsSinceProbe += 1 }
+        let lasting = samples.newer.isLoaded ? min(sample.microseconds, samples.newer.microseconds) : 0
+        slowestMicroseconds = max(slowestMicroseconds, lasting)
+        // Slow start: a sync may take many more writes in the same time, and only trying shows that.
+        if max(slowestMicroseconds, sample.microseconds) <= targetMicroseconds {
+            bytes = max(bytes, 2 * sample.load)
+        }
+        isProbing = lasting > targetMicroseconds * 5 / 4 || roundsSinceProbe >= Self.roundsPerProbe
+    }
+
+    private mutating func learn(withoutLoad sample: Sample) {
+        let (older, newer) = samples
+        baseMicroseconds = min(sample.microseconds, older.microseconds, newer.microseconds)
+        if !older.isLoaded, !newer.isLoaded, sample.load <= Self.lightBytes {
+            (bytes, slowestMicroseconds) = (Self.assumedBytesPerMicrosecond * targetMicroseconds, 0)
+        } else if isProbing {
+            bytes = max(Self.bytesMin, capacity(by: older), capacity(by: newer))
+        }
+        (isProbing, roundsSinceProbe) = (false, 0)
+    }
+
+    /// The cost that completes within the target latency, at the rate of this sample (Little's law).
+    private func capacity(by sample: Sample) -> Int {
+        Int(Double(sample.load) * Double(targetMicroseconds) / Double(sample.microseconds))
+    }
+
+    private static func microseconds(_ interval: Interval) -> Int { Int(interval.nanoseconds / 1_000) }
+}

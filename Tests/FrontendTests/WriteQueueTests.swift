@@ -1,0 +1,178 @@
+// Writes wait before the log: their order, their end, and who is reported as waiting.
+import RaftCore
+import RastCollections
+import RastFrontend
+import RastKeyValue
+import RastReplica
+import RastService
+import RastSimulation
+import RastWire
+import Testing
+
+/// The nodes exchange messages only in `cluster.run`, so no write completes before.
+@Suite("The queue of writes")
+struct WriteQueueTests {
+    private let cluster: ThreeNodes
+    private let leader: LocalNode
+    private let follower: LocalNode
+    private let large = String(repeating: "v", count: 200_000)
+    /// Too large to pass a full window.
+    private let modest = String(repeating: "v", count: 8_000)
+
+    init() throws {
+        cluster = try ThreeNodes()
+        cluster.run(milliseconds: 1_100)
+        leader = try #require(cluster.leader)
+        follower = try #require(cluster.follower)
+    }
+
+    @discardableResult
+    private func send(
+        _ line: String, _ body: String?, to node: LocalNode, as token: String = ""
+    ) -> LocalClient {
+        let client = LocalClient(node)
+        client.send(line, body, fields: token)
+        return client
+    }
+
+    @discardableResult
+    private func flood(_ node: LocalNode, as token: String = "") -> [LocalClient] {
+        (0..<8).map { send("PUT /kv/f\($0)?redirect=no", large, to: node, as: token) }
+    }
+
+    private func revision(of key: String) -> UInt64? {
+        leader.service.replica.store.record(Array(key.utf8).span)?.revision.rawValue
+    }
+
+    private func commit() { cluster.run(milliseconds: 200) }
+
+    @Test("other connections overtake a flood, except with a transaction of many small puts")
+    func turns() throws {
+        let greedy = flood(leader)
+        let puts = (0..<1_000).map { #"{"put":{"key":"t\#($0)","value":""}}"# }.joined(separator: ",")
+        send("POST /txn", #"{"then":[\#(puts)]}"#, to: leader)
+        send("PUT /kv/modest", modest, to: leader)
+        send("PUT /kv/small", "1", to: leader)
+        commit()
+        #expect(["f0", "small", "modest", "f1", "f7", "t0"].map(revision) == [2, 3, 4, 5, 11, 12])
+        for client in greedy { #expect(try client.response()?.status == 201) }
+    }
+
+    @Test("the writes of one connection keep their order, and a canceled one is dropped")
+    func oneConnection() {
+        flood(leader)
+        let connection = LocalHTTP2(leader)
+        let streams = [("a", modest), ("b", modest), ("c", "1")].map { key, value in
+            connection.call("KV/Put", [1: .init(stringLiteral: key), 2: .init(stringLiteral: value)])
+        }
+        connection.client.cancel(streams[1])
+        connection.run()
+        commit()
+        #expect(["a", "b", "c"].map(revision) == [3, nil, 4])
+    }
+
+    @Test("a write is dropped when its time is over, or its client has left", arguments: [false, true])
+    func dropped(atFollower: Bool) throws {
+        let node = atFollower ? follower : leader
+        for client in flood(node) { client.close() }
+        let late = send("PUT /kv/late?timeout=100ms&redirect=no", modest, to: node)
+        let connection = LocalHTTP2(node)
+        let stream = connection.call(
+            "KV/Put", [1: "call", 2: .init(stringLiteral: modest)], [("grpc-timeout", "100m")])
+        node.wait(for: .milliseconds(90), step: .milliseconds(5))
+        connection.run()
+        #expect(try late.response()?.status == 429)
+        #expect(stream.grpcStatus == 8)
+        #expect(try node.metric("rast_writes_waiting") == 0)
+        commit()
+        #expect(leader.service.replica.store.count + follower.forwardedRequests.count == 1)
+    }
+
+    @Test("waiting writes are reported, with their memory")
+    func usage() throws {
+        func clients() throws -> String { try LocalClient(leader).ask("GET /usage/clients").text }
+        #expect(try !clients().contains("Writes"))
+        flood(leader)
+        #expect(try clients().contains(#""waitingWrites":7,"delayedWrites":7}"#))
+        #expect(try leader.metric("rast_writes_waiting") == 7)
+        #expect(try leader.metric("rast_http_connection_bytes") ?? 0 >= 8 * large.count)
+        commit()
+        #expect(try !clients().contains("waitingWrites"))
+        #expect(try leader.metric("rast_http_connection_bytes") == 0)
+        cluster.run(milliseconds: 10_100)
+        #expect(try !clients().contains("Writes"))
+        #expect(try leader.metric("rast_writes_delayed_total") == 7)
+    }
+
+    @Test("a revocation overtakes the writes of its token, which then leave no entries")
+    func revocation() throws {
+        func create(_ name: String, as token: String) throws -> String {
+            let client = send(
+                "POST /cluster/tokens", #"{"name":"\#(name)","admin":true}"#, to: leader, as: token)
+            commit()
+            let secret = try client.response()?.text.firstMatch(of: /"(rast_[^"]+)"/)?.1
+            return "Authorization: Bearer \(try #require(secret))\r\n"
+        }
+        let root = try create("root", as: "")
+        let greedy = flood(leader, as: try create("bulk", as: root))
+        let last = leader.service.replica.raft.log.lastIndex
+        send("DELETE /cluster/tokens/bulk", nil, to: leader, as: root)
+        commit()
+        for client in greedy.dropFirst() { #expect(try client.response()?.status == 401) }
+        #expect(leader.service.replica.raft.log.lastIndex < last + 8)
+    }
+
+    @Test("a follower forwards small writes and keepalives past its queue")
+    func forwarding() throws {
+        flood(follower)
+        #expect(follower.forwardedRequests.count == 1)
+        send("PUT /kv/small?redirect=no", "1", to: follower)
+        send("POST /leases/7/keepalive?redirect=no", "", to: follower)
+        #expect(follower.forwardedRequests.count == 3)
+    }
+
+    @Test("the flood of a follower without a queue waits at the leader")
+    func oldFollower() throws {
+        let (from, to) = (follower.service.replica.raft, leader.service.replica.raft)
+        var header: [UInt8] = []
+        ForwardingHeader(
+            cluster: try #require(leader.service.replica.cluster), from: from.id,
+            incarnation: from.incarnation, to: to.id, term: to.term
+        ).encode(into: &header)
+        let peer = LocalClient(leader)
+        for number in 0..<4 {
+            let put = "PUT /kv/f\(number) HTTP/1.1\r\nHost: a\r\nContent-Length: \(large.count)\r\n\r\n"
+            peer.send(
+                "POST /raft/propose", String(decoding: header, as: UTF8.self) + put + large,
+                fields: "Content-Type: application/x-ndjson\r\n")
+        }
+        send("PUT /kv/modest", modest, to: leader)
+        commit()
+        #expect(["f0", "modest", "f1", "f2", "f3"].map(revision) == [2, 3, 4, 5, 6])
+    }
+
+    @Test("waiting writes go to the next leader")
+    func election() throws {
+        flood(follower)
+        (cluster.delayed, follower.forwardedRequests) = (leader, [])
+        cluster.run(milliseconds: 2_000)
+        let successor = try #require(cluster.nodes.first { $0 !== leader && $0.service.state.isLeader })
+        let id = successor.service.replica.raft.id
+        #expect(
+            successor.service.replica.store.count == 8 || follower.forwardedRequests.last?.leader == id)
+    }
+
+    @Test("a node that stops serves its queue first, and refuses the rest", arguments: [true, false])
+    func stop(commits: Bool) throws {
+        let greedy = flood(leader)
+        var shutdown = Shutdown(electionTimeout: .milliseconds(500))
+        shutdown.request(
+            signal: 15, drainTime: .milliseconds(0), quorumWait: .milliseconds(0), &leader.frontend,
+            &leader.service)
+        shutdown.proceed(&leader.frontend, &leader.service, .init(acceptedAt: 0))
+        if !commits { leader.service.close() }
+        commit()
+        #expect(try greedy[7].response()?.status == (commits ? 201 : 503))
+        #expect(leader.service.replica.store.count == (commits ? 8 : 1))
+    }
+}

@@ -6,8 +6,6 @@ internal import RastHTTP
 internal import RastHTTP2
 
 /// Collects the request's body, and frames the response. Its call uses it again for a later stream.
-///
-/// No access to its fields overlaps another, and checks would cost each request 1,500 instructions.
 final class HTTP2Stream: Transport {
     /// The end of a response without a length.
     enum End: Sendable {

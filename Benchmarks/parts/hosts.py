@@ -43,11 +43,12 @@ class Hosts:
     def missing() -> str | None:
         if os.geteuid() or not os.path.exists("/dev/net/tun"):
             return "the hosts need root and /dev/net/tun"
-        absent = [name for name in ("gcc", "ip") if not shutil.which(name, path=ENVIRONMENT["PATH"])]
+        absent = [name for name in ("gcc", "ip", "tc") if not shutil.which(name, path=ENVIRONMENT["PATH"])]
         return f"{absent[0]} is missing: run scripts/setup benchmarks" if absent else None
 
     def __init__(self, folder: str) -> None:
         self.folder = folder
+        self.is_limited = False
         isolate()
         for name in ("links", "syncs"):
             source = pathlib.Path(__file__).with_name(f"{name}.c")
@@ -91,6 +92,18 @@ class Hosts:
             if of in (None, source, target):
                 offset = ((source + 1) * 8 + target + 1) * 8
                 struct.pack_into("II", self.links, offset, int(round_trip_ms * 500), int(loss * 1e6))
+
+    def bandwidth(self, megabits: int | None) -> None:
+        """Limits what each host sends to all its peers, behind a queue of 10 ms. `None` removes the limit."""
+        for host in self.ALL:
+            if self.is_limited:
+                run(f"tc -n h{host} qdisc del dev peers root")
+            if megabits:
+                run(f"tc -n h{host} qdisc add dev peers root handle 1: htb default 1")
+                run(f"tc -n h{host} class add dev peers parent 1: classid 1:1 htb rate {megabits}mbit"
+                    " burst 64k cburst 64k quantum 9000")
+                run(f"tc -n h{host} qdisc add dev peers parent 1:1 bfifo limit {megabits * 1250}")
+        self.is_limited = bool(megabits)
 
     def disk(self, sync_ms: float, of: int | None = None, stall_ms: float = 0, every_ms: float = 0) -> None:
         """Adds a time to each sync. The stalls of the hosts are spread over the period."""

@@ -43,8 +43,10 @@ func (do call) succeeds(number int) bool {
 	return err == nil
 }
 
-// atRandomTimes starts calls as a Poisson process, whatever their responses. A client that waits would hide stalls.
-func atRandomTimes(do call) (times result) {
+func atRandomTimes(do call) result { return atRate(callsPerSecond, do) }
+
+// atRate starts calls as a Poisson process, whatever their responses. A client that waits would hide stalls.
+func atRate(perSecond float64, do call) (times result) {
 	var running sync.WaitGroup
 	var recording sync.Mutex
 	begin := time.Now().Add(warmUp)
@@ -65,7 +67,7 @@ func atRandomTimes(do call) (times result) {
 				times.Starts = append(times.Starts, due.Seconds()*1e3)
 			}
 		}(number, due, time.Now())
-		due += time.Duration(rand.ExpFloat64() / callsPerSecond * float64(time.Second))
+		due += time.Duration(rand.ExpFloat64() / perSecond * float64(time.Second))
 	}
 	running.Wait()
 	return times

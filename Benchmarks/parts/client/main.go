@@ -41,6 +41,8 @@ type result struct {
 	Each  []float64 `json:"each,omitempty"`
 	// The start of each call, from the end of the warm-up.
 	Starts []float64 `json:"starts,omitempty"`
+	// The gets beside the measured puts.
+	Reads []float64 `json:"reads,omitempty"`
 	// Successful calls a second.
 	Rate   float64 `json:"rate"`
 	Failed int64   `json:"failed"`
@@ -234,6 +236,8 @@ func main() {
 		times = events(nodes[0], nodes[1:])
 	case "saturate":
 		times = saturate(nodes[0])
+	case "flood":
+		times = flood(nodes)
 	case "fill":
 		times = fill(nodes[0])
 	default:

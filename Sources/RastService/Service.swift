@@ -42,7 +42,7 @@ public struct Service: ~Copyable {
     /// Reads whose state is not current enough yet.
     var waitingReads = SlotMap<WaitingRead>()
     var shares = WaitingShares()
-    var queue = WriteQueue()
+    var queue = AdmissionQueue()
     var undos = UndoQueue()
     var transfer: RequestedTransfer?
     var health = HealthRecord()

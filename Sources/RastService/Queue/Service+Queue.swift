@@ -1,10 +1,10 @@
-// Writes that exceed the window wait before the log, or before the link to the leader (write-path.md).
+// Writes that exceed the window wait before the log, or before the link to the leader (rule 50).
 internal import DequeModule
 internal import RaftCore
 internal import RastCollections
 internal import RastReplica
 
-struct WriteQueue: ~Copyable {
+struct AdmissionQueue: ~Copyable {
     var window = WriteWindow()
     var waiting = FairQueue<QueuedWrite>()
     /// The leader's flights. Those of a follower are in ``PendingForwards``.
@@ -88,12 +88,12 @@ extension Service {
     @inline(never)
     private mutating func serveQueue() {
         if now >= queue.nextReview {
-            queue.nextReview = now + WriteQueue.reviewInterval
+            queue.nextReview = now + AdmissionQueue.reviewInterval
             let late = removeQueued { [now] in $0.place.isOver(at: now) }
             for write in late { fail(write.request.ticket, .overloaded) }
         }
         continueUndos()
-        var bytesLeft = WriteQueue.iterationBytesMax
+        var bytesLeft = AdmissionQueue.iterationBytesMax
         while bytesLeft > 0, queue.isDue, let write = queue.waiting.popFirst() {
             bytesLeft -= write.cost
             if let request = endWait(of: write) { begin(request, cost: write.cost, write.claims) }
@@ -105,7 +105,7 @@ extension Service {
     mutating func restartQueue() {
         queue.leadership = (replica.raft.term, replica.raft.leader)
         queue.proposed.removeAll(keepingCapacity: true)
-        queue.window.restart(bytesMax: replica.raft.role == .leader ? .max : WriteQueue.forwardedBytesMax)
+        queue.window.restart(bytesMax: replica.raft.role == .leader ? .max : AdmissionQueue.forwardedBytesMax)
         let requests = removeQueued { _ in true }.compactMap { endWait(of: $0) }
         for request in requests { execute(request) }
     }

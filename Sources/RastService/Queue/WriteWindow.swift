@@ -1,4 +1,4 @@
-// Limits the writes in flight to the amount that keeps links and disks busy (write-path.md).
+// Limits the writes in flight to the amount that keeps links and disks busy (rule 50).
 public import RaftCore
 
 /// A congestion window over the cost of writes, in bytes. It learns from the latency of completed writes.

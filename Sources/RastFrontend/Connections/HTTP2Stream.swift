@@ -65,6 +65,7 @@ final class HTTP2Stream: Transport {
 
     /// At the end of the request, an incomplete message counts too. Its reader refuses it.
     private func messageBytes(batchBytes: Int) -> Int {
+        let body = body
         let count = EtcdCoding.completeMessages(in: body.span, batchBytes: batchBytes)
         return count == 0 && hasEnded ? body.count : count
     }

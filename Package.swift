@@ -242,7 +242,7 @@ let package = Package(
             ["ClusterSupport", "RastSimulation", "RastSnapshot", "RastWire", "RaftCore", "RastKeyValue"]),
         tests(
             "CommandLine",
-            ["ClusterSupport", "RastSnapshot", "RastWire", "RaftCore", "RastKeyValue", "RastTLS"]),
+            ["ClusterSupport", "RastSnapshot", "RastWire", "RaftCore", "RastKeyValue", "RastTLS", "rast"]),
         // Fuzzing targets, and their corpus as a test.
         .target(
             name: "FuzzTargets",

@@ -60,9 +60,7 @@ struct Rast: ParsableCommand {
             var arguments = HelpText.replacingLongOption(in: words)
             try SimulatorLauncher.launchIfNamed(in: arguments)
             if arguments.first == "serve" { arguments = try ServeOptions.completed(arguments) }
-            let commands = configuration.subcommands.map { $0.configuration }
-            arguments = try CommandLineWords.prepared(
-                arguments, commands: commands.compactMap(\.commandName) + commands.flatMap(\.aliases))
+            arguments = try prepared(arguments)
             var command = try parseAsRoot(arguments)
             if var serve = command as? ServeCommand {
                 serve.givenValues = ServeOptions.values(in: arguments)
@@ -81,6 +79,12 @@ struct Rast: ParsableCommand {
         }
     }
 
+    fileprivate static func prepared(_ words: [String]) throws(UsageError) -> [String] {
+        let commands = configuration.subcommands.map { $0.configuration }
+        return try CommandLineWords.prepared(
+            words, commands: commands.compactMap(\.commandName) + commands.flatMap(\.aliases))
+    }
+
     /// The parser's error and a hint at the right `--help`, without the usage text.
     private static func oneLine(_ error: any Error) -> String {
         let lines = message(for: error).split(separator: "\n").map { String($0) }
@@ -91,5 +95,16 @@ struct Rast: ParsableCommand {
         guard let hint else { return text }
         if text.hasSuffix("?") { return "\(text) See `\(hint)`." }
         return "\(text.hasSuffix(".") ? String(text.dropLast()) : text); see `\(hint)`."
+    }
+}
+
+/// Why the words after `rast` do not parse; nil if they do. The command does not run.
+package func syntaxError(in words: [String]) -> String? {
+    do {
+        let ordered = HelpText.replacingLongOption(in: CommandLineWords.withCommandFirst(words))
+        _ = try Rast.parseAsRoot(Rast.prepared(ordered))
+        return nil
+    } catch {
+        return Rast.exitCode(for: error).isSuccess ? nil : Rast.message(for: error)
     }
 }

@@ -7,7 +7,7 @@ internal import RastSystem
 internal import RastTLS
 
 extension ClusterLayout {
-    /// The admin's folder is one of `rast cert` and `rast token --file`, so that these can maintain it.
+    /// The admin's folder has the layout that `rast cert` and `rast token` can maintain.
     func write() throws {
         try createFolders(folder, mode: 0o755)
         guard try CertificateFolder(folder).isEmpty() else {

@@ -920,7 +920,7 @@ paths:
               schema: { type: string }
               example: |
                 …
-                # HELP rast_raft_is_leader 1 while this node leads.
+                # HELP rast_raft_is_leader 1 while this node is the leader.
                 # TYPE rast_raft_is_leader gauge
                 rast_raft_is_leader 1
                 …

@@ -153,13 +153,16 @@ struct WriteQueueTests {
 
     @Test("waiting writes go to the next leader")
     func election() throws {
-        flood(follower)
-        (cluster.delayed, follower.forwardedRequests) = (leader, [])
-        cluster.run(milliseconds: 2_000)
-        let successor = try #require(cluster.nodes.first { $0 !== leader && $0.service.state.isLeader })
-        let id = successor.service.replica.raft.id
-        #expect(
-            successor.service.replica.store.count == 8 || follower.forwardedRequests.last?.leader == id)
+        follower.service.peers = cluster.nodes.map {
+            let id = $0.service.replica.raft.id
+            var peer = PeerStatus(id: id, clientURL: "", acceptsClients: true, peerURL: "", host: "")
+            peer.isReachable = true
+            return peer
+        }
+        let greedy = flood(follower)
+        leader.service.replica.transferLeadership(to: follower.service.replica.raft.id)
+        cluster.run(milliseconds: 1_000)
+        for client in greedy { #expect(try client.response()?.status == 201) }
     }
 
     @Test("a node that stops serves its queue first, and refuses the rest", arguments: [true, false])

@@ -13,13 +13,15 @@ public enum WriteSource: Sendable {
 public final class QueuePlace: Sendable {
     /// An estimate of the write's memory beside its body.
     public let copiedBytes: Int
-    private let latestStart = Atomic(UInt64.max)
+    /// Not `UInt64`: in Swift 6.3, `Atomic.min` compares that as a signed number.
+    private let latestStart = Atomic(Int.max)
 
     init(copiedBytes: Int) { self.copiedBytes = copiedBytes }
 
     /// The last quarter of the client's time is left for the commit, so that the outcome is rarely unknown.
     public func limit(toDeadline deadline: Instant, at now: Instant) {
-        latestStart.min(now.nanoseconds + (deadline - now).nanoseconds / 4 * 3, ordering: .relaxed)
+        let moment = now.nanoseconds + (deadline - now).nanoseconds / 4 * 3
+        latestStart.min(Int(clamping: moment), ordering: .relaxed)
     }
 
     /// Ends the wait. The write may have begun meanwhile, so only its reply tells the outcome.

@@ -61,7 +61,9 @@ public struct WriteWindow: Sendable {
     public init() {}
 
     /// With group commit, a write waits for the running sync, and then for its own.
-    private var targetMicroseconds: Int { baseMicroseconds * 9 / 4 + Self.jitterMicroseconds }
+    private var targetMicroseconds: Int {
+        2 * baseMicroseconds + max(baseMicroseconds / 4, Self.jitterMicroseconds)
+    }
     private var isLoaded: Bool { inFlight.count > 1 && inFlight.bytes > Self.lightBytes }
 
     /// Whether a write may overtake those of other connections that wait for the window.
@@ -123,7 +125,8 @@ public struct WriteWindow: Sendable {
 
     private mutating func learn(underLoad sample: Sample) {
         baseMicroseconds = min(baseMicroseconds, sample.microseconds)
-        bytes = max(bytes, capacity(by: sample))
+        // One lucky round must not widen the window until the next probe.
+        bytes = max(bytes, min(capacity(by: sample), capacity(by: samples.newer)))
         if sample.microseconds > Self.jitterMicroseconds { roundsSinceProbe += 1 }
         let lasting = samples.newer.isLoaded ? min(sample.microseconds, samples.newer.microseconds) : 0
         slowestMicroseconds = max(slowestMicroseconds, lasting)

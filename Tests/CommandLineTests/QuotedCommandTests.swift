@@ -39,23 +39,24 @@ private struct QuotedCommand: Hashable {
         try text.components(separatedBy: "```").enumerated().flatMap { index, part in
             let isProse = index % 2 == 0
             let joined = part.replacingOccurrences(of: isProse ? "\n" : "\\\n", with: " ")
-            // The comment in a backup's gzip header also begins with "rast".
             let pattern =
-                isProse ? "`rast (?!protection )([^`]+)`" : #"(?m)(?:^|[|;&(]|--| do) *rast (?=(\S.*))"#
+                isProse ? "`rast ([^`]+)`" : #"(?m)(?:^|[|;&(]|--| do) *rast (?=(\S.*))"#
             return try matches(pattern, in: joined).map { QuotedCommand($0, isMention: isProse) }
         }
     }
 
     /// The commands in backticks. With `hasAdvice`, also the strings that begin with a command.
     static func all(inSource text: String, hasAdvice: Bool) throws -> [QuotedCommand] {
-        let advice = hasAdvice ? try matches(#""rast ([^"\n]+)""#, in: text) : []
+        let advice = hasAdvice ? try matches(#""rast ((?:\\\([^)]*|[^"\n])+)""#, in: text) : []
         return try matches(#"`rast ([^`"\n]+)`"#, in: text).map { QuotedCommand($0, isMention: true) }
             + advice.map { QuotedCommand($0, isMention: false) }
     }
 
     var problem: String? {
-        // The options of `simulate` belong to another program.
-        guard let name = words.first, name != Self.placeholder, name != "simulate" else { return nil }
+        // The options of `simulate` belong to another program. `rast protection` is a label in backups.
+        guard let name = words.first, ![Self.placeholder, "simulate", "protection"].contains(name) else {
+            return nil
+        }
         if ["lock", "exec", "register"].contains(name), !words.contains("--"), !isMention || words.count > 3 {
             return "the command after -- is missing"
         }

@@ -1,5 +1,6 @@
 // A follower learns the outcome of a forwarded request without its leader's response (rule 18).
 import RaftCore
+import RastFrontend
 import RastReplica
 import RastService
 import RastSimulation
@@ -49,6 +50,20 @@ struct ForwardedWriteTests {
     }
 
     private var counter: String { get throws { try client.ask("GET /kv/n?consistency=local").text } }
+
+    @Test("a write that is withdrawn before its link has sent it counts as not applied")
+    func unsent() throws {
+        client.send("PUT /kv/a?redirect=no", "1")
+        let request = try takeRequest()
+        var exchanges = PeerExchanges(electionTimeout: .milliseconds(500), seed: 1)
+        exchanges.assign(0, to: request.leader, at: "leader")
+        exchanges.forward(request, for: &follower.service)
+        #expect(try client.response()?.status == nil)
+        exchanges.cancelForwarding(of: request.number, to: request.leader, for: &follower.service)
+        cluster.run(milliseconds: 50)
+        // Only a write that was certainly not sent may be repeated under another number.
+        #expect(try takeRequest().number > request.number)
+    }
 
     @Test(
         "the follower's own log gives the result",

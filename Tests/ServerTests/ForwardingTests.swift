@@ -248,7 +248,7 @@ import Testing
         let follower = cluster.nodes[(place + 1) % 3]
         #expect(try TestClient(follower.port).ask("PUT", "/kv/before", [1]).status == 201)
         kill(cluster.nodes[place].process, SIGSTOP)
-        // More than the kernel buffers for a stopped process.
+        // More than the follower's window and its link to the leader take.
         let value = [UInt8](repeating: 7, count: 1 << 20)
         let callers = try (0..<16).map { number in
             let caller = try TestClient(follower.port)
@@ -261,7 +261,7 @@ import Testing
         let answers = try callers.map { try $0.response() }
         kill(cluster.nodes[place].process, SIGCONT)
         let unsent = answers.indices.filter { answers[$0].status != 504 }
-        #expect(unsent.contains { answers[$0].status == 503 })
+        #expect(unsent.contains { answers[$0].status == 429 })
         for number in unsent where answers[number].status != 429 {
             #expect(answers[number].text.contains("leader_unreachable"))
         }

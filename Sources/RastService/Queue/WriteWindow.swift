@@ -4,7 +4,7 @@ public import RaftCore
 /// A congestion window over the cost of writes, in bytes. It learns from the latency of completed writes.
 ///
 /// It times one write at a time, which makes a *round*. The window is the cost that completes within
-/// a little more than twice the *base latency*, which is that of a write without others before it. Slow
+/// two to three times the *base latency*, which is that of a write without others before it. Slow
 /// rounds mean a backlog, or a slower disk or link. A *probe* tells which: it lets the writes in flight
 /// drain, and measures the base latency again.
 public struct WriteWindow: Sendable {
@@ -35,6 +35,7 @@ public struct WriteWindow: Sendable {
     private static let expressBytesMax = 32 << 10
     /// This load delays no write noticeably.
     private static let lightBytes = 16 << 10
+    private static let largeBytes = 128 << 10
     private static let bytesMin = 64 << 10
     /// A burst after a light load begins at 16 MB/s.
     private static let assumedBytesPerMicrosecond = 16
@@ -47,6 +48,8 @@ public struct WriteWindow: Sendable {
     private var bytesMax = Int.max
     private var inFlight = (count: 0, bytes: 0, expressBytes: 0)
     private var baseMicroseconds = 0
+    /// Then the base latency includes a long transfer, so the target needs less of a margin.
+    private var isBaseOfLargeWrite = false
     private var lastNumber: UInt64 = 0
     /// The flights up to this number belong to an earlier leader.
     private var lastForgotten: UInt64 = 0
@@ -62,7 +65,7 @@ public struct WriteWindow: Sendable {
 
     /// With group commit, a write waits for the running sync, and then for its own.
     private var targetMicroseconds: Int {
-        2 * baseMicroseconds + max(baseMicroseconds / 4, Self.jitterMicroseconds)
+        2 * baseMicroseconds + max(baseMicroseconds / (isBaseOfLargeWrite ? 4 : 1), Self.jitterMicroseconds)
     }
     private var isLoaded: Bool { inFlight.count > 1 && inFlight.bytes > Self.lightBytes }
 
@@ -140,6 +143,7 @@ public struct WriteWindow: Sendable {
     private mutating func learn(withoutLoad sample: Sample) {
         let (older, newer) = samples
         baseMicroseconds = min(sample.microseconds, older.microseconds, newer.microseconds)
+        isBaseOfLargeWrite = sample.load > Self.largeBytes
         if !older.isLoaded, !newer.isLoaded, sample.load <= Self.lightBytes {
             (bytes, slowestMicroseconds) = (Self.assumedBytesPerMicrosecond * targetMicroseconds, 0)
         } else if isProbing {

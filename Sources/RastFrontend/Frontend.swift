@@ -126,23 +126,26 @@ public struct Frontend: ~Copyable {
 
     // Beside the service ----------------------------------------------------------------------------------
 
-    /// Passes requests to the service and replies back, until no connection has a further request. Only local
-    /// reads and the like have their replies here: the others wait for the end of the iteration or longer.
-    public mutating func exchange(with service: inout Service) {
-        while !calls.requests.isEmpty {
-            calls.readClock()
-            service.advance(to: Instant(nanoseconds: now), wallClock: calls.clocks.wallClockMilliseconds)
-            service.execute(&calls.requests)
-            take(&service.replies[0], service.state)
-            continueAnswered()
-        }
+    /// Requests count from their arrival, which may be later than the beginning of the iteration.
+    mutating func advanceClocks(of service: inout Service) {
+        calls.readClock()
+        service.advance(to: Instant(nanoseconds: now), wallClock: calls.clocks.wallClockMilliseconds)
+    }
+
+    /// Takes the replies that need no decision, and reads the further requests of their connections.
+    mutating func takeEarlyReplies(of service: inout Service) {
+        take(&service.replies[0], service.state)
+        continueAnswered()
+    }
+
+    mutating func describeConnections(to service: inout Service) {
         requestEvents(of: &service)
         if Swift.exchange(&calls.isReceivingLog, with: false) { service.replica.noteReplicationProgress() }
         service.replica.gauges.connections = (calls.identity.group.connections, calls.connectionsMax)
     }
 
     /// Sends the responses to everything that the service has decided in this iteration.
-    public mutating func respond(after service: inout Service) {
+    mutating func respond(after service: inout Service) {
         if service.pins.update(to: service.replica.store) { limitPins(of: &service) }
         take(&service.replies[0], service.state)
         continueHeld()

@@ -31,7 +31,8 @@ extension Journal {
     public mutating func iterationEnded(
         now: Instant, commit: LogIndex, into operations: inout [DiskOperation]
     ) {
-        batches.commit = max(batches.commit, commit)
+        // A stopping journal drops new entries. A start would apply the ones that they replace.
+        if shutdown == .none { batches.commit = max(batches.commit, commit) }
         guard isStarted, failure == nil else { return }
         replaceKeptLog(into: &operations)
         guard files.active != nil else {

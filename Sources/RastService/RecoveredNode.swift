@@ -25,6 +25,8 @@ public struct RecoveredNode {
         public var namesPeers: Bool
         /// A random number, from which the next incarnation is derived.
         public var incarnationStep: Incarnation
+        /// See ``Replica/Options/checkpointInterval``.
+        public var checkpointInterval = Replay.checkpointInterval
 
         public init(
             node: NodeID, settings: JournalSettings, namesPeers: Bool, incarnationStep: Incarnation
@@ -52,7 +54,8 @@ public struct RecoveredNode {
         var newest = try SnapshotReader.newest(in: storage, decode: decode)
         let snapshot = newest.decoded.map { ($0.head, $0.sum, $0.bytes) }
         var replay = Replay(
-            newest.decoded?.store ?? Store(), in: snapshot?.0.configuration.membership.roster.format)
+            newest.decoded?.store ?? Store(), in: snapshot?.0.configuration.membership.roster.format,
+            checkpointsEvery: options.checkpointInterval)
         // A second reference to the store would keep everything that the log replaces.
         newest.decoded = nil
         try self.init(options, from: storage, snapshot, corrupted: newest.corrupted, replay: &replay)
@@ -107,7 +110,9 @@ public struct RecoveredNode {
         guard salvage?.isComplete == true, let head = salvage?.head, let bytes = salvage?.bytes,
             let position = salvage?.gaps.first?.position
         else { return nil }
-        var replay = Replay(salvage?.store ?? Store(), in: head.configuration.membership.roster.format)
+        var replay = Replay(
+            salvage?.store ?? Store(), in: head.configuration.membership.roster.format,
+            checkpointsEvery: options.checkpointInterval)
         salvage = nil
         var node = try RecoveredNode(options, from: storage, (head, 0, bytes), corrupted: [], replay: &replay)
         // Such an entry may have had another result, with the history.

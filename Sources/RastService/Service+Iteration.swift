@@ -24,13 +24,7 @@ extension Service {
         replica.wallClock = wallClock
     }
 
-    /// Has the replica decide, and carries its effects out. The replies are complete afterwards.
-    public mutating func finishIteration() {
-        decide()
-        carryOutEffects()
-    }
-
-    /// The first half of ``finishIteration()``. The simulator checks ``effects`` between the two.
+    /// Has the replica decide. The simulator checks ``effects`` before they are carried out.
     public mutating func decide() {
         reportDiskSpace()
         scrub()
@@ -40,6 +34,7 @@ extension Service {
         replica.takeEffects(into: &effects)
     }
 
+    /// The replies are complete afterwards.
     public mutating func carryOutEffects() {
         var batch = exchange(&effects, with: [])
         batch.takeEach { carryOut($0) }

@@ -9,13 +9,13 @@ internal import RastWire
 
 /// One member of the cluster, without sockets, files, threads and clocks.
 ///
-/// It knows no HTTP clients. Frontends give it ``ServiceRequest``s, and take its ``replies``. The host has
+/// It knows no HTTP clients. Frontends give it ``ServiceRequest``s, and take its ``replies``. `NodeCore` has
 /// these duties in each iteration:
 ///
 /// 1. Call ``beginIteration(at:)``.
 /// 2. Pass on everything that is ready: requests, responses of peers, and results of the disk and of tasks.
 ///    Call ``advance(to:wallClock:)`` before requests that were received after step 1.
-/// 3. Call ``finishIteration()``. So one write to the disk and one append to each peer carry all of it.
+/// 3. Call ``decide()`` and ``carryOutEffects()``.
 /// 4. Take ``operations`` and ``tasks``, and carry each list out in order.
 public struct Service: ~Copyable {
     public var settings: ServiceSettings

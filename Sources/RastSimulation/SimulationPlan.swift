@@ -38,7 +38,7 @@ public struct SimulationPlan: Hashable, Sendable {
         return plan
     }
 
-    /// Whether the run has an operator, in place of the faults of disks, clocks and single messages.
+    /// Whether the run begins with an operator's scenarios, in place of random faults.
     public var isOperated: Bool {
         hasOperator || seed % 5 == 4 && nodes >= 3 && !changesMembers && faults == .all && bug == nil
     }
@@ -51,8 +51,7 @@ public struct SimulationPlan: Hashable, Sendable {
     /// - Returns: the figures of the run, and the check that failed.
     public func run(isTraced: Bool = true, onLine: ((String) -> Void)? = nil) -> SimulationReport {
         precondition((1...9).contains(nodes), "a cluster has 1 to 9 nodes")
-        let trace = Trace(isEnabled: isTraced, onLine: onLine)
-        return isOperated ? Operator(self, trace: trace).run() : SimulatedCluster(self, trace: trace).run()
+        return SimulatedCluster(self, trace: Trace(isEnabled: isTraced, onLine: onLine)).run()
     }
 
     /// The command that repeats this run.
@@ -72,16 +71,22 @@ public struct SimulationPlan: Hashable, Sendable {
 
 /// The kinds of runs that a seed selects.
 extension SimulationPlan {
-    var hasMemberChanges: Bool { faults.contains(.membersChanged) && (changesMembers || seed % 8 == 3) }
+    var hasMemberChanges: Bool {
+        !isOperated && faults.contains(.membersChanged) && (changesMembers || seed % 8 == 3)
+    }
+
+    var hasFixedMembers: Bool { !isOperated && !hasMemberChanges && !startsWithOneNode }
     /// The check takes up to a minute, so the shortest runs end without it.
     var checksCore: Bool {
         faults.contains(.minorityFailed) && nodes >= 3 && milliseconds >= 6_000 && bug == nil
     }
     /// Whether all nodes begin with 0.1.0.
-    var mixesVersions: Bool { faults.contains(.versionChanged) && (seed % 8 == 4 || seed % 32 == 3) }
+    var mixesVersions: Bool {
+        !isOperated && faults.contains(.versionChanged) && (seed % 8 == 4 || seed % 32 == 3)
+    }
     /// Whether the first node is a cluster of its own before the others are configured.
-    var startsWithOneNode: Bool { nodes >= 3 && seed % 8 == 2 && !changesMembers }
+    var startsWithOneNode: Bool { !isOperated && nodes >= 3 && seed % 8 == 2 && !changesMembers }
     /// In these runs, nodes have `--tokens`. In further ones, the cluster gets its first token while it runs.
-    var hasTokensFile: Bool { seed % 5 == 1 }
-    var sendsTokens: Bool { hasTokensFile || seed % 10 == 2 }
+    var hasTokensFile: Bool { !isOperated && seed % 5 == 1 }
+    var sendsTokens: Bool { hasTokensFile || !isOperated && seed % 10 == 2 }
 }

@@ -141,6 +141,22 @@ struct DiskOperationTests {
         #expect(idle.completions.last == .stopped)
     }
 
+    @Test("a stopping journal records no commit index of the entries that it drops")
+    func commitWhileStopping() throws {
+        var member = try Member.started()
+        member.append(3)
+        member.commit = 1
+        member.endIteration()
+        member.stop()
+        // A new leader replaces the last two entries, and commits its own.
+        member.store(term: 4, vote: 3)
+        member.append(2, at: 2)
+        member.commit = 3
+        member.endIteration()
+        member.drain()
+        #expect(try recover(member.disk).recovery.report.commit == LogIndex(1))
+    }
+
     @Test("a journal stops at once if it was never started, and after its start if that is in progress")
     func stoppingEarly() throws {
         var member = try Member(MemoryDisk())

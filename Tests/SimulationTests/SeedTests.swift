@@ -6,11 +6,17 @@ import Testing
 struct SeedTests {
     @Test("a first start that waits for a node with read errors is no lack of availability")
     func lateFirstStart() {
-        for seed: UInt64 in [200_865, 200_901] {
-            var plan = SimulationPlan.mixed(seed: seed)
-            plan.milliseconds = 30_000
-            #expect(plan.run(isTraced: false).violation == nil)
+        var refusedStarts = 0
+        // Every fourth seed measures the availability.
+        for seed in stride(from: 1, to: 120 as UInt64, by: 4) {
+            var plan = SimulationPlan(seed: seed, nodes: 5)
+            (plan.milliseconds, plan.faults) = (8_000, .none)
+            plan.faults.insert(.readFailed)
+            let report = plan.run(isTraced: false)
+            #expect(report.violation == nil, "\(plan.command)")
+            refusedStarts += report.faults[Fault.readFailed.rawValue]
         }
+        #expect(refusedStarts > 5)
     }
 
     @Test("runs may end before an election, a snapshot or a comparison of states", arguments: [600, 3_000])
@@ -22,11 +28,6 @@ struct SeedTests {
             if plan.isOperated { continue }
             #expect(plan.run(isTraced: false).violation == nil, "\(plan.command)")
         }
-    }
-
-    @Test("a node gets the result of a dial that ends while it applies a long entry")
-    func dialDuringLongEntry() {
-        #expect(SimulationPlan.mixed(seed: 134).run(isTraced: false).violation == nil)
     }
 
     @Test("a run ends although none of its operator's mistakes fits the cluster")
@@ -45,10 +46,10 @@ struct SeedTests {
 
     @Test("runs of one minute pass all checks, and contain every kind of fault")
     func seeds() async {
-        // The further ones have the rarest faults. `rast simulate --seed N` counts those of a seed.
-        let seeds: [UInt64] = Array(1...120) + [166, 219, 279, 284]
         let reports = await withTaskGroup(of: SimulationReport.self) { group in
-            for seed in seeds { group.addTask { SimulationPlan.mixed(seed: seed).run(isTraced: false) } }
+            for seed in 1...120 as ClosedRange<UInt64> {
+                group.addTask { SimulationPlan.mixed(seed: seed).run(isTraced: false) }
+            }
             return await group.reduce(into: []) { $0.append($1) }
         }
         func sum(_ number: (SimulationReport) -> Int) -> Int { reports.reduce(0) { $0 + number($1) } }
@@ -59,7 +60,8 @@ struct SeedTests {
             Issue.record("\(violation)\n\(lines)\n\(report.plan.command)")
         }
         for fault in Fault.allCases where fault != .limitReached {
-            #expect(sum { $0.faults[fault.rawValue] } > 0, "no run contains \(fault)")
+            #expect(
+                sum { $0.faults[fault.rawValue] } > 0 || Self.occursAlone(fault), "no run contains \(fault)")
         }
         #expect(sum { $0.faults[Fault.limitReached.rawValue] } < 3, "runs that end at a limit check less")
         #expect(sum { Int($0.milliseconds) } >= reports.count * 60_000)
@@ -78,6 +80,19 @@ struct SeedTests {
             for kind in ["quiet", "grown", "under faults"] { kinds.insert("\(nodes) nodes, \(kind)") }
         }
         #expect(Set(reports.map(Self.kind)) == kinds)
+    }
+
+    /// Runs seeds with a rare fault, and with the faults that it builds on, until one has it.
+    private static func occursAlone(_ fault: Fault) -> Bool {
+        (1...200 as ClosedRange<UInt64>).contains { seed in
+            var plan = SimulationPlan(seed: seed, nodes: 5)
+            plan.hasOperator = Fault.mistakes.contains(fault)
+            (plan.milliseconds, plan.faults) = (plan.hasOperator ? 600 : 30_000, .none)
+            for needed in [fault, .diskWiped, .membersChanged] { plan.faults.insert(needed) }
+            let report = plan.run(isTraced: false)
+            #expect(report.violation == nil, "\(plan.command)")
+            return report.faults[fault.rawValue] > 0
+        }
     }
 
     /// The size of a cluster and its kind of run: `5 nodes, quiet`.

@@ -23,13 +23,13 @@ extension ServiceHost {
         var results: [[NodeID]] = []
         peers.probe.results.takeNow(into: &results)
         if let refused = results.last {
-            service.replica.gauges.refusedPeers = refused
+            core.service.replica.gauges.refusedPeers = refused
             peers.probe.isDue = peers.probe.isDue || !refused.isEmpty
             peers.probe.nextAt = now + HandshakeProbe.pause
         }
         guard peers.probe.isDue, now >= peers.probe.nextAt else { return }
         let (handshakes, source, mailbox, time) = (
-            peers.handshakes, peers.source, peers.probe.results, exchanges.dialTime
+            peers.handshakes, peers.source, peers.probe.results, core.exchanges.dialTime
         )
         let members = peers.otherPlaces.map { peers.members[$0] }.filter {
             !$0.id.isProbe

@@ -43,8 +43,6 @@ struct PeerDialer: ~Copyable {
     }
 
     var members: [PeerAddress] = []
-    /// The version of the replica's contacts that ``members`` has.
-    var contactsVersion: UInt64 = 0
     /// By place in ``members``.
     var locations: [PeerLocation] = []
     /// By link.
@@ -98,7 +96,6 @@ struct PeerDialer: ~Copyable {
     }
 
     mutating func update(to contacts: ContactList, _ exchanges: inout PeerExchanges) {
-        contactsVersion = contacts.version
         for place in otherPlaces where contacts[members[place].id] == nil {
             assign(place, to: Self.vacant, at: members[place].peerURL, &exchanges)
         }

@@ -1,4 +1,4 @@
-// One iteration of the host: results go to the service, and its tasks to the threads and the peers.
+// The work of the host: results go to the service, and its tasks to the threads and the peers.
 internal import Logging
 internal import RaftCore
 internal import RastAPI
@@ -16,23 +16,20 @@ extension ServiceHost {
     /// Opens the log.
     mutating func start() {
         followContacts()
-        disk.carryOut(&service.operations)
+        disk.carryOut(&core.service.operations)
     }
 
-    mutating func beginIteration(at now: UInt64) {
+    /// Reviews the memory and the members, at the beginning of an iteration.
+    mutating func review(at now: UInt64) {
         self.now = now
-        exchanges.now = now
-        service.replica.wallClock = wallClockMilliseconds()
-        service.beginIteration(at: Instant(nanoseconds: now))
-        reclaimer.check(&service.replica, hasCopies: !service.pins.isEmpty, now: now)
+        reclaimer.check(&core.service.replica, hasCopies: !core.service.pins.isEmpty, now: now)
         monitorMembers()
-        exchanges.beginIteration(for: &service)
     }
 
     /// Reports a suspension of the machine. It must follow the input, which may have arrived after one.
     mutating func checkSuspension() {
         let suspended = suspendedNanoseconds()
-        if suspended > suspendedTime + Self.suspensionMin { service.replica.resumedFromSuspension() }
+        if suspended > suspendedTime + Self.suspensionMin { core.service.replica.resumedFromSuspension() }
         suspendedTime = max(suspendedTime, suspended)
     }
     /// Smaller differences come from reading two clocks.
@@ -47,61 +44,35 @@ extension ServiceHost {
         for outcome in buffers.outcomes {
             if outcome.syncNanoseconds > 0 {
                 meters.diskSyncs.observe(nanoseconds: outcome.syncNanoseconds)
-                service.replica.noteSync(Interval(nanoseconds: outcome.syncNanoseconds))
+                core.service.replica.noteSync(Interval(nanoseconds: outcome.syncNanoseconds))
             }
-            service.completed(outcome.id, failure: outcome.failure)
+            core.service.completed(outcome.id, failure: outcome.failure)
         }
         buffers.outcomes.removeAll(keepingCapacity: true)
-        service.takeCompletions()
+        core.service.takeCompletions()
     }
 
     /// Passes on the results of the other threads.
     mutating func takeResults() {
         results.takeNow(into: &buffers.results)
-        for result in buffers.results { service.take(result) }
+        for result in buffers.results { core.service.take(result) }
         buffers.results.removeAll(keepingCapacity: true)
         var found: [(place: SlotToken, addresses: [SocketAddress])] = []
         lookups.takeNow(into: &found)
-        for (place, addresses) in found { peers.resolved(place, addresses, &exchanges) }
+        for (place, addresses) in found { peers.resolved(place, addresses, &core.exchanges) }
     }
 
-    /// Executes requests of an I/O thread, and removes them. After `end`, it leaves all but a few for later.
-    mutating func execute(_ requests: inout [ServiceRequest], until end: UInt64) {
-        var count = 0
-        while count < requests.count {
-            service.execute(requests.span[count])
-            count += 1
-            if count % Self.requestsPerClockCheck == 0, monotonicNanoseconds() >= end { break }
-        }
-        requests.removeFirst(count)
-    }
-    private static let requestsPerClockCheck = 16
-
-    /// Carries out the service's decisions. Its replies are complete afterwards.
-    mutating func finishIteration() {
-        takeLinkEvents()
-        service.diskWaits(after: disk.isWaitingForSpace ? disk.refusal : nil)
-        service.decide()
-        // Messages and replies of this iteration may concern a new member.
-        if service.replica.contacts.version != peers.contactsVersion { followContacts() }
-        service.carryOutEffects()
-        disk.carryOut(&service.operations)
-        swap(&buffers.tasks, &service.tasks)
-        for task in buffers.tasks { carryOut(task) }
-        buffers.tasks.removeAll(keepingCapacity: true)
-    }
-
-    private mutating func followContacts() {
-        peers.update(to: service.replica.contacts, &exchanges)
+    mutating func followContacts() {
+        peers.update(to: core.service.replica.contacts, &core.exchanges)
         listPeers()
     }
 
-    private mutating func carryOut(_ task: ServiceTask) {
+    mutating func carryOut(_ task: ServiceTask) {
         switch task {
-        case .send(let request): exchanges.send(request)
-        case .forward(let request): exchanges.forward(request, for: &service)
+        case .send(let request): core.exchanges.send(request)
+        case .forward(let request): core.exchanges.forward(request, for: &core.service)
         case .cancelForwarding(let leader, let number):
-            exchanges.cancelForwarding(of: number, to: leader, for: &service)
+            core.exchanges.cancelForwarding(of: number, to: leader, for: &core.service)
         case .learnURL(let node, let url):
             peers.learnURL(of: node, url)
             listPeers()
@@ -115,7 +86,8 @@ extension ServiceHost {
         case .scrub(let event): take(event)
         case .measureDisk: reader.measure()
         case .removeKeptFiles: reader.removeKept()
-        case .completeMetrics(let metrics, let ticket): service.reply(.metrics(complete(metrics)), to: ticket)
+        case .completeMetrics(let metrics, let ticket):
+            core.service.reply(.metrics(complete(metrics)), to: ticket)
         case .report(let event): report(event)
         case .log(let message): log.log(message)
         }
@@ -139,7 +111,7 @@ extension ServiceHost {
     private func complete(_ metrics: consuming Metrics) -> Metrics {
         (metrics.diskSyncs, metrics.loops, metrics.scrub) = (meters.diskSyncs, meters.loops, meters.scrub)
         metrics.peers = peers.otherPlaces.filter { !peers.members[$0].id.isProbe }.map {
-            .init(id: peers.members[$0].id.rawValue, roundTrips: exchanges.roundTrips[$0])
+            .init(id: peers.members[$0].id.rawValue, roundTrips: core.exchanges.roundTrips[$0])
         }
         let descriptors = metrics.process.openDescriptors
         metrics.process = ProcessNumbers.now(startedAt: meters.startedAtSeconds)
@@ -153,7 +125,7 @@ extension ServiceHost {
         var kind = LimitedMessages.unlimited
         if case .waitingFor(let nodes) = event {
             // In a usual start, the peers answer within a second.
-            if now < service.meters.startedAt.nanoseconds + 1_000_000_000 { return }
+            if now < core.service.meters.startedAt.nanoseconds + 1_000_000_000 { return }
             urls = nodes.map { waitingPlace(of: $0) }
             kind = LimitedMessages("waiting for \(nodes)")
         } else if case .refusedPeer(let node, _) = event {

@@ -23,18 +23,20 @@ struct MemberHealth {
 
 extension ServiceHost {
     mutating func monitorMembers() {
-        exchanges.keepConnected()
         if now < health.checkedAt + MemberHealth.interval || health.isStopping { return }
         health.checkedAt = now
+        for place in core.service.peers.indices {
+            core.service.peers[place].lastError = peers.locations[place].failure
+        }
         // Until it runs, a node reports the peers that its first start waits for.
-        guard service.replica.view.isRunning, !service.replica.isRemoved else { return }
+        guard core.service.replica.view.isRunning, !core.service.replica.isRemoved else { return }
         reportOutdatedPeers()
-        if let revision = service.replica.disk.droppedHistory.take()?.rawValue {
+        if let revision = core.service.replica.disk.droppedHistory.take()?.rawValue {
             log.warning(
                 "disks are still full after deletes: the history before revision \(revision) is dropped")
         }
         probeHandshakes()
-        let membership = service.replica.raft.membership
+        let membership = core.service.replica.raft.membership
         guard membership.roster.format < .memberRecords, configuration.join == nil else { return }
         for id in membership.all where id != configuration.node && peers.place(of: id) == nil {
             reportUnnamed(id)
@@ -43,7 +45,7 @@ extension ServiceHost {
 
     /// Logs how `--peers` differs from the members in the log, once for each difference.
     private mutating func reportOutdatedPeers() {
-        let current = service.replica.raft.configuration
+        let current = core.service.replica.raft.configuration
         let roster = current.membership.roster
         guard configuration.join == nil, current.index != health.comparedIndex else { return }
         health.comparedIndex = current.index

@@ -14,10 +14,8 @@ internal import RastSystem
 internal import RastWire
 
 /// Carries out the operations and tasks of a ``Service``, and passes their results back.
-///
-/// All of it is one struct, since access to a class's fields is checked at run time for exclusivity.
 struct ServiceHost: ~Copyable {
-    var service: Service
+    let core: NodeCore
     private(set) var configuration: NodeConfiguration
     let log: Logger
     let disk: DiskThread
@@ -27,7 +25,6 @@ struct ServiceHost: ~Copyable {
     let results: Mailbox<BackgroundResult>
     /// The addresses of host names, by the place in ``PeerDialer/members``.
     let lookups: Mailbox<(place: SlotToken, addresses: [SocketAddress])>
-    var exchanges: PeerExchanges
     var peers: PeerDialer
     var meters = HostMeters()
     var health = MemberHealth()
@@ -37,12 +34,13 @@ struct ServiceHost: ~Copyable {
     var suspendedTime = suspendedNanoseconds()
     var reclaimer = MemoryReclaimer()
     /// Arrays that keep their memory from iteration to iteration.
-    var buffers = (outcomes: [DiskOutcome](), results: [BackgroundResult](), tasks: [ServiceTask]())
+    var buffers = (outcomes: [DiskOutcome](), results: [BackgroundResult]())
 
     /// Starts the threads.
     init(
         _ configuration: NodeConfiguration, in directory: DataDirectory, _ recovered: RecoveredNode,
-        _ disk: DiskThread, _ credentials: CredentialWatcher, _ wake: LoopWaker, _ log: Logger
+        _ frontend: consuming Frontend, _ disk: DiskThread, _ credentials: CredentialWatcher,
+        _ wake: LoopWaker, _ log: Logger
     ) throws(SystemError) {
         let results = Mailbox<BackgroundResult>()
         let lookups = Mailbox<(place: SlotToken, addresses: [SocketAddress])>()
@@ -58,7 +56,6 @@ struct ServiceHost: ~Copyable {
         peers = PeerDialer(
             configuration, resolver, LinkHandshakes(configuration.security, credentials, wake: wake), log,
             &exchanges)
-        self.exchanges = exchanges
         var replica = Replica(
             settings: configuration.replicaSettings, recovered: recovered.origin,
             seed: .random(in: 0 ... .max))
@@ -67,13 +64,14 @@ struct ServiceHost: ~Copyable {
         replica.gauges.certificatePaths = credentials.current.certificateTerms
         replica.progress.stopwatch = { monotonicNanoseconds() }
         let now = monotonicNanoseconds()
-        service = Service(
+        let service = Service(
             configuration.serviceSettings, replica, recovered.journal,
             Scrubber(
                 .init(interval: configuration.scrubInterval, presenceInterval: .milliseconds(1_000)),
                 replacing: recovered.log.unneededCorruption),
             addresses: NodeAddressRules(configuration: configuration), usage: directory.usage(),
             now: Instant(nanoseconds: now))
+        core = NodeCore(service, frontend, exchanges)
         self.now = now
         self.configuration = configuration
         self.log = log
@@ -87,22 +85,17 @@ struct ServiceHost: ~Copyable {
     /// Takes over the settings that can change while the node runs.
     mutating func reload(from changed: NodeConfiguration) {
         configuration.reload(from: changed)
-        service.settings = configuration.serviceSettings
+        core.service.settings = configuration.serviceSettings
     }
 
     mutating func reload(_ credentials: NodeCredentials) {
-        service.replica.protection.report = configuration.protection(with: credentials)
-        service.replica.protection.fileTokens = credentials.tokens
-        service.replica.gauges.certificatePaths = credentials.certificateTerms
-        exchanges.disconnect(unlessSecuredBy: credentials.secrets?.all ?? [])
+        core.service.replica.protection.report = configuration.protection(with: credentials)
+        core.service.replica.protection.fileTokens = credentials.tokens
+        core.service.replica.gauges.certificatePaths = credentials.certificateTerms
+        core.exchanges.disconnect(unlessSecuredBy: credentials.secrets?.all ?? [])
         peers.probe.isDue = true
     }
 
-    /// Whether there is something to do though no event comes.
-    var hasWork: Bool { service.hasWork || exchanges.hasWork }
-
-    /// When the next iteration is due though nothing happens.
-    var wakeAt: UInt64 { min(service.wakeAt.nanoseconds, exchanges.wakeAt, peers.timers.next ?? .max) }
 }
 
 /// The measurements for /metrics that need a clock (http-api.md §7).

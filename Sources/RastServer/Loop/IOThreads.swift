@@ -31,6 +31,7 @@ struct IOThreads: ~Copyable {
 
     /// An iteration executes requests for this time, so that heartbeats go on. (In nanoseconds.)
     private static let executionTime: UInt64 = 5_000_000
+    private static let requestsPerClockCheck = 16
 
     init(_ resources: FrontendResources) { bell = resources.bells[0] }
 
@@ -77,39 +78,52 @@ struct IOThreads: ~Copyable {
     }
 
     /// Executes the collected requests, in the order in which each thread has sent them.
-    mutating func executeRequests(on host: inout ServiceHost) {
+    mutating func executeRequests(on service: inout Service) {
         if isEmpty { return }
         let end = monotonicNanoseconds() + Self.executionTime
         turn = (turn + 1) % threads.count
         for step in threads.indices {
-            host.execute(&threads[(turn + step) % threads.count].requests, until: end)
+            Self.execute(&threads[(turn + step) % threads.count].requests, on: &service, until: end)
         }
+    }
+
+    /// Executes requests, and removes them. After `end`, it leaves all but a few for later.
+    private static func execute(
+        _ requests: inout [ServiceRequest], on service: inout Service, until end: UInt64
+    ) {
+        var count = 0
+        while count < requests.count {
+            service.execute(requests.span[count])
+            count += 1
+            if count % requestsPerClockCheck == 0, monotonicNanoseconds() >= end { break }
+        }
+        requests.removeFirst(count)
     }
 
     /// Gives each thread its replies, its new connections and the service's state. A new state alone wakes
     /// only threads with watchers, unless it has a new leader, for which requests may wait.
-    mutating func deliver(from host: inout ServiceHost, _ accepted: inout [[Moved<Connection>]]) {
+    mutating func deliver(from service: inout Service, _ accepted: inout [[Moved<Connection>]]) {
         for index in threads.indices {
             let (channel, needs) = (threads[index].channel, threads[index].needs)
             let hasEvents =
-                (host.service.state.revision, needs) != threads[index].told
-                || host.service.state.endOfStreams != nil
-            let hasWork = !host.service.replies[index + 1].isEmpty || !accepted[index].isEmpty
-            threads[index].told = (host.service.state.revision, needs)
+                (service.state.revision, needs) != threads[index].told
+                || service.state.endOfStreams != nil
+            let hasWork = !service.replies[index + 1].isEmpty || !accepted[index].isEmpty
+            threads[index].told = (service.state.revision, needs)
             threads[index].connectionsSent += accepted[index].count
-            var history = needs.history ? host.service.replica.store.history : nil
-            var store = needs.store ? host.service.replica.store : nil
+            var history = needs.history ? service.replica.store.history : nil
+            var store = needs.store ? service.replica.store : nil
             var hasNewLeader = false
             channel.toFrontend.withLock {
-                hasNewLeader = host.service.state.hasLeader && !$0.state.hasLeader
-                $0.replies.append(moving: &host.service.replies[index + 1])
+                hasNewLeader = service.state.hasLeader && !$0.state.hasLeader
+                $0.replies.append(moving: &service.replies[index + 1])
                 $0.connections.append(moving: &accepted[index])
-                if needs.newEvents { $0.events += host.service.replica.progress.newEvents }
-                $0.state = host.service.state
+                if needs.newEvents { $0.events += service.replica.progress.newEvents }
+                $0.state = service.state
                 // The previous ones are released outside of the lock.
                 swap(&$0.history, &history)
                 swap(&$0.store, &store)
-                if let reason = host.service.state.endOfStreams { $0.endOfStreams = reason }
+                if let reason = service.state.endOfStreams { $0.endOfStreams = reason }
             }
             if hasWork || hasNewLeader || needs.newEvents && hasEvents { channel.frontendBell.ring() }
         }

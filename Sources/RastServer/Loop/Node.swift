@@ -17,8 +17,7 @@ struct Node: ~Copyable {
     let log: Logger
     var configuration: NodeConfiguration
     var source: ConnectionSource
-    /// Serves peers, and without I/O threads also clients.
-    var frontend: Frontend
+    let core: NodeCore
     var ioThreads: IOThreads
     var host: ServiceHost
     var poller: Poller
@@ -26,12 +25,11 @@ struct Node: ~Copyable {
     /// ready clients.
     var urgent: Poller
     let wake: LoopWaker
-    /// The chunks that other threads have made for ``frontend``.
+    /// The chunks that other threads have made for the core's frontend.
     let inbox: ChunkInbox
     let signals: SignalInbox
     let reloader: ConfigurationReloader
     var reloads: Reloads
-    var shutdown: Shutdown
     /// Is called once, when the shutdown begins.
     var onShutdown: () -> Void = {}
     /// Nanoseconds of the monotonic clock at the beginning of the iteration.
@@ -57,22 +55,17 @@ struct Node: ~Copyable {
         // nodes must not wait for a leader: their peers may be started only after them.
         let isAlone = configuration.peers.count == 1 && configuration.join == nil
         let deadline = now + 5_000_000_000
-        while isAlone, host.service.replica.raft.membership.voters.count <= 1, !host.service.state.isLeader,
+        while isAlone, core.service.replica.raft.membership.voters.count <= 1, !core.service.state.isLeader,
             now < deadline,
-            !isOver
+            !core.isOver
         {
             try iterate()
         }
         onReady()
-        while !isOver { try iterate() }
+        while !core.isOver { try iterate() }
     }
 
-    private var isOver: Bool { shutdown.isOver || host.service.end != nil }
-
     /// Waits for events, and handles all of them.
-    ///
-    /// The order makes the batches: every request that is ready reaches the service before it decides. So one
-    /// write to the disk and one append to each peer carry them all, and each client gets one `send`.
     private mutating func iterate() throws(SystemError) {
         let count = try poller.wait(until: nextIteration())
         let hasOutcomes = host.disk.bell.answer()
@@ -81,74 +74,57 @@ struct Node: ~Copyable {
         now = monotonicNanoseconds()
         meter.begin(at: now)
         if let changed = reloads.takeConfiguration() { reload(changed) }
-        host.beginIteration(at: now)
-        frontend.beginIteration(at: now, host.service.state)
         if let changed = reloads.takeCredentials() {
-            frontend.reload(changed.access)
+            core.frontend.reload(changed.access)
             host.reload(changed)
         }
-        frontend.adopt(&ioThreads.peers, polledBy: poller, log)
-        frontend.reviewAccess()
-        if hasOutcomes { host.takeOutcomes() }
-        if poller.isFull {
-            // The kernel reports ready descriptors in turn, and a heartbeat may be behind thousands of them.
-            for index in 0..<(try urgent.wait(until: 0)) { take(urgent[index]) }
+        // The kernel reports ready descriptors in turn, and a heartbeat may be behind thousands of them.
+        let urgentCount = poller.isFull ? try urgent.wait(until: 0) : 0
+        let core = core
+        core.beginIteration(at: now) {
+            host.review(at: now)
+            core.frontend.adopt(&ioThreads.peers, polledBy: poller, log)
+            if hasOutcomes { host.takeOutcomes() }
+            for index in 0..<urgentCount { take(urgent[index]) }
         }
-        frontend.continueDeferred()
         for index in 0..<count { take(poller[index]) }
-        host.expirePeerTimers()
-        frontend.expireTimers()
-        meter.note(.events)
-        host.checkSuspension()
-        frontend.exchange(with: &host.service)
-        ioThreads.executeRequests(on: &host)
-        host.finishIteration()
-        ioThreads.deliver(from: &host, &source.accepted)
-        meter.note(.requests)
-        // The peers write the next batch while this node answers the last one.
-        host.flushPeers()
-        frontend.respond(after: &host.service)
-        meter.note(.responses)
-        frontend.serveWatchers()
-        host.exchanges.checkLeader(of: &host.service, connectedTo: frontend)
+        host.peers.expireTimers(&core.exchanges)
+        let phase = core.frontend.phase
+        core.finishIteration(on: &self)
         registerConnections()
-        if shutdown.hasBegun { continueShutdown() }
-        if let message = meter.end(with: .watchers, applying: host.service.meters.applying) {
+        if core.shutdown.hasBegun { followShutdown(from: phase) }
+        if let message = meter.end(with: .watchers, applying: core.service.meters.applying) {
             log.log(.warning, message, limitedAs: .longIterations)
         }
         host.meters.loops.observe(nanoseconds: meter.duration)
     }
 
-    private var hasWork: Bool {
-        host.hasWork || frontend.hasWork || frontend.hasHistoryWork || ioThreads.hasRequests
-    }
-
     /// When the next iteration is due though no event comes.
     private func nextIteration() -> UInt64 {
-        if hasWork || !ioThreads.beginSleep() || !host.beginSleep() { return 0 }
-        return min(host.wakeAt, frontend.wakeAt, shutdown.wakeAt(now))
+        if core.hasWork || ioThreads.hasRequests || !ioThreads.beginSleep() || !host.beginSleep() { return 0 }
+        return min(core.wakeAt, host.peers.timers.next ?? .max)
     }
 
     /// Takes over the settings that can change while the node runs.
     private mutating func reload(_ changed: NodeConfiguration) {
         configuration.reload(from: changed)
         host.reload(from: changed)
-        frontend.reload(configuration.frontendSettings)
+        core.frontend.reload(configuration.frontendSettings)
     }
 
     private mutating func take(_ readiness: RastSystem.PollerEvent) {
         let slot = readiness.token.slot
         switch slot & EventSource.kindMask {
-        case EventSource.connectionBits: frontend.take(readiness)
+        case EventSource.connectionBits: core.frontend.take(readiness)
         case EventSource.linkBits: host.take(readiness, ofLink: Int(slot & ~EventSource.kindMask))
         default:
             if readiness.token == EventSource.listener.token {
-                if !frontend.acceptConnections(at: &source, polledBy: poller, log) { pauseListening() }
+                if !core.frontend.acceptConnections(at: &source, polledBy: poller, log) { pauseListening() }
             } else if readiness.token == EventSource.wake.token {
                 wake.rearm()
                 host.takeResults()
                 host.takeHandshakes()
-                frontend.take(inbox.take())
+                core.frontend.take(inbox.take())
             } else if readiness.token == EventSource.signals.token {
                 while let signal = signals.next() { take(signal: signal) }
             }
@@ -158,8 +134,8 @@ struct Node: ~Copyable {
     // Polling ---------------------------------------------------------------------------------------------
 
     private mutating func registerConnections() {
-        frontend.registerPeers(with: urgent)
-        host.peers.registerConnections(with: poller, urgent: urgent, &host.exchanges)
+        core.frontend.registerPeers(with: urgent)
+        host.peers.registerConnections(with: poller, urgent: urgent, &core.exchanges)
         guard let moment = listensAgainAt, now >= moment else { return }
         do throws(SystemError) {
             try source.register(with: poller)

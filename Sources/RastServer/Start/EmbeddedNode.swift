@@ -1,6 +1,7 @@
 // A node inside another program, whose signals, limits, allocator and standard error it leaves alone.
 internal import Glibc
 package import Logging
+internal import RastFrontend
 internal import RastJournal
 internal import RastService
 internal import RastStorage
@@ -94,6 +95,6 @@ package final class EmbeddedNode: Sendable {
             configuration.advertise = url
         }
         try node.run { onReady(url) }
-        return node.host.service.end == .withoutData
+        return node.core.service.end == .withoutData
     }
 }

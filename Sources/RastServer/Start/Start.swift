@@ -52,8 +52,8 @@ public func serve(
         try node.run { ReadinessNotification.send(.ready, log) }
         node.close()
         security.audit?.close()
-        if node.host.service.end == .withoutData { try startWithoutData(directory, log, writer) }
-        if node.host.service.hasLostFiles {
+        if node.core.service.end == .withoutData { try startWithoutData(directory, log, writer) }
+        if node.core.service.hasLostFiles {
             throw StartFailure(
                 "Files in \(directory.path) were deleted, and this node could not write them again. If a "
                     + "majority is healthy, start it with an empty directory. Otherwise restore a backup.")
@@ -131,20 +131,20 @@ extension Node {
         let disk = try DiskThread()
         var isStarted = false
         defer { if !isStarted { disk.close() } }
-        let host = try ServiceHost(
-            configuration, in: directory, recovered, disk, reloader.security.credentials, wake, log)
         let resources = try FrontendResources(ioThreads: configuration.ioThreadCount, disk)
+        let inbox = ChunkInbox(wake: wake)
+        let frontend = resources.makeFrontend(0, configuration, reloader.security, inbox, log)
+        let host = try ServiceHost(
+            configuration, in: directory, recovered, frontend, disk, reloader.security.credentials, wake, log)
         var ioThreads = IOThreads(resources)
         try ioThreads.start(resources, configuration, reloader, log)
         if !ioThreads.isEmpty { log.info("I/O threads that serve clients: \(configuration.ioThreadCount)") }
         log.notice(
             "listening at \(source.listener.addresses.map(\.description).joined(separator: " and "))")
         for error in source.listener.missing { log.info("this machine has no such address: \(error)") }
-        let inbox = ChunkInbox(wake: wake)
-        frontend = resources.makeFrontend(0, configuration, reloader.security, inbox, log)
+        core = host.core
         self.inbox = inbox
         reloads = Reloads(reloader)
-        shutdown = Shutdown(electionTimeout: configuration.electionTimeout)
         self.source = source
         self.ioThreads = ioThreads
         self.host = host

@@ -10,7 +10,7 @@ internal import RastWire
 extension Checkers {
     /// A copy may be corrupted in ways that the cluster would not survive, also that of a single node.
     /// The run does not depend on it.
-    func checkCorruptedCopy(of node: SimulatedNode, _ read: RecoveryResult) throws(Violation) {
+    func checkCorruptedCopy(of node: Machine, _ read: RecoveryResult) throws(Violation) {
         guard node.health == .healthy, node.generation % 8 == 2, read.recovered.last.index > .zero,
             plan.bug == nil
         else { return }

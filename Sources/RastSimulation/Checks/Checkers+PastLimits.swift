@@ -13,17 +13,17 @@ extension Checkers {
     private static let vacancyTime = 32_000 * millisecond
 
     /// In every fourth run, about half of the nodes have a disk that is too small for the default limits.
-    private var hasSmallDisks: Bool { plan.seed >> 2 & 3 == 1 }
+    private var hasSmallDisks: Bool { plan.seed >> 2 & 3 == 1 && !plan.isOperated }
 
-    private func hasSmallDisk(_ node: SimulatedNode) -> Bool {
+    private func hasSmallDisk(_ node: Machine) -> Bool {
         hasSmallDisks && mix(plan.seed, UInt64(node.index)) >> 20 & 1 == 0
     }
 
     /// Tells a node the size of its disk, and checks the limits that it proposes once the faults have ended.
-    func measureDisk(of node: SimulatedNode) throws(Violation) {
+    func measureDisk(of node: Machine) throws(Violation) {
         guard let process = node.process else { return }
         if hasSmallDisk(node) { process.replica.diskCapacity(UInt64(Self.smallDiskBytes)) }
-        if plan.seed >> 2 & 3 == 2 { fillDiskBriefly(of: process) }
+        if plan.seed >> 2 & 3 == 2, !plan.isOperated { fillDiskBriefly(of: process) }
         guard !world.hasFaults, process.leads,
             nodes.allSatisfy({ $0.permanentFaults.isEmpty && $0.memory == nil }),
             let problem = problem(withPastLimitsOf: process)
@@ -48,7 +48,7 @@ extension Checkers {
     }
 
     /// A leader may lower a limit of the store only if a majority wants that. Called after each iteration.
-    func checkLoweredLimits(_ node: SimulatedNode) throws(Violation) {
+    func checkLoweredLimits(_ node: Machine) throws(Violation) {
         guard let process = node.process else { return }
         guard process.leads, !hasSmallDisks, node.memory == nil, process.replica.logFormat >= .folderVersions,
             process.replica.store.revision > .empty

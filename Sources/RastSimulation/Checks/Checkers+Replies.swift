@@ -6,7 +6,7 @@ internal import RastReplica
 internal import RastService
 
 extension Checkers {
-    func check(_ result: ServiceResult, for ticket: SlotToken, by node: SimulatedNode) throws(Violation) {
+    func check(_ result: ServiceResult, for ticket: SlotToken, by node: Machine) throws(Violation) {
         switch result {
         case .written(let reply, let revision):
             guard let entry = node.process?.proposals.removeValue(forKey: ticket) else { return }
@@ -17,13 +17,14 @@ extension Checkers {
                 case .timedOut(.notApplied) = failure
             else { return }
             try checkNotApplied(entry, by: node)
+        case .leaderResponse(let response): try check(response, passedOnBy: node)
         case .leases: noteKeepAlives(for: ticket, by: node) { _ in true }
         case .keptAlive(let found, _): noteKeepAlives(for: ticket, by: node) { found[$0] != nil }
         default: return
         }
     }
 
-    private func noteKeepAlives(for ticket: SlotToken, by node: SimulatedNode, where isAlive: (Int) -> Bool) {
+    private func noteKeepAlives(for ticket: SlotToken, by node: Machine, where isAlive: (Int) -> Bool) {
         guard let process = node.process, let (leases, since) = process.keepAlives[ticket] else { return }
         for (index, lease) in leases.enumerated() where isAlive(index) {
             oracle.model.leases.note(
@@ -40,7 +41,7 @@ extension Checkers {
 
     /// The reply must belong to the client's own entry, and must be the one that the log defines.
     private func checkReply(
-        _ reply: Reply, _ revision: Revision, for entry: EntryID, by node: SimulatedNode
+        _ reply: Reply, _ revision: Revision, for entry: EntryID, by node: Machine
     ) throws(Violation) {
         guard committedTerm(at: entry.index) == entry.term.rawValue else {
             throw Violation(
@@ -58,7 +59,7 @@ extension Checkers {
 
     /// Rule 18: a node reports a write as not applied only once an entry of another term is committed at its
     /// index.
-    private func checkNotApplied(_ entry: EntryID, by node: SimulatedNode) throws(Violation) {
+    private func checkNotApplied(_ entry: EntryID, by node: Machine) throws(Violation) {
         guard let term = committedTerm(at: entry.index), term != entry.term.rawValue else {
             throw Violation(
                 "reply: node \(node.id) reports \(entry) as not applied, but it was applied or may still be")
@@ -71,7 +72,7 @@ extension Checkers {
     }
 
     /// Until a leader has applied an entry of its own, it can only estimate the growth by earlier ones.
-    func noteProposal(_ entry: EntryID, by node: SimulatedNode) {
+    func noteProposal(_ entry: EntryID, by node: Machine) {
         guard world.hasFaults, storeBytesMax != nil, let process = node.process,
             process.leaderProgress.hasBegun
         else { return }

@@ -8,7 +8,7 @@ internal import RastWire
 extension Checkers {
     /// A node never acknowledges an append of an older term, does not support a candidate while it hears a
     /// working leader, and does not ask for a snapshot that it has committed already (rule 26).
-    func check(_ message: Message, of node: SimulatedNode, answering row: PeerExchange) throws(Violation) {
+    func check(_ message: Message, of node: Machine, answering row: PeerExchange) throws(Violation) {
         switch message.body {
         case .appended:
             guard message.term <= row.term else {
@@ -39,7 +39,7 @@ extension Checkers {
 
     /// Rule 1: an admitted node has joined the term of the entry that admits it. A leader of an older term
     /// might count its lost acknowledgements together with new ones.
-    func checkAdmitted(_ node: SimulatedNode) throws(Violation) {
+    func checkAdmitted(_ node: Machine) throws(Violation) {
         guard let process = node.process,
             case .lostData(until: let index?) = process.replica.raft.votingStatus
         else { return }
@@ -55,7 +55,7 @@ extension Checkers {
     }
 
     /// §5.1: a node that receives a newer term adopts it.
-    func checkHeard(_ message: Message, by node: SimulatedNode) throws(Violation) {
+    func checkHeard(_ message: Message, by node: Machine) throws(Violation) {
         switch message.body {
         case .appended, .full, .rejected, .heard, .voted, .readIndexed: break
         case .append, .heartbeat, .preVote, .preVoted, .vote, .timeoutNow, .noted, .readIndex, .chunk,
@@ -70,12 +70,9 @@ extension Checkers {
     }
 
     /// §5.2: a leader has the votes of a majority.
-    func checkElection(of node: SimulatedNode, in term: Term) throws(Violation) {
-        let at = Int(term.rawValue)
+    func checkElection(of node: Machine, in term: Term) throws(Violation) {
         func isFor(_ voter: NodeID) -> Bool {
-            let voter = nodes[Int(voter.rawValue) - 1]
-            return voter === node
-                || [voter.votes, voter.lostVotes].contains { at < $0.count && $0[at] == node.id }
+            voter == node.id || oracle.votes.contains(SentVote(voter: voter, term: term, candidate: node.id))
         }
         guard node.process?.replica.raft.membership.isQuorum(where: isFor) ?? false else {
             throw Violation("election: node \(node.id) leads term \(term) without the votes of a majority")
@@ -86,7 +83,7 @@ extension Checkers {
     ///
     /// Two kinds of late answers are ignored: to requests from before the leadership, and from a peer that
     /// has adopted a newer term. Its entries may have been replaced.
-    func checkMatch(_ node: SimulatedNode, of peer: SimulatedNode, after message: Message) throws(Violation) {
+    func checkMatch(_ node: Machine, of peer: Machine, after message: Message) throws(Violation) {
         switch message.body {
         case .preVoted, .voted: return
         case .appended, .full, .rejected, .heard, .noted, .readIndexed, .chunkReceived, .append, .heartbeat,
@@ -112,19 +109,19 @@ extension Checkers {
     }
 
     /// Rule 31: a leader reports its commit index as current only while no successor can have been elected.
-    func checkUnopposed(_ node: SimulatedNode) {
-        guard let process = node.process, !plan.hasMemberChanges, !plan.startsWithOneNode else { return }
+    func checkUnopposed(_ node: Machine) {
+        guard let process = node.process, plan.hasFixedMembers else { return }
         let clock = process.iterationBeganAt
         let isUnopposed = process.replica.raft.membership.isQuorum { id in
-            let heard = process.heardAt[Int(id.rawValue) - 1]
+            let heard = process.heardAt[id]
             return id == node.id || heard.map { $0 + .milliseconds(400) >= clock } ?? false
         }
         if isUnopposed { return }
-        oracle.pendingViolation = Violation("staleness: node \(node.id) vouches for its commit index alone")
+        world.fail("staleness: node \(node.id) vouches for its commit index alone")
     }
 
     /// Entries that RaftCore counts as durable are on the disk.
-    func checkDurable(_ node: SimulatedNode) throws(Violation) {
+    func checkDurable(_ node: Machine) throws(Violation) {
         guard node.isStarted, let index = node.process?.replica.raft.durable, index > .zero else { return }
         guard node.durable.holds(Int(index.rawValue), of: node.log) else {
             throw Violation(
@@ -135,7 +132,7 @@ extension Checkers {
 
     /// The commit index in a batch names an entry that the disk holds and that is committed: a start applies
     /// it (rule 11).
-    func checkStated(_ commit: Int, by node: SimulatedNode) throws(Violation) {
+    func checkStated(_ commit: Int, by node: Machine) throws(Violation) {
         guard commit > 0 else { return }
         guard commit <= node.durable.log.count, commit <= oracle.table.committed.count,
             oracle.table.committed[commit - 1].record == node.durable.log[commit - 1]
@@ -148,7 +145,7 @@ extension Checkers {
 
     /// A leader's cluster time starts at that of the log, and advances no faster than its clock (rule 21). So
     /// no key expires early.
-    func checkClusterTime(_ node: SimulatedNode) {
+    func checkClusterTime(_ node: Machine) {
         guard let process = node.process, process.leads,
             process.replica.raft.log.term(at: process.replica.applied) == process.replica.raft.term
         else {
@@ -161,7 +158,7 @@ extension Checkers {
             return
         }
         guard time <= since.time + (clock - since.clock).nanoseconds / millisecond + 1 else {
-            oracle.pendingViolation = Violation(
+            world.fail(
                 "time: node \(node.id) leads since cluster time \(since.time), and has advanced it to "
                     + "\(time) in \(clock - since.clock)")
             return

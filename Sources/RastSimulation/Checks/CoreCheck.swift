@@ -15,16 +15,17 @@ final class CoreCheck {
         /// A node of the core may be cut off, so that it needs old entries when the faults begin.
         case lagging(until: UInt64)
         case failing
+        case flooded(FloodCheck)
         case over
     }
 
-    private let nodes: [SimulatedNode]
+    private let nodes: [Machine]
     private let world: SimulatedWorld
     private let faults: FaultInjector
     private let workloads: Workloads
     private var stage = Stage.settling { didSet { stageBegan = world.now } }
     private var stageBegan: UInt64
-    private var core: [SimulatedNode] = []
+    private var core: [Machine] = []
     /// The highest term with a leader, and since when.
     private var term: (number: Int, since: UInt64) = (0, 0)
     private var electionCount = 0
@@ -40,31 +41,31 @@ final class CoreCheck {
     /// A preferred node gets leadership after 4, 8, 16 and 32 s, and loses it each time.
     private static let termsMaxPerFaultyNode = 9
 
-    init(_ faults: FaultInjector) {
-        (nodes, world, workloads) = (faults.nodes, faults.world, faults.workloads)
+    init(of members: [Machine], _ faults: FaultInjector) {
+        (nodes, world, workloads) = (members, faults.world, faults.workloads)
         self.faults = faults
         stageBegan = world.now
-        excusedAt = nodes.map { _ in 0 }
-        workloads.probers = nodes.map { NodeProber(of: $0, faults.network) }
+        excusedAt = faults.nodes.map { _ in 0 }
+        workloads.probers = faults.nodes.map { NodeProber(of: $0, faults.network) }
         world.line(nil, "the check of a sound core begins")
         // Such a node refuses the probes, until the operator restarts it with `--tokens`.
         for node in nodes where node.installation.hasTokensFile != faults.plan.hasTokensFile {
             faults.processes.crash(node, isPower: false)
         }
         if world.random.happens(400_000) { drawMemory() }
-        world.queue.add(.coreStep, at: world.now)
+        world.after(0, step)
     }
 
     var isOver: Bool { if case .over = stage { true } else { false } }
 
-    private var leader: SimulatedNode? {
+    private var leader: Machine? {
         nodes.first { $0.process?.leads == true && $0.process?.service.state.term == UInt64(term.number) }
     }
 
     private func isInCore(_ id: NodeID?) -> Bool { core.contains { $0.id == id } }
 
-    func step() throws(Violation) {
-        world.queue.add(.coreStep, at: world.after(Self.stepTime))
+    private func step() throws(Violation) {
+        world.after(Self.stepTime, step)
         let terms = nodes.compactMap(\.process).filter(\.leads).map { Int($0.service.state.term) }
         if let highest = terms.max(), highest > term.number {
             (term, electionCount) = ((highest, world.now), electionCount + 1)
@@ -75,9 +76,10 @@ final class CoreCheck {
         case .failing:
             try checkMemory()
             try checkService()
+        case .flooded(let check): if try check.review() { stage = .over }
         case .over: return
         }
-        for prober in workloads.probers where world.random.happens(400_000) { prober.probe() }
+        for node in nodes where world.random.happens(400_000) { workloads.probers[node.index].probe() }
     }
 
     // Preparation -------------------------------------------------------------------------------------------
@@ -93,7 +95,7 @@ final class CoreCheck {
     }
 
     private func settle() throws(Violation) {
-        let unserved = workloads.probers.first { $0.node.health != .unusable && $0.servedAt == 0 }
+        let unserved = nodes.first { $0.health != .unusable && workloads.probers[$0.index].servedAt == 0 }
         guard unserved == nil, let leader, let members = leader.process?.replica.raft.membership,
             members.rising.isEmpty,
             members.outgoing.isEmpty
@@ -113,10 +115,11 @@ final class CoreCheck {
     }
 
     /// A sound node has no corrupted file, and as much memory as a majority. Mostly the leader stays outside.
-    private func chooseCore(of members: Membership, beside leader: SimulatedNode) {
-        let storeBytes = members.reached(0) { nodes[Int($0.rawValue) - 1].memory?.storeBytes ?? 0 }
+    private func chooseCore(of members: Membership, beside leader: Machine) {
+        let storeBytes = members.reached(0) { id in nodes.first { $0.id == id }?.memory?.storeBytes ?? 0 }
         var sound = nodes.filter {
-            members.isVoter($0.id) && $0.isHealthy && $0.memory?.storeBytes ?? 0 >= storeBytes
+            members.isVoter($0.id) && ($0.isHealthy || !$0.isChecked)
+                && $0.memory?.storeBytes ?? 0 >= storeBytes
         }
         for at in sound.indices { sound.swapAt(at, world.random.index(at + 1)) }
         if world.random.happens(800_000) {
@@ -177,20 +180,29 @@ final class CoreCheck {
             world.now - max(term.since, stageBegan) >= Self.calmTime
             && core.allSatisfy { world.now - excusedAt[$0.index] < 2_000 * millisecond }
         let mayStillMove = nodes.contains {
-            $0.installation.leaderPriority > leader?.installation.leaderPriority ?? 0
+            $0.flags.leaderPriority > leader?.flags.leaderPriority ?? 0
         }
         guard let leader, isCalm && !mayStillMove && !hasLease || world.now - stageBegan >= Self.durationMax
         else { return }
         if hasLease { throw violation("a lease without keepalives does not end") }
-        if isCalm, isInCore(leader.id) { try checkReports() }
         stage = .over
+        guard isCalm, isInCore(leader.id) else { return }
+        try checkReports()
+        // A full store, or the tiny limit of proposals that some starts draw, refuses the flood outright.
+        let hasRoom = core.allSatisfy {
+            $0.memory == nil && $0.process?.replica.settings.proposalsMax ?? 0 > 100
+        }
+        guard faults.plan.faults.contains(.clientGreedy), !mayStillMove, hasRoom,
+            world.random.happens(400_000)
+        else { return }
+        stage = .flooded(FloodCheck(at: core, workloads))
     }
 
     /// With two faulty nodes, each leader may have to leave one node out, and cannot know which is sound.
-    private func isCutFromLeader(_ node: SimulatedNode) -> Bool {
+    private func isCutFromLeader(_ node: Machine) -> Bool {
         guard let leader, nodes.count - core.count > 1 else { return false }
-        return faults.network.isCut(leader.index, node.index)
-            || faults.network.isCut(node.index, leader.index)
+        return faults.network.isCut(leader, node)
+            || faults.network.isCut(node, leader)
     }
 
     /// The nodes of the core are ready, and blame none of them for the others' faults.

@@ -1,12 +1,13 @@
 // The end of a run: after the last fault, all nodes must become healthy and equal within a time limit.
 internal import RaftCore
+internal import RastFrontend
 internal import RastJournal
 internal import RastKeyValue
 internal import RastReplica
 internal import RastService
 
 final class EndChecks {
-    private let nodes: [SimulatedNode]
+    private let nodes: [Machine]
     private let world: SimulatedWorld
     private let oracle: Oracle
     private unowned let processes: any NodeProcesses
@@ -24,7 +25,7 @@ final class EndChecks {
     private static let recoveryMax: UInt64 = 20_000 * millisecond
 
     init(
-        _ nodes: [SimulatedNode], _ world: SimulatedWorld, _ oracle: Oracle, _ processes: any NodeProcesses,
+        _ nodes: [Machine], _ world: SimulatedWorld, _ oracle: Oracle, _ processes: any NodeProcesses,
         _ checkers: Checkers, _ workloads: Workloads, _ faults: FaultInjector
     ) {
         self.nodes = nodes
@@ -60,7 +61,7 @@ final class EndChecks {
     }
 
     /// Nodes that must be healthy at the end.
-    private var expected: [SimulatedNode] {
+    private var expected: [Machine] {
         nodes.filter { $0.health != .unusable }
     }
 
@@ -70,7 +71,9 @@ final class EndChecks {
         var hash: UInt64?
         var leaders = 0
         for node in expected {
-            guard node.isUp, node.isStarted, !node.isPaused, let its = node.process?.replica.applied else {
+            guard node.process?.core.shutdown.hasBegun == false, node.isStarted, !node.isPaused,
+                let its = node.process?.replica.applied
+            else {
                 return "node \(node.id) is not up"
             }
             guard node.health == .healthy || node.process?.replica.raft.votingStatus == .healthy else {
@@ -133,13 +136,15 @@ final class EndChecks {
 
     /// Checks all recorded calls: by their revisions, and for each key also without them.
     func checkHistory() throws(Violation) {
-        if let newest = expected.max(by: {
+        guard !oracle.isSuspended else { return }
+        try workloads.greedy.check(committed: oracle.model.greedyWrites)
+        if let newest = expected.filter(\.isChecked).max(by: {
             $0.process?.replica.applied ?? .zero < $1.process?.replica.applied ?? .zero
         }) {
             for key in Workloads.keys.indices { workloads.finalRead(newest, key: key) }
         }
-        // Keys of workload clients begin with `~`. Their calls are not in the history.
-        let others = oracle.model.revisions(of: { $0.first == UInt8(ascii: "~") })
+        // Only the calls on these keys are in the history.
+        let others = oracle.model.revisions(of: { !Workloads.keys.contains($0) })
         if let problem = RevisionChecker.problem(in: workloads.history, others: others) {
             throw Violation(problem)
         }

@@ -59,19 +59,19 @@ struct EntryTable {
     private var versions: [[EntryVersion]] = []
     private(set) var committed: [CommittedEntry] = []
     /// By term.
-    private var leaders: [Int?] = []
+    private var leaders: [NodeID?] = []
     /// By applied index: the hash of the store.
     private var hashes: [UInt64?] = [0]
 
     var highestTerm: Int { leaders.count }
 
     /// Log matching (§5.3): equal index and term imply the same entry and the same history.
-    mutating func observe(_ record: LogRecord, at index: Int, on node: Int) throws(Violation) {
+    mutating func observe(_ record: LogRecord, at index: Int, on node: NodeID) throws(Violation) {
         while versions.count <= index { versions.append([]) }
         for version in versions[index] where version.term == record.term {
             guard version.chain == record.chain else {
                 throw Violation(
-                    "log matching: node \(node + 1) has a different entry or history at "
+                    "log matching: node \(node) has a different entry or history at "
                         + "\(record.term).\(index)"
                 )
             }
@@ -80,10 +80,10 @@ struct EntryTable {
         versions[index].append(EntryVersion(term: record.term, chain: record.chain))
     }
 
-    mutating func becameDurable(_ record: LogRecord, at index: Int, on node: Int) throws(Violation) {
+    mutating func becameDurable(_ record: LogRecord, at index: Int, on node: NodeID) throws(Violation) {
         try observe(record, at: index, on: node)
         for at in versions[index].indices where versions[index][at].term == record.term {
-            versions[index][at].durableOn |= 1 << UInt64(node)
+            versions[index][at].durableOn |= 1 << (node.rawValue - 1)
         }
     }
 
@@ -94,12 +94,12 @@ struct EntryTable {
 
     /// State machine safety (§5.4.3). Also checks that an applied entry is durable on a majority.
     mutating func applied(
-        _ record: LogRecord, at index: Int, on node: Int, in term: UInt64, under memberships: [Membership]
+        _ record: LogRecord, at index: Int, on node: NodeID, in term: UInt64, under memberships: [Membership]
     ) throws(Violation) {
         if index <= committed.count {
             guard committed[index - 1].record == record else {
                 throw Violation(
-                    "state machine safety: node \(node + 1) applied \(record.term).\(index), and another "
+                    "state machine safety: node \(node) applied \(record.term).\(index), and another "
                         + "node \(committed[index - 1].record.term).\(index) or a different history before it"
                 )
             }
@@ -116,16 +116,16 @@ struct EntryTable {
         }
         guard isCommitted else {
             throw Violation(
-                "commit: node \(node + 1) applied \(record.term).\(index), which was durable on "
+                "commit: node \(node) applied \(record.term).\(index), which was durable on "
                     + "\(durable.nonzeroBitCount) nodes, no majority")
         }
         committed.append(CommittedEntry(record: record, appliedInTerm: term))
     }
 
-    mutating func applied(hash: UInt64, through index: Int, on node: Int) throws(Violation) {
+    mutating func applied(hash: UInt64, through index: Int, on node: NodeID) throws(Violation) {
         while hashes.count <= index { hashes.append(nil) }
         if let known = hashes[index], known != hash {
-            throw Violation("stores differ: node \(node + 1) at applied index \(index)")
+            throw Violation("stores differ: node \(node) at applied index \(index)")
         }
         hashes[index] = hash
     }
@@ -133,11 +133,12 @@ struct EntryTable {
     /// Election safety (§5.2) and leader completeness (§5.4).
     ///
     /// Returns whether this is the term's first leader.
-    mutating func becameLeader(_ node: Int, in term: UInt64, with log: [LogRecord]) throws(Violation) -> Bool
-    {
+    mutating func becameLeader(
+        _ node: NodeID, in term: UInt64, with log: [LogRecord]
+    ) throws(Violation) -> Bool {
         while leaders.count <= term { leaders.append(nil) }
         if let other = leaders[Int(term)], other != node {
-            throw Violation("election safety: nodes \(other + 1) and \(node + 1) both lead term \(term)")
+            throw Violation("election safety: nodes \(other) and \(node) both lead term \(term)")
         }
         guard leaders[Int(term)] == nil else { return false }
         leaders[Int(term)] = node
@@ -145,7 +146,7 @@ struct EntryTable {
         while index > 0, committed[index - 1].appliedInTerm >= term { index -= 1 }
         guard index == 0 || index <= log.count && log[index - 1] == committed[index - 1].record else {
             throw Violation(
-                "leader completeness: node \(node + 1) leads term \(term) without the committed entry "
+                "leader completeness: node \(node) leads term \(term) without the committed entry "
                     + "\(committed[index - 1].record.term).\(index)")
         }
         return true

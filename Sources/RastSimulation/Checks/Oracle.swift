@@ -9,6 +9,14 @@ final class Oracle {
     var clusterID: ClusterID?
     /// Whether a node was made to start with a different state. Snapshots may have spread that state since.
     var stateWasChanged = false
-    /// A violation found where the code could not throw it; the next step throws it.
-    var pendingViolation: Violation?
+    /// An operator has replaced the cluster. The checks of its log and of its clients' calls have ended.
+    var isSuspended = false
+    /// All votes that were sent, also those that their nodes have lost with a disk.
+    var votes: Set<SentVote> = []
+}
+
+struct SentVote: Hashable {
+    let voter: NodeID
+    let term: Term
+    let candidate: NodeID
 }

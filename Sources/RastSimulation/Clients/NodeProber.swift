@@ -4,7 +4,7 @@
 final class NodeProber {
     private enum Request { case write, read, fill, grant }
 
-    let node: SimulatedNode
+    let node: Machine
     /// When a write, and then a linearizable read, last succeeded.
     private(set) var servedAt: UInt64 = 0
     private var pending = Request.write
@@ -16,7 +16,7 @@ final class NodeProber {
     /// It needs more than one packet. A full store takes it too, in place of an equal one.
     private static let value = [UInt8](repeating: UInt8(ascii: "p"), count: 1_600)
 
-    init(of node: SimulatedNode, _ network: SimulatedNetwork) { (self.node, self.network) = (node, network) }
+    init(of node: Machine, _ network: SimulatedNetwork) { (self.node, self.network) = (node, network) }
 
     func probe() { send(.write, "PUT /kv/~probe", Self.value) }
     /// Adds a key, which the store may refuse.

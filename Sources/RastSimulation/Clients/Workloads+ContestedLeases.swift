@@ -43,7 +43,7 @@ extension Workloads {
     }
 
     /// Records the leader's log and applied entries. Must run before and after the member's clock is updated.
-    func noteLeader(_ node: SimulatedNode) {
+    func noteLeader(_ node: Machine) {
         guard let process = node.process, process.leads else { return }
         let (term, moment, hasBegun) = process.leaderProgress
         oracle.model.leases.note(moment, in: term, hasBegun: hasBegun)

@@ -57,7 +57,7 @@ extension Workloads {
         try takeResponses(session, watcher)
         try takeEvents(session, watcher)
         try checkLeader(of: session, on: connection)
-        let isGivenUp = connection.generation == nil && watcher.random.happens(300_000)
+        let isGivenUp = connection.pipe.token == nil && watcher.random.happens(300_000)
         let isLost = world.hasFaults && watcher.random.happens(20_000)
         if isLost || isGivenUp || connection.pipe.hasNodeEnded || session.watch?.isOver == true {
             network.close(connection)
@@ -78,7 +78,9 @@ extension Workloads {
         let isSlow = world.hasFaults && watcher.random.happens(500_000)
         let session = GRPCSession(window: isSlow ? 100 + watcher.random.index(3_000) : 1 << 20)
         session.asksForProgress = !isSlow || watcher.random.happens(300_000)
-        (watcher.connection, watcher.session) = (SimulatedConnection(.watcher, to: watcher.node), session)
+        (watcher.connection, watcher.session) = (
+            SimulatedConnection(.watcher, to: nodes[watcher.node]), session
+        )
         if world.trace.isEnabled {
             world.line(nodes[watcher.node], "gets gRPC of watcher \(watcher.index + 1)")
         }
@@ -203,7 +205,7 @@ extension Workloads {
     /// A stream with `hasleader` must end 3 s after its node has lost the leader. Its status follows the
     /// events that were written, so the time counts only while the client's window is open.
     private func checkLeader(of session: GRPCSession, on connection: SimulatedConnection) throws(Violation) {
-        guard let process = nodes[connection.node].process, !connection.pipe.hasNodeEnded,
+        guard let process = connection.acceptor.process, !connection.pipe.hasNodeEnded,
             let watch = session.watch, watch.status != nil, !watch.isOver, watch.window > 0,
             !process.service.state.hasLeader
         else {
@@ -215,13 +217,14 @@ extension Workloads {
         let (term, contact, last) = (raft.term, raft.lastLeaderContact, raft.log.lastIndex)
         guard let first = session.leaderless,
             (first.term, first.contact, first.last) == (term, contact, last),
-            !nodes[connection.node].isPaused
+            !connection.acceptor.isPaused
         else {
             session.leaderless = (process.frontend.now, term, contact, last)
             return
         }
         guard process.frontend.now > first.since + 4_000 * millisecond else { return }
-        throw Violation("grpc: node \(connection.node + 1) keeps a stream that needs a leader, without one")
+        throw Violation(
+            "grpc: node \(connection.acceptor.number) keeps a stream that needs a leader, without one")
     }
 }
 

@@ -55,6 +55,8 @@ extension Workloads {
         clients = (0..<8 + world.random.index(9)).map {
             KeyClient(index: $0, node: world.random.index(plan.nodes), random: world.random.fork())
         }
+        // Scenarios bring their own further clients.
+        if plan.isOperated { return }
         workloadClients = (0..<world.random.index(8)).map {
             WorkloadClient(index: $0, node: world.random.index(plan.nodes), random: world.random.fork())
         }
@@ -70,6 +72,7 @@ extension Workloads {
 
     /// Starts one or several calls at once, by idle clients, and schedules the next ones.
     func beginCalls() {
+        if oracle.isSuspended { return }
         let count = 1 + world.random.index(Int(world.profile.burstMax))
         let goesOn = world.now < callsEnd || statesStillDiffer
         for _ in 0..<count {
@@ -82,8 +85,9 @@ extension Workloads {
             }
         }
         if plan.hasTokensFile, world.random.happens(100_000) { network.intrude() }
-        world.queue.add(
-            .startCalls, at: world.after(world.random.draw(1...2 * Self.callPause * UInt64(count))))
+        // Scenarios take minutes, and some of them fill slow links.
+        let pause = Self.callPause * UInt64(world.isSteady ? 8 * count : count)
+        world.queue.add(.startCalls, at: world.after(world.random.draw(1...2 * pause)))
     }
 
     /// Whether a state that a fault has changed still differs. Only further entries reveal it (rule 25).
@@ -126,7 +130,7 @@ extension Workloads {
     }
 
     func attempt(_ client: KeyClient) {
-        guard let call = client.call else { return }
+        guard let call = client.call, !oracle.isSuspended else { return }
         client.tries += 1
         world.trace.begin(world.now)
         world.trace.text("client ", UInt64(client.index) + 1)
@@ -140,7 +144,7 @@ extension Workloads {
             request, on: &client.connection, to: client.node, for: .keyClient(client.index),
             patience: patience)
         if plan.bug == .writeTwice, history.calls[call].action != .read, !client.hasIdempotencyKey {
-            network.send(request, on: SimulatedConnection(.watcher, to: client.node))
+            network.send(request, on: SimulatedConnection(.watcher, to: nodes[client.node]))
         }
     }
 
@@ -184,7 +188,7 @@ extension Workloads {
     }
 
     /// Reads a key directly from the store, at the end of the run.
-    func finalRead(_ node: SimulatedNode, key: Int) {
+    func finalRead(_ node: Machine, key: Int) {
         guard let store = node.process?.replica.store else { return }
         logicalTime += 2
         let name = Self.keys[key]
@@ -213,7 +217,6 @@ extension Workloads {
             if response.field("idempotency-replayed") != nil { world.counts.count(.writeReplayed) }
             finish(client, outcome)
         }
-        if let violation = oracle.pendingViolation { throw violation }
     }
 
     static func outcome(of action: CallAction, _ response: ReceivedResponse) -> CallOutcome? {
@@ -248,7 +251,7 @@ extension Workloads {
 
     func redirect(in response: ReceivedResponse) -> Int? {
         response.field("location").map { url in
-            nodes.firstIndex { url.hasPrefix("http://node-\($0.id):") } ?? 0
+            nodes.firstIndex { url.hasPrefix("http://node-\($0.number):") } ?? 0
         }
     }
 
@@ -297,7 +300,7 @@ extension Workloads {
             if position.revision < client.revisionAtStart
                 || position.isChange && position.revision == client.revisionAtStart
             {
-                oracle.pendingViolation = Violation(
+                world.fail(
                     "linearizability: call \(call) is answered at revision \(position.revision), and began "
                         + "when a client had already received \(client.revisionAtStart)")
             }

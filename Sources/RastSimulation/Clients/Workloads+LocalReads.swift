@@ -6,11 +6,11 @@ internal import RastReplica
 extension Workloads {
     /// Rule 31: a node answers a read with `max-staleness` by itself only if it has heard a leader within
     /// that time, or as leader a majority.
-    func checkContact(of node: SimulatedNode, within age: Interval) throws(Violation) {
+    func checkContact(of node: Machine, within age: Interval) throws(Violation) {
         guard let process = node.process else { return }
         // The last input has set this clock, so it is not earlier than the read's arrival.
         let clock = process.replica.time
-        let heard = nodes.filter { process.heardAt[$0.index].map { clock - $0 <= age } ?? false }.map(\.id)
+        let heard = nodes.filter { process.heardAt[$0.id].map { clock - $0 <= age } ?? false }.map(\.id)
         let hasContact =
             process.leads
             ? process.replica.raft.membership.isQuorum { $0 == node.id || heard.contains($0) }

@@ -47,7 +47,7 @@ extension Workloads {
     func step(_ client: TokenClient) {
         guard world.now < world.runEnd else { return }
         let isMoving = client.connection == nil || client.random.happens(400_000)
-        let node = isMoving ? availability.anyNode(&client.random) : client.connection?.node ?? 0
+        let node = isMoving ? availability.anyNode(&client.random) : client.connection?.acceptor.index ?? 0
         client.isNodeInformed = nodes[node].process?.service.state.tokens != nil
         network.send(
             client.index == 0 ? adminRequest(client) : holderRequest(client), on: &client.connection,

@@ -43,7 +43,7 @@ extension Workloads {
         pipe.written = []
         if !world.hasFaults { pipe.capacity = .max }
         if wasFull {
-            world.queue.add(.toNode(connection, bytes: 0), at: world.after(world.profile.messageTime))
+            world.after(world.latency) { [network] in try network.notify(1, of: connection) }
         }
         let refusal = try network.nextResponse(on: connection)
         while connection.reader.partial?.status == 200,
@@ -55,7 +55,7 @@ extension Workloads {
         }
         if let refusal { try take(refusal, by: watcher) }
         // The client may give up on a connection that a paused node has not accepted.
-        let isGivenUp = connection.generation == nil && watcher.random.happens(300_000)
+        let isGivenUp = pipe.token == nil && watcher.random.happens(300_000)
         guard isLost || refusal != nil || pipe.hasNodeEnded || isGivenUp else { return }
         network.close(connection)
         watcher.connection = nil
@@ -81,7 +81,7 @@ extension Workloads {
         if world.trace.isEnabled {
             world.line(nodes[watcher.node], "gets \(target) of watcher \(watcher.index + 1)")
         }
-        let connection = SimulatedConnection(.watcher, to: watcher.node)
+        let connection = SimulatedConnection(.watcher, to: nodes[watcher.node])
         // A slow reader falls behind, and continues from the history.
         if world.hasFaults, watcher.random.happens(500_000) {
             connection.pipe.capacity = 200 + watcher.random.index(3_000)

@@ -5,7 +5,7 @@ internal import RastKeyValue
 /// All clients of a run.
 final class Workloads: RequestOwner {
     let plan: SimulationPlan
-    let nodes: [SimulatedNode]
+    let nodes: [Machine]
     let world: SimulatedWorld
     let oracle: Oracle
     let availability: Availability
@@ -18,6 +18,7 @@ final class Workloads: RequestOwner {
     var workloadClients: [WorkloadClient] = []
     var watchers: [SimulatedWatcher] = []
     var probers: [NodeProber] = []
+    private(set) lazy var greedy = GreedyClient(network)
     /// The clients of keys begin calls until this time.
     lazy var callsEnd = world.runEnd
     var history = CallHistory()
@@ -36,7 +37,7 @@ final class Workloads: RequestOwner {
     private static let moneyAtFirst = 100
 
     init(
-        _ plan: SimulationPlan, _ nodes: [SimulatedNode], _ world: SimulatedWorld, _ oracle: Oracle,
+        _ plan: SimulationPlan, _ nodes: [Machine], _ world: SimulatedWorld, _ oracle: Oracle,
         _ availability: Availability, _ network: SimulatedNetwork
     ) {
         self.plan = plan
@@ -54,7 +55,8 @@ final class Workloads: RequestOwner {
         case .workloadClient(let index): try take(end, for: workloadClients[index])
         case .tokenClient(let index): try take(end, for: tokenClients[index])
         case .prober(let index): probers[index].take(end)
-        case .watcher, .intruder, .peer: preconditionFailure("no client waits for its response")
+        case .watcher, .intruder, .call, .stream, .link:
+            preconditionFailure("no client waits for its response")
         }
     }
 

@@ -63,6 +63,8 @@ public enum Fault: Int, CaseIterable, Hashable, Sendable {
     case leaderSuspected
     /// At the end of a run, the nodes outside a quorum get faults that never end.
     case minorityFailed
+    /// A client writes more than the links carry.
+    case clientGreedy
     /// An operator restarts a node with an empty volume, for a time, or with an earlier copy.
     case volumeLost, volumeUnmounted, volumeOutdated
     /// A node with `--join` has no entries left, and starts before the others.
@@ -112,7 +114,7 @@ public enum Fault: Int, CaseIterable, Hashable, Sendable {
     /// The kinds that can be injected.
     public static let injected = allCases.filter { $0.rawValue < snapshotTaken.rawValue }
     /// Those that only an operator causes.
-    static let mistakes = injected.filter { $0.rawValue >= volumeLost.rawValue }
+    public static let mistakes = injected.filter { $0.rawValue >= volumeLost.rawValue }
 }
 
 /// A set of fault kinds.

@@ -15,7 +15,7 @@ enum LastingFault: Int, CaseIterable {
 
     static func drawn(for plan: SimulationPlan, from random: inout Random) -> LastingFault? {
         let kind = random.index(allCases.count)
-        guard plan.nodes >= 3, plan.seed % 4 == 1, !plan.changesMembers else { return nil }
+        guard plan.nodes >= 3, plan.seed % 4 == 1, !plan.changesMembers, !plan.isOperated else { return nil }
         return LastingFault(rawValue: kind)
     }
 }
@@ -54,7 +54,7 @@ extension FaultInjector {
         }
     }
 
-    private func cutOff(_ lastingFault: LastingFault, _ leader: SimulatedNode) {
+    private func cutOff(_ lastingFault: LastingFault, _ leader: Machine) {
         let others = nodes.indices.filter { $0 != leader.index }
         // In half of the runs, the leader.
         let one = world.random.happens(500_000) ? leader.index : others[world.random.index(others.count)]
@@ -79,7 +79,7 @@ extension FaultInjector {
         try noteFailover()
         availability.isActive = false
         availability.reachable = []
-        let isHealed = network.cutLinks.contains(true)
+        let isHealed = nodes.contains { $0.cutLinks != 0 }
         endFaults()
         if isHealed, workingLeader != nil { availability.termAtEnd = oracle.table.highestTerm }
     }

@@ -23,13 +23,8 @@ struct MemberRequests {
 struct Installation {
     /// The number of its moves, which is the port in its URL.
     var moves = 0
-    /// The URLs in its `--peers`, as they were when it last started without data.
-    var namedURLs: [(id: NodeID, url: String)] = []
-    /// It starts with `--join`, and without `--peers`.
-    var isJoining = false
     /// The response to its `join`, for the next start.
     var joined: ReportedMembers?
-    var leaderPriority = LeadershipReport.defaultPriority
     var hasTokensFile = false
     var hasLackedTokensFile = false
     var format = FormatVersion.newest
@@ -40,27 +35,46 @@ struct Installation {
     var promotions = 0
 }
 
-extension SimulatedNode {
-    var url: String { "http://node-\(id):\(installation.moves)" }
-    var urls: MemberURLs { MemberURLs(client: url, peer: url) }
-}
-
 extension FaultInjector {
     /// Whether a request may still change the members.
     var hasMemberRequests: Bool {
         admin.requests.suffix(200).contains { !$0.isAnswered && nodes[$0.node].generation == $0.generation }
     }
 
-    func operatorStep() throws(Violation) {
+    /// Draws the options that differ between installations. They take effect with the next starts.
+    func drawFlags(of members: [Machine]) {
+        // With changes of members, it would undo removals.
+        if plan.hasFixedMembers, world.random.happens(300_000) {
+            for node in members { node.flags.autoJoin = true }
+        }
+        guard plan.faults.contains(.prioritiesDiffer), world.random.happens(400_000) else { return }
+        world.counts.count(.prioritiesDiffer)
+        for node in members { node.flags.leaderPriority = world.random.index(3) }
+    }
+
+    /// Sets `--id` and `--peers`. The other members' URLs stay as they were when the node last lacked data.
+    func configure(_ node: Machine, isAlone: Bool) {
+        node.flags.id = node.id
+        guard !isAlone, node.flags.join.isEmpty else {
+            node.flags.peers = []
+            return
+        }
+        if node.flags.peers.isEmpty || node.health != .healthy {
+            node.flags.peers = nodes.map { ($0.id, $0.url) }
+        }
+        node.flags.peers[node.index].url = node.url
+    }
+
+    func operatorStep() {
         world.queue.add(.operatorStep, at: world.after(world.random.draw(millisecond...1_200 * millisecond)))
         if plan.mixesVersions { changeVersion() }
         guard plan.hasMemberChanges, let members = admin.committed?.membership else { return }
         guard world.hasFaults else {
             // All nodes return, so that the end of the run checks them too.
             for node in nodes where !members.contains(node.id) {
-                try submit(.add(node.id, node.urls, isVoter: false))
+                submit(.add(node.id, node.urls, isVoter: false))
             }
-            for node in nodes where isStranded(node, in: members) { try submit(.remove(node.id)) }
+            for node in nodes where isStranded(node, in: members) { submit(.remove(node.id)) }
             return
         }
         // No leader can know of undetected corruption, so a change could make the quorum depend on it.
@@ -69,12 +83,12 @@ extension FaultInjector {
         }
         let node = nodes[world.random.index(nodes.count)]
         if world.random.happens(150_000) { return members.contains(node.id) ? move(node) : reinstall(node) }
-        for _ in 0...world.random.index(3) { try submit(drawRequest(members)) }
+        for _ in 0...world.random.index(3) { submit(drawRequest(members)) }
     }
 
     /// A member that has lost its disk before its move was in the log is an empty node at another address. It
     /// is admitted only by a leader that still remembers the move (rule 1), or else after a request.
-    private func isStranded(_ node: SimulatedNode, in members: Membership) -> Bool {
+    private func isStranded(_ node: Machine, in members: Membership) -> Bool {
         guard node.health == .lostData, let record = members.roster[node.id] else { return false }
         return record.urls != node.urls && world.now >= world.recoveryStart + 5_000 * millisecond
     }
@@ -94,7 +108,7 @@ extension FaultInjector {
     }
 
     /// Sends the request to each node that takes itself for the leader.
-    func submit(_ request: MemberRequest) throws(Violation) {
+    func submit(_ request: MemberRequest) {
         for node in nodes where node.isWorking && node.process?.leads == true {
             switch request {
             case .add(let id, _, let isVoter): permit(id, joining: true, voting: isVoter)
@@ -105,9 +119,11 @@ extension FaultInjector {
             world.line(node, "is asked to \(request)")
             let ticket = TicketOwner.admin.ticket(admin.requests.count)
             admin.requests.append(.init(request: request, node: node.index, generation: node.generation))
-            processes.updateClock(of: node)
-            try processes.execute(.changeMembers(request, isForced: false), for: ticket, on: node)
-            try processes.endIterationSoon(node)
+            node.iterate { _ in
+                world.attempt {
+                    try processes.execute(.changeMembers(request, isForced: false), for: ticket, on: node)
+                }
+            }
         }
     }
 
@@ -118,7 +134,7 @@ extension FaultInjector {
 
     /// Restarts a member at a new address, and changes no `--peers`. It must find the others, so all logs
     /// must have their present addresses.
-    private func move(_ node: SimulatedNode) {
+    private func move(_ node: Machine) {
         guard plan.faults.contains(.memberMoved), isSettled, let members = admin.committed?.membership,
             nodes.allSatisfy({
                 $0.isHealthy && (!members.contains($0.id) || members.roster[$0.id]?.urls == $0.urls)
@@ -132,12 +148,12 @@ extension FaultInjector {
     }
 
     /// Deletes the data of a removed node. It returns with its old `--peers`, or with `--join`.
-    private func reinstall(_ node: SimulatedNode) {
+    private func reinstall(_ node: Machine) {
         guard isSettled, node.health != .unusable else { return }
         processes.crash(node, isPower: false)
         becomeEmpty(node)
 
-        node.installation.isJoining = world.random.happens(600_000)
+        node.flags.join = world.random.happens(600_000) ? nodes.filter { $0 !== node }.map(\.url) : []
     }
 
     /// Whether all members durably have the last committed configuration, and no change is under way.
@@ -153,9 +169,11 @@ extension FaultInjector {
     }
 
     /// Whether a node without data must still wait for the response to its `join`.
-    func awaitsJoin(_ node: SimulatedNode) throws(Violation) -> Bool {
-        guard node.installation.isJoining, node.installation.joined == nil else { return false }
-        try submit(.join(JoinRequest(node: node.id, urls: node.urls, isVoter: false)))
+    func awaitsJoin(_ node: Machine) -> Bool {
+        guard !plan.isOperated, !node.flags.join.isEmpty, node.installation.joined == nil else {
+            return false
+        }
+        submit(.join(JoinRequest(node: node.id, urls: node.urls, isVoter: false)))
         world.queue.add(.restart(node.index), at: world.after(400 * millisecond))
         return true
     }
@@ -190,7 +208,7 @@ extension FaultInjector {
     }
 
     /// Rule 30: only a request brings a removed member back, or gives a permanent learner a vote.
-    func checkMembers(committedBy node: SimulatedNode) throws(Violation) {
+    func checkMembers(committedBy node: Machine) throws(Violation) {
         guard let raft = node.process?.replica.raft else { return }
         let new = raft.configuration(at: raft.commit)
         guard new.index > admin.committed?.index ?? .zero else { return }

@@ -89,7 +89,7 @@ extension FaultInjector {
     }
 
     /// Whether the node leads a later term, and has committed an entry of that term.
-    private func leads(_ node: SimulatedNode, after term: Term) -> Bool {
+    private func leads(_ node: Machine, after term: Term) -> Bool {
         guard node.isWorking, let raft = node.process?.replica.raft, raft.role == .leader, raft.term > term
         else { return false }
         return raft.log.term(at: raft.commit) == raft.term

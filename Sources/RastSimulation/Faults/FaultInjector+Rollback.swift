@@ -12,13 +12,13 @@ struct DiskCopy {
     var newSegmentBase: EntryID?
 }
 
-extension SimulatedNode {
+extension Machine {
     /// The node gets another disk, and so forgets its votes.
     func replaceDisk(by copy: DiskCopy) {
         (disk, durable, unconfirmed) = (copy.disk, copy.durable, copy.unconfirmed)
         diskCopy = nil
         (renamedSnapshots, newSegmentBase) = (copy.renamedSnapshots, copy.newSegmentBase)
-        lostVotes = exchange(&votes, with: [])
+        votes = []
     }
 }
 
@@ -27,7 +27,7 @@ extension FaultInjector {
     ///
     /// Not before the cluster has grown: if no other node answered later, the node could not know that there
     /// are others. The same applies to runs that change the members.
-    func copyDisk(of node: SimulatedNode) {
+    func copyDisk(of node: Machine) {
         guard world.profile.mayRollBack, !plan.hasMemberChanges, node.health == .healthy, node.isStarted,
             node.durable.term > 0,
             node.memberships.allSatisfy({ 2 * $0.voters.count > nodes.count }),
@@ -39,7 +39,7 @@ extension FaultInjector {
     }
 
     /// Restarts the node with an older disk. It has lost acknowledged entries and votes, and does not know.
-    func rollBack(_ node: SimulatedNode) {
+    func rollBack(_ node: Machine) {
         guard let copy = node.diskCopy, mayLoseNewestData(node) else { return }
         world.counts.count(.diskRolledBack)
         processes.crash(node, isPower: false)
@@ -57,7 +57,7 @@ extension FaultInjector {
     /// Whether no data depends on this node alone: all others hold its whole log durably, and one of them
     /// leads the newest term. They also hold that term durably: a node that could campaign for it after a
     /// crash would get the forgotten vote a second time, and no node could know.
-    private func mayLoseNewestData(_ node: SimulatedNode) -> Bool {
+    private func mayLoseNewestData(_ node: Machine) -> Bool {
         guard mayCorrupt(node), node.isStarted, let last = node.durable.log.last else { return false }
         let rest = nodes.filter { $0 !== node }
         let term = nodes.map { max($0.durable.term, $0.process?.replica.raft.term.rawValue ?? 0) }.max()

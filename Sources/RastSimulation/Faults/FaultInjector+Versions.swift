@@ -7,7 +7,7 @@ internal import RastWire
 extension FaultInjector {
     /// The operator may forget `--tokens` on the new machine of the last node, until the faults end. The
     /// cluster knows by then that its members have the option (rule 39).
-    func installTokensFile(on node: SimulatedNode, isEmpty: Bool) {
+    func installTokensFile(on node: Machine, isEmpty: Bool) {
         let record = admin.committed?.membership.roster[node.id]
         let forgets =
             isEmpty && node === nodes.last && nodes.count > 2
@@ -40,22 +40,22 @@ extension FaultInjector {
     }
 
     /// Some upgrades stop at a release in between, until that is active.
-    private func upgradedFormat(of node: SimulatedNode) -> FormatVersion {
+    private func upgradedFormat(of node: Machine) -> FormatVersion {
         guard world.hasFaults, plan.seed % 8 == 4, node.disk.format == .first else { return .newest }
         let stops: [FormatVersion] = [.memberRecords, .versions, .folderVersions]
         return stops[Int(plan.seed / 8 % 3)]
     }
 
     /// The newest format of the version that starts. An older one would refuse a marked directory.
-    func startingFormat(of node: SimulatedNode) -> FormatVersion {
-        if node.installation.isJoining { node.installation.format = .newest }
+    func startingFormat(of node: Machine) -> FormatVersion {
+        if !node.flags.join.isEmpty { node.installation.format = .newest }
         if plan.mixesVersions { node.installation.format = max(node.installation.format, node.disk.format) }
         node.installation.highestFormat = max(node.installation.highestFormat, node.installation.format)
         return node.installation.format
     }
 
     /// A log gets a format only if its node reads it, and if each member has run a version that does.
-    func checkFormat(of members: Membership, on node: SimulatedNode) throws(Violation) {
+    func checkFormat(of members: Membership, on node: Machine) throws(Violation) {
         let format = members.roster.format
         guard format <= node.installation.format else {
             throw Violation("format: node \(node.id) has an entry of format \(format), which it cannot read")
@@ -68,7 +68,7 @@ extension FaultInjector {
     }
 
     /// The log's files get the bytes of format 2 only when a crash would leave the directory marked.
-    func checkMark(before action: DiskAction, on node: SimulatedNode) throws(Violation) {
+    func checkMark(before action: DiskAction, on node: Machine) throws(Violation) {
         guard plan.mixesVersions, node.health == .healthy, case .write(.segment, _, let slices, _) = action
         else {
             return

@@ -7,7 +7,7 @@ internal import RastWire
 /// The faults of whole nodes, and the changes of members and versions.
 final class FaultInjector {
     let plan: SimulationPlan
-    let nodes: [SimulatedNode]
+    let nodes: [Machine]
     let world: SimulatedWorld
     let oracle: Oracle
     let availability: Availability
@@ -21,7 +21,7 @@ final class FaultInjector {
     var admin = MemberRequests()
 
     init(
-        _ plan: SimulationPlan, _ nodes: [SimulatedNode], _ world: SimulatedWorld, _ oracle: Oracle,
+        _ plan: SimulationPlan, _ nodes: [Machine], _ world: SimulatedWorld, _ oracle: Oracle,
         _ availability: Availability, _ processes: any NodeProcesses, _ network: SimulatedNetwork,
         _ workloads: Workloads
     ) {
@@ -61,6 +61,10 @@ final class FaultInjector {
             // Half of the pauses wait for a round of heartbeats. The responses then arrive while the node is
             // paused, and must not confirm a read that begins after it continues.
             if world.random.happens(500_000) { node.pausesInRound = true } else { pause(node) }
+        case .stoppedGracefully: terminate(node)
+        case .clientGreedy:
+            world.counts.count(.clientGreedy)
+            for _ in 0..<48 { workloads.greedy.write(at: node, timeout: world.random.draw(10...4_000)) }
         case .diskStalled: stall(node)
         case .diskSlowed: slowDown(node)
         case .partitioned: partition()
@@ -103,27 +107,28 @@ final class FaultInjector {
         world.recoveryStart = world.now
         world.line(nil, "faults end")
         world.profile.disable()
+        network.proxyErrors = 0
         restoreLinks()
         for node in nodes {
             node.crashesInOperation = false
             node.pausesInRound = false
             node.diskStalledUntil = 0
-            node.slowDisk = nil
+            node.syncTime = 0
             node.setClock(rate: 1_000, at: world.now)
             if node.isPaused { world.queue.add(.wake(node.index), at: world.after(millisecond)) }
         }
     }
 
-    var workingLeader: SimulatedNode? { nodes.first { $0.isWorking && $0.process?.leads == true } }
+    var workingLeader: Machine? { nodes.first { $0.isWorking && $0.process?.leads == true } }
 
     /// Chooses a node. The leader is chosen most often.
-    private func victim() -> SimulatedNode {
+    private func victim() -> Machine {
         if let leader = workingLeader, world.random.happens(350_000) { return leader }
         return nodes[world.random.index(nodes.count)]
     }
 
     /// The node's disk stalls.
-    private func stall(_ node: SimulatedNode) {
+    private func stall(_ node: Machine) {
         world.counts.count(.diskStalled)
         node.diskStalledUntil = world.after(world.random.draw(50 * millisecond...3_000 * millisecond))
         world.line(node, "has a stalled disk")
@@ -144,17 +149,18 @@ final class FaultInjector {
     }
 
     /// The node applies entries long before it syncs them, also beside snapshots and changes of members.
-    private func slowDown(_ node: SimulatedNode) {
+    private func slowDown(_ node: Machine) {
         world.counts.count(.diskSlowed)
         let end = min(world.after(world.random.draw(1_000...8_000) * millisecond), world.faultsEnd)
-        node.slowDisk = (world.random.draw(10...600) * millisecond, until: end)
+        node.syncTime = world.random.draw(10...600) * millisecond
+        world.after(end - world.now) { node.syncTime = 0 }
         world.line(node, "has a slow disk")
         guard plan.faults.contains(.powerLost), world.random.happens(500_000) else { return }
         world.queue.add(.crash(node.index, generation: node.generation, isPower: true), at: end)
     }
 
     /// Pauses the process.
-    func pause(_ node: SimulatedNode) {
+    func pause(_ node: Machine) {
         node.pausesInRound = false
         guard node.isUp, !node.isPaused else { return }
         world.counts.count(.paused)
@@ -164,27 +170,13 @@ final class FaultInjector {
             .wake(node.index), at: world.after(world.random.draw(20 * millisecond...3_000 * millisecond)))
     }
 
-    /// The process continues. Its clock has jumped. Messages that arrived meanwhile are delivered at once, or
-    /// lost.
-    func wake(_ node: SimulatedNode) throws(Violation) {
-        guard node.isPaused, node.isUp else { return }
-        node.isPaused = false
-        world.line(node, "continues")
-        let keepsMost = node.random.happens(700_000)
-        for event in exchange(&node.heldEvents, with: []) {
-            var isKept = keepsMost || node.random.happens(300_000)
-            // Events of its own disk and timers, and the bytes of connections, are never lost.
-            switch event {
-            case .process, .toNode, .toClient, .dialed: isKept = true
-            case .tick, .request, .answer, .lost, .crash, .restart, .pause, .wake, .heal, .nodeFault,
-                .stepLastingFault, .startCalls, .repeatCall, .etcdStep, .tokenStep, .clientTimeout,
-                .workloadStep, .watcherStep, .outlivedLeader, .grow,
-                .operatorStep, .coreStep, .repeatFault:
-                break
-            }
-            if isKept { world.queue.add(event, at: world.after(node.random.next(below: millisecond))) }
-        }
-        processes.tickSoon(node, within: 2 * millisecond)
+    /// Sends SIGTERM to a node that may have `--drain-time` and `--wait-for-quorum`.
+    private func terminate(_ node: Machine) {
+        world.counts.count(.stoppedGracefully)
+        let drainTime = world.random.happens(300_000) ? world.random.draw(1...1_000) : 0
+        let quorumWait = world.random.happens(500_000) ? world.random.draw(500...4_000) : 0
+        node.terminate(
+            drainTime: .milliseconds(drainTime), quorumWait: .milliseconds(quorumWait), restarts: true)
     }
 
     // Partitions -------------------------------------------------------------------------------------------
@@ -193,12 +185,12 @@ final class FaultInjector {
     func cutLinks(where isCut: (_ from: Int, _ to: Int) -> Bool) {
         for from in nodes.indices {
             for to in nodes.indices where from != to && isCut(from, to) {
-                network.cutLinks[from * nodes.count + to] = true
+                nodes[from].cutLinks |= 1 << to
             }
         }
     }
 
-    func restoreLinks() { for at in network.cutLinks.indices { network.cutLinks[at] = false } }
+    func restoreLinks() { for node in nodes { node.cutLinks = 0 } }
 
     private func partition() {
         guard nodes.count > 1 else { return }
@@ -219,9 +211,7 @@ final class FaultInjector {
         world.counts.count(.partitionedOneWay)
         let node = world.random.index(nodes.count)
         let isDeaf = world.random.happens(500_000)
-        for other in nodes.indices where other != node && world.random.happens(800_000) {
-            network.cutLinks[isDeaf ? other * nodes.count + node : node * nodes.count + other] = true
-        }
+        cutLinks { from, to in (isDeaf ? to : from) == node && world.random.happens(800_000) }
         healLater()
     }
 
@@ -235,7 +225,7 @@ final class FaultInjector {
         world.trace.begin(world.now)
         world.trace.text("cut:")
         for from in nodes.indices {
-            for to in nodes.indices where network.isCut(from, to) {
+            for to in nodes.indices where network.isCut(nodes[from], nodes[to]) {
                 world.trace.text(" ", UInt64(from) + 1)
                 world.trace.text("→", UInt64(to) + 1)
             }
@@ -254,7 +244,7 @@ final class FaultInjector {
 
     /// Whether the node's data may be corrupted. The other healthy nodes must still form a majority that has
     /// all committed entries and a correct state.
-    func mayCorrupt(_ node: SimulatedNode) -> Bool {
+    func mayCorrupt(_ node: Machine) -> Bool {
         guard node.isHealthy, !oracle.table.committed.isEmpty, !hasMemberRequests else { return false }
         let ill = nodes.reduce(0) { $0 + ($1.isHealthy ? 0 : 1) }
         guard ill + 1 <= (nodes.count - 1) / 2 else { return false }
@@ -278,7 +268,7 @@ final class FaultInjector {
         }
     }
 
-    private func corrupt(_ node: SimulatedNode, stops: Bool) {
+    private func corrupt(_ node: Machine, stops: Bool) {
         // Only durable data may be corrupted: nothing shows that unsynced data was ever written.
         guard mayCorrupt(node), let byte = node.disk.afterWorstLoss.durableByte(&world.random) else { return }
         if stops { processes.crash(node, isPower: false) }
@@ -291,7 +281,7 @@ final class FaultInjector {
     }
 
     /// Deletes the log. The vote remains, and shows that there was one.
-    private func loseLog(_ node: SimulatedNode) {
+    private func loseLog(_ node: Machine) {
         guard mayCorrupt(node), node.isStarted, node.durable.term > 0 else { return }
         world.counts.count(.logLost)
         processes.crash(node, isPower: true)
@@ -302,7 +292,7 @@ final class FaultInjector {
 
     /// Deletes all data of a node. Returns false if too few healthy nodes would remain.
     @discardableResult
-    func eraseData(_ node: SimulatedNode) -> Bool {
+    func eraseData(_ node: Machine) -> Bool {
         guard mayCorrupt(node) else { return false }
         world.counts.count(.diskWiped)
         processes.crash(node, isPower: true)
@@ -311,12 +301,12 @@ final class FaultInjector {
     }
 
     /// The node does not start without its log. So the operator empties its data directory.
-    func replaceDisk(of node: SimulatedNode) {
+    func replaceDisk(of node: Machine) {
         becomeEmpty(node)
         world.queue.add(.restart(node.index), at: world.after(readFaults.pause()))
     }
 
-    func becomeEmpty(_ node: SimulatedNode) {
+    func becomeEmpty(_ node: Machine) {
         // The cluster ignores a copy of the disk that this one replaces (rule 30).
         node.replaceDisk(by: DiskCopy())
         node.health = .lostData
@@ -331,7 +321,7 @@ final class FaultInjector {
     ///
     /// Its keys stay correct: the node may lead until the difference is detected, and its replies are
     /// checked.
-    private func changeState(_ node: SimulatedNode) {
+    private func changeState(_ node: Machine) {
         guard nodes.count % 2 == 1, nodes.count > 1, !oracle.stateWasChanged, !plan.hasMemberChanges,
             nodes.allSatisfy({ $0.isUp && $0.health == .healthy })
         else { return }
@@ -348,10 +338,7 @@ final class FaultInjector {
             world.counts.count(.leadershipTransferred)
             world.line(node, "is asked to transfer leadership")
             let to = world.random.happens(500_000) ? nil : nodes[world.random.index(nodes.count)].id
-            processes.updateClock(of: node)
-            node.process?.replica.transferLeadership(to: to)
-            processes.schedule(.endIteration, on: node, after: 10_000)
-            node.isIterationDue = true
+            node.iterate { $0.replica.transferLeadership(to: to) }
         }
     }
 }

@@ -68,7 +68,8 @@ struct FaultProfile {
         (.processKilled, 14), (.powerLost, 12), (.allPowerLost, 3), (.paused, 8), (.partitioned, 10),
         (.partitionedOneWay, 6), (.clockChanged, 5), (.bitRotted, 5), (.bitRottedWhileRunning, 3),
         (.diskWiped, 1), (.leadershipTransferred, 8), (.diskStalled, 5), (.stateChanged, 2), (.logLost, 1),
-        (.leaderOutlived, 6), (.diskRolledBack, 4), (.diskSlowed, 6),
+        (.leaderOutlived, 6), (.diskRolledBack, 4), (.diskSlowed, 6), (.stoppedGracefully, 6),
+        (.clientGreedy, 1),
     ]
 }
 

@@ -29,13 +29,13 @@ enum PermanentFault: Equatable {
 
 extension FaultInjector {
     /// Gives a node one or two faults.
-    func failForGood(_ node: SimulatedNode) {
+    func failForGood(_ node: Machine) {
         world.counts.count(.minorityFailed)
         node.permanentFaults = (0...world.random.index(2)).map { _ in .drawn(from: &world.random) }
         world.line(node, "fails for good: \(node.permanentFaults)")
         for fault in node.permanentFaults {
             switch fault {
-            case .slowDisk(let time): node.slowDisk = (time, until: .max)
+            case .slowDisk(let time): node.syncTime = time
             case .freezes, .crashes: repeatFault(fault, of: node)
             case .cutLinks:
                 cutLinks { ($0 == node.index || $1 == node.index) && world.random.happens(300_000) }
@@ -46,7 +46,7 @@ extension FaultInjector {
         }
     }
 
-    func repeatFault(_ fault: PermanentFault, of node: SimulatedNode) {
+    func repeatFault(_ fault: PermanentFault, of node: Machine) {
         switch fault {
         case .freezes(let period), .crashes(let period):
             if case .freezes = fault { pause(node) } else { processes.crash(node, isPower: false) }
@@ -60,7 +60,7 @@ extension SimulatedNetwork {
     static let smallPacketBytesMax = 1_400
 
     /// Whether a permanent fault of the sender drops a request of this size.
-    func dropsRequest(ofBytes count: Int, from node: SimulatedNode) -> Bool {
+    func dropsRequest(ofBytes count: Int, from node: Machine) -> Bool {
         node.permanentFaults.contains(.cannotCall)
             || count > Self.smallPacketBytesMax && node.permanentFaults.contains(.smallPackets)
     }

@@ -83,10 +83,10 @@ final class StartingDisk: Storage {
 extension FaultInjector {
     /// A start may find `snapshot` or `log` empty, and the next one finds its files again. The first one must
     /// refuse, or find everything in the other files: otherwise it would write that the log is corrupted.
-    func checkMissingFolders(of node: SimulatedNode) throws(Violation) {
+    func checkMissingFolders(of node: Machine) throws(Violation) {
         // A corrupted file that is not needed any more is found again without the snapshot.
         let corrupting: [Fault] = [.bitRotted, .bitRottedWhileRunning, .logLost]
-        guard node.health == .healthy, node.generation % 16 == 4, plan.bug == nil,
+        guard node.health == .healthy, !node.hasForeignDisk, node.generation % 16 == 4, plan.bug == nil,
             corrupting.allSatisfy({ world.counts.counts[$0.rawValue] == 0 })
         else { return }
         for folder in [Folder.snapshot, .log] {
@@ -100,7 +100,7 @@ extension FaultInjector {
     }
 
     /// The node could not read its disk, and has changed nothing.
-    func refuseStart(_ node: SimulatedNode) {
+    func refuseStart(_ node: Machine) {
         world.counts.count(.readFailed)
         availability.refusedStartAt = world.now
         world.line(node, "cannot read its disk, and does not start")

@@ -10,13 +10,24 @@ internal import RastWire
 
 /// A frontend and a service whose disk completes each operation at once, and keeps nothing.
 public final class LocalNode {
-    public var service: Service
-    public var frontend: Frontend
+    private let core: NodeCore
     public let host: MemoryHost
     /// Requests to peers that the owner has not delivered yet.
     public var peerRequests: [PeerRequest] = []
     public var forwardedRequests: [ForwardedRequest] = []
     private let hasCallers: Bool
+    private var peerResponses: [[UInt8]] = []
+    private var operations: [DiskOperation] = []
+
+    public var service: Service {
+        _read { yield core.service }
+        _modify { yield &core.service }
+    }
+
+    public var frontend: Frontend {
+        _read { yield core.frontend }
+        _modify { yield &core.frontend }
+    }
 
     private struct EmptyStorage: Storage {
         func logFiles() -> [(file: File, bytes: UInt64)] { [] }
@@ -44,12 +55,13 @@ public final class LocalNode {
         let host = MemoryHost()
         var replica = Replica(settings: options, recovered: recovered.origin, seed: settings.node.rawValue)
         if credentials.tokens != nil { replica.protection.report = .init(.tokensFile, fileHash: [0x30]) }
-        service = Service(
+        let service = Service(
             ServiceSettings(), replica,
             recovered.journal, Scrubber(.init(interval: nil)), addresses: AnyAddress(),
             now: Instant(nanoseconds: 0))
-        frontend = Frontend(
+        let frontend = Frontend(
             settings, FrontendIdentity(0, in: FrontendGroup(ioThreads: 0)), credentials, host: host)
+        core = NodeCore(service, frontend, PeerExchanges(electionTimeout: options.electionTimeout, seed: 0))
         self.host = host
         hasCallers = credentials.tokens != nil || settings.access.isAudited
     }
@@ -57,9 +69,7 @@ public final class LocalNode {
     /// Begins an iteration after this time.
     public func beginIteration(after interval: Interval) {
         host.time += interval.nanoseconds
-        service.replica.wallClock = host.wallClockMilliseconds
-        service.beginIteration(at: Instant(nanoseconds: host.time))
-        frontend.beginIteration(at: host.time, service.state)
+        core.beginIteration(at: host.time)
     }
 
     /// Has the frontend read from a pipe, or write to it.
@@ -80,32 +90,14 @@ public final class LocalNode {
     /// Finishes the iteration, and those that the disk causes. Returns the responses to peers.
     @discardableResult
     public func finishIteration() -> [[UInt8]] {
-        var answers: [[UInt8]] = []
+        var node = self
         while true {
-            frontend.resume(with: exchange(&host.chunks, with: []))
-            frontend.exchange(with: &service)
-            service.finishIteration()
-            for task in service.tasks {
-                if case .send(let request) = task { peerRequests.append(request) }
-                if case .forward(let request) = task { forwardedRequests.append(request) }
-                if case .cancelForwarding(_, let number) = task {
-                    service.notForwarded(number, wasSent: true)
-                }
-                if case .completeMetrics(let metrics, let ticket) = task {
-                    service.reply(.metrics(metrics), to: ticket)
-                }
-            }
-            service.tasks.removeAll(keepingCapacity: true)
-            for index in service.replies[0].indices
-            where service.replies[0][index].ticket == TicketOwner.peer.ticket(0) {
-                if case .peerResponse(let body, _) = service.replies[0][index].result { answers.append(body) }
-            }
-            frontend.respond(after: &service)
-            frontend.serveWatchers()
-            if service.operations.isEmpty { return answers }
-            for operation in exchange(&service.operations, with: []) {
-                service.completed(operation.id, failure: nil)
-            }
+            if !host.chunks.isEmpty { frontend.take(exchange(&host.chunks, with: [])) }
+            core.finishIteration(on: &node)
+            if operations.isEmpty { return exchange(&peerResponses, with: []) }
+            core.beginIteration(at: host.time)
+            for operation in operations { service.completed(operation.id, failure: nil) }
+            operations.removeAll(keepingCapacity: true)
             service.takeCompletions()
         }
     }
@@ -117,9 +109,7 @@ public final class LocalNode {
         for _ in 0..<1_000 {
             beginIteration(after: .milliseconds(1))
             finishIteration()
-            if !frontend.hasWork, !frontend.hasHistoryWork, !service.hasWork, host.chunks.isEmpty {
-                return true
-            }
+            if !core.hasWork, host.chunks.isEmpty { return true }
         }
         return false
     }
@@ -152,12 +142,32 @@ public final class LocalNode {
     }
 }
 
-extension Frontend {
-    /// The work of an iteration that no event of a connection causes.
-    mutating func resume(with chunks: [BackgroundChunk]) {
-        reviewAccess()
-        continueDeferred()
-        if !chunks.isEmpty { take(chunks) }
-        expireTimers()
+/// Its owner carries the messages, so it has no connections to peers.
+extension LocalNode: NodeHost {
+    public var surroundings: Shutdown.Surroundings { Shutdown.Surroundings(acceptedAt: 0) }
+
+    public func executeRequests() { service.execute(&frontend.requests) }
+    public func followContacts() {}
+    public func take(_ event: LinkEvent) {}
+    public func startDiskOperations() { swap(&operations, &service.operations) }
+
+    public func carryOut(_ task: ServiceTask) {
+        switch task {
+        case .send(let request): peerRequests.append(request)
+        case .forward(let request): forwardedRequests.append(request)
+        case .cancelForwarding(_, let number): service.notForwarded(number, wasSent: true)
+        case .completeMetrics(let metrics, let ticket): service.reply(.metrics(metrics), to: ticket)
+        default: return
+        }
+    }
+
+    public func reach(_ point: IterationPoint) {
+        guard point == .replied else { return }
+        for index in service.replies[0].indices
+        where service.replies[0][index].ticket == TicketOwner.peer.ticket(0) {
+            if case .peerResponse(let body, _) = service.replies[0][index].result {
+                peerResponses.append(body)
+            }
+        }
     }
 }

@@ -1,274 +1,182 @@
-// TCP connections to the frontends of nodes: they carry HTTP, and stall, split bytes or break.
+// Carries the bytes of connections, which may be slow, split, retransmitted or lost for good.
 internal import RaftCore
-internal import RastAccess
-internal import RastCollections
 internal import RastFrontend
-internal import RastHTTP
-internal import RastKeyValue
-internal import RastService
-
-/// A connection of a client, or of a node to its peer.
-final class SimulatedConnection {
-    enum ConnectionOwner {
-        case keyClient(Int)
-        case etcdClient(Int)
-        case workloadClient(Int)
-        case tokenClient(Int)
-        case prober(Int)
-        /// It takes its bytes when it wants to.
-        case watcher
-        /// A request that must be refused.
-        case intruder(String)
-        case peer(SimulatedLink)
-    }
-
-    let owner: ConnectionOwner
-    let node: Int
-    let pipe = MemoryPipe()
-    /// The process that has accepted it.
-    var generation: Int?
-    var inTransit: [UInt8] = []
-    var reader = PipeReader()
-    /// A lost packet is not repeated in time, so no further byte arrives in either direction.
-    var isStalled = false
-    /// For a stalled request of a node: that node's clock at the last look, and the time that it has waited.
-    var unanswered: (lookedAt: UInt64, time: UInt64)?
-    var isDeliveryDue = false
-    /// The client has closed it.
-    var isClosed = false
-    /// The number of requests so far, and whether the last one still lacks its response.
-    var requestCount = 0
-    var isWaiting = false
-    /// The node's clock when the last request was sent.
-    var requestedAt = Instant(nanoseconds: 0)
-
-    init(_ owner: ConnectionOwner, to node: Int) {
-        self.owner = owner
-        self.node = node
-    }
-
-    var isUsable: Bool { !isClosed && !pipe.hasNodeEnded }
-}
-
-/// The end of a request, as its client sees it.
-enum RequestEnd {
-    case response(ReceivedResponse)
-    /// No connection could be made.
-    case unreachable
-    /// There will be no response.
-    case lost
-}
-
-/// Gets the ends of the requests that clients have sent.
-protocol RequestOwner: AnyObject {
-    func take(_ end: RequestEnd, for client: SimulatedConnection.ConnectionOwner) throws(Violation)
-}
+internal import RastReplica
+internal import RastWire
 
 extension SimulatedNetwork {
-    private var isClientMessageLost: Bool {
-        guard world.hasFaults, world.random.happens(world.profile.clientLoss) else { return false }
-        world.counts.count(.clientMessageLost)
-        return true
-    }
+    static let windowBytes = 256 << 10
+    /// The time after which TCP sends a lost packet again.
+    private static let retransmissionTime = 200 * millisecond
 
-    var admin: String { plan.hasTokensFile ? "root" : "app" }
-    /// Such a node does not know the tokens of the file.
-    func lacksTokensFile(_ connection: SimulatedConnection) -> Bool {
-        nodes[connection.node].installation.hasLackedTokensFile
-    }
-    static let credentials = MemoryHost().credentials([
-        ("root", nil), ("app", Grant(prefix: [], mayRead: true, mayWrite: true)),
-        ("leaver", Grant(prefix: [], mayRead: true, mayWrite: true)),
-        ("tenant", Grant(prefix: Array("~".utf8), mayRead: true, mayWrite: true)),
-        ("guest", Grant(prefix: Array("b/".utf8), mayRead: true, mayWrite: false)),
-    ])
-
-    /// A complete request. `fields` are whole lines.
-    func request(
-        _ line: String, _ fields: String = "", body: [UInt8]? = nil, as token: String = "app"
-    ) -> [UInt8] {
-        var text = "\(line) HTTP/1.1\r\nHost: node\r\n\(fields)"
-        if plan.sendsTokens, !token.isEmpty { text += "Authorization: Bearer \(token)\r\n" }
-        guard let body else { return Array(text.utf8) + "\r\n".utf8 }
-        guard world.random.happens(50_000), !body.isEmpty else {
-            return Array("\(text)Content-Length: \(body.count)\r\n\r\n".utf8) + body
+    /// Makes a connection that the node accepts before its first bytes arrive.
+    func connect(
+        _ owner: SimulatedConnection.ConnectionOwner, from dialer: Machine? = nil, to machine: Machine
+    ) -> SimulatedConnection {
+        let connection = SimulatedConnection(owner, from: dialer, to: machine)
+        if let process = machine.process, machine.isListening {
+            process.acceptedAt = machine.clock(at: world.now).nanoseconds
         }
-        var bytes = Array("\(text)Transfer-Encoding: chunked\r\n\r\n".utf8)
-        MessageWriter.appendChunk(body.span, to: &bytes)
-        MessageWriter.appendLastChunk(to: &bytes)
-        return bytes
+        world.after(0) { [self] in try notify(1, of: connection) }
+        return connection
     }
 
-    /// Sends a client's request, on its last connection if that leads to the node.
-    func send(
-        _ request: [UInt8], on last: inout SimulatedConnection?, to node: Int,
-        for owner: SimulatedConnection.ConnectionOwner, patience: UInt64
-    ) {
-        if let old = last, !old.isUsable || old.node != node { close(old) }
-        let connection = (last?.isUsable == true ? last : nil) ?? SimulatedConnection(owner, to: node)
-        last = connection
-        connection.requestCount += 1
-        (connection.isWaiting, connection.requestedAt) = (true, nodes[node].clock(at: world.now))
-        world.queue.add(
-            .clientTimeout(connection, request: connection.requestCount), at: world.after(patience))
-        if isClientMessageLost { connection.isStalled = true }
-        send(request, on: connection)
-    }
-
-    /// Sends bytes, sometimes in two parts.
     func send(_ bytes: [UInt8], on connection: SimulatedConnection) {
-        if connection.isStalled { return }
-        connection.inTransit += bytes
-        let first = world.random.happens(50_000) ? world.random.index(bytes.count) : 0
-        let time = world.after(world.random.longTailed(world.profile.messageTime))
-        if first > 0 { world.queue.add(.toNode(connection, bytes: first), at: time) }
-        world.queue.add(
-            .toNode(connection, bytes: bytes.count - first),
-            at: time + (first > 0 ? world.profile.messageTime : 0))
+        if !connection.isClosed { connection.ends[0].written += bytes }
+        transmit(connection)
     }
 
+    /// A client closes its end. The node learns that even if the request was lost.
     func close(_ connection: SimulatedConnection) {
-        if connection.isClosed { return }
-        (connection.isClosed, connection.isWaiting) = (true, false)
-        world.queue.add(
-            .toNode(connection, bytes: 0), at: world.after(world.random.longTailed(world.profile.messageTime))
-        )
+        if exchange(&connection.isDead, with: false) { connection.ends[0].written = [] }
+        (connection.ends[0].hasNodeEnded, connection.isWaiting) = (true, false)
+        transmit(connection)
     }
 
-    /// Bytes, the client's end, or space for more output have reached the node.
-    func arrive(
-        _ connection: SimulatedConnection, bytes count: Int, _ event: SimulationEvent
+    /// Ends a connection at both ends, as a proxy or a firewall does.
+    func reset(_ connection: SimulatedConnection) {
+        for end in 0...1 {
+            connection.ends[end].hasClientEnded = true
+            world.attempt { try notify(end, of: connection) }
+        }
+    }
+
+    func breakConnections(where isBroken: (_ from: Machine, _ to: Machine) -> Bool) {
+        for node in nodes {
+            for connection in node.connections
+            where connection.dialer === node && isBroken(node, connection.acceptor) {
+                reset(connection)
+            }
+        }
+    }
+
+    /// The end of a process closes its connections. Under random faults, half of their peers get no word.
+    func breakConnections(of node: Machine) {
+        for connection in exchange(&node.connections, with: []) {
+            let end = connection.acceptor === node ? 1 : 0
+            connection.ends[end].hasNodeEnded = true
+            connection.flows[end].hidesEnd = !world.isSteady && node.random.happens(500_000)
+            transmit(connection)
+        }
+    }
+
+    /// Sends the output of an iteration.
+    func sendOutput(of node: Machine) {
+        node.connections.removeAll { connection in
+            let own = connection.ends[connection.acceptor === node ? 1 : 0]
+            if connection.isDead, connection.dialer === node { checkPatience(of: node, connection) }
+            if own.hasNodeEnded || !own.written.isEmpty || connection.dialer === connection.acceptor {
+                transmit(connection)
+            }
+            return own.hasNodeEnded
+        }
+    }
+
+    /// Begins to carry the next bytes of each end, or its close.
+    private func transmit(_ connection: SimulatedConnection) {
+        for end in 0...1 where !connection.flows[end].isSending && !connection.isDead {
+            if end == 1, case .watcher = connection.owner { return }
+            let source = connection.ends[end]
+            let isEnding = source.hasNodeEnded && !connection.flows[end].hidesEnd
+            guard !source.written.isEmpty || isEnding, !connection.ends[1 - end].hasClientEnded else {
+                continue
+            }
+            let rate = connection.dialer == nil ? Self.fullBandwidth : bytesPerSecond
+            var count = min(source.written.count, Self.windowBytes, Int(rate / 10))
+            if !world.isSteady, count > 1, world.random.happens(50_000) {
+                count = 1 + world.random.index(count)
+            }
+            connection.flows[end].isSending = true
+            let time = world.drawMessageTime() + transmissionTime(ofBytes: count, at: rate)
+            world.queue.add(.transmitted(connection, from: end, bytes: count), at: world.after(time))
+        }
+    }
+
+    func deliver(_ count: Int, from end: Int, _ connection: SimulatedConnection) throws(Violation) {
+        if let time = delay(ofBytes: count, from: end, connection), !connection.isDead {
+            return world.queue.add(.transmitted(connection, from: end, bytes: count), at: world.after(time))
+        }
+        connection.flows[end].isSending = false
+        if connection.isDead { return }
+        let source = connection.ends[end]
+        if losesVoteRequests, source.written.starts(with: "POST /raft/vote ".utf8) {
+            connection.isDead = true
+            return reset(connection)
+        }
+        let wasFull = source.written.count >= source.capacity
+        let bytes =
+            end == 1 && isProxyFailing(on: connection) ? Self.proxyError : Array(source.written.prefix(count))
+        source.written.removeFirst(min(count, source.written.count))
+        let isLast = source.hasNodeEnded && source.written.isEmpty && !connection.flows[end].hidesEnd
+        (connection.flows[end].isSending, connection.flows[1 - end].hidesEnd) = (isLast, false)
+        try carry(bytes, isLast: isLast, from: end, connection)
+        if wasFull { try notify(end, of: connection) }
+        transmit(connection)
+    }
+
+    /// The time until a packet that does not pass now is sent again. A fault may also kill the connection.
+    private func delay(ofBytes count: Int, from end: Int, _ connection: SimulatedConnection) -> UInt64? {
+        guard let dialer = connection.dialer else {
+            if connection.isWaiting, isClientMessageLost { connection.isDead = true }
+            return nil
+        }
+        let acceptor = connection.acceptor
+        if end == 0, dropsRequest(ofBytes: count, from: dialer) { connection.isDead = true }
+        if isBlocked(dialer, acceptor) || (end == 0 ? isLost(dialer, acceptor) : isLost(acceptor, dialer)) {
+            // A few losses last for ever, as when a firewall forgets. Few packets carry snapshots.
+            let chance: UInt64 = connection.carries(.snapshots) ? 500_000 : 50_000
+            if !world.isSteady, world.random.happens(chance) { connection.isDead = true }
+            return Self.retransmissionTime
+        }
+        guard let (machine, until) = lateAppends, world.now < until, acceptor === machine,
+            connection.carries(.appends)
+        else { return nil }
+        return until - world.now
+    }
+
+    /// Passes bytes that have left their sender to the other end, in order.
+    private func carry(
+        _ bytes: [UInt8], isLast: Bool, from end: Int, _ connection: SimulatedConnection
     ) throws(Violation) {
-        let (node, pipe) = (nodes[connection.node], connection.pipe)
-        if case .peer(let link) = connection.owner {
-            if connection.isStalled || retransmits(event, on: connection, from: link.from, to: node.index) {
-                return
+        func arrive() throws(Violation) {
+            let sink = connection.ends[1 - end]
+            sink.unread += bytes
+            if isLast { sink.hasClientEnded = true }
+            // The client has closed its socket, so the node's writes fail.
+            if isLast, connection.link == nil { sink.capacity = 0 }
+            try notify(1 - end, of: connection)
+        }
+        let isNear = remote.map { $0 !== connection.dialer && $0 !== connection.acceptor } ?? false
+        let delay = connection.dialer == nil || isNear ? 0 : distance
+        if delay == 0, connection.flows[end].arrivesAt < world.now { return try arrive() }
+        connection.flows[end].arrivesAt = max(connection.flows[end].arrivesAt, world.now + delay)
+        world.after(connection.flows[end].arrivesAt - world.now, arrive)
+    }
+
+    /// Reports bytes, the other end's close, or space for more output.
+    func notify(_ end: Int, of connection: SimulatedConnection) throws(Violation) {
+        let (pipe, acceptor) = (connection.ends[end], connection.acceptor)
+        guard end == 0 else {
+            guard connection.generation == acceptor.generation else { return transmit(connection) }
+            let hasCaller = acceptor.installation.hasTokensFile
+            let input = ProcessInput {
+                pipe.notify(
+                    &$0.frontend,
+                    as: hasCaller ? Caller(address: pipe.address, isLoopback: true, isAtPeerPort: false) : nil
+                )
             }
+            return processes.deliver(input, to: acceptor)
         }
-        guard connection.generation != nil || count > 0 else { return }
-        guard let process = node.process, !pipe.hasNodeEnded || connection.generation == node.generation
-        else {
-            // The kernel answers with a reset.
-            pipe.hasNodeEnded = true
-            return deliverSoon(connection)
+        if pipe.hasNodeEnded { return }
+        if case .stream(let onBytes) = connection.owner { return onBytes(exchange(&pipe.unread, with: [])) }
+        guard let link = connection.link, let dialer = connection.dialer else {
+            return try readResponses(on: connection)
         }
-        guard processes.isAwake(node, generation: node.generation, else: event) else { return }
-        if connection.generation == nil { process.connections.append(connection) }
-        connection.generation = node.generation
-        pipe.unread += connection.inTransit.prefix(count)
-        connection.inTransit.removeFirst(count)
-        if connection.isClosed, connection.inTransit.isEmpty {
-            (pipe.hasClientEnded, pipe.capacity) = (true, 0)
+        let input = ProcessInput { process in
+            if pipe.hasNodeEnded { return }
+            process.heardAt[acceptor.id] = process.replica.time
+            process.exchanges.take(pipe.event, of: link, for: &process.service)
         }
-        processes.updateClock(of: node)
-        pipe.notify(
-            &process.frontend,
-            as: node.installation.hasTokensFile
-                ? Caller(address: "here", isLoopback: true, isAtPeerPort: false) : nil)
-        try processes.endIterationSoon(node)
-    }
-
-    /// Sends the output of an iteration to the clients.
-    func sendOutput(of process: NodeProcess) {
-        for connection in process.connections
-        where !connection.pipe.written.isEmpty || connection.pipe.hasNodeEnded {
-            deliverSoon(connection)
-        }
-        process.connections.removeAll { $0.pipe.hasNodeEnded }
-    }
-
-    /// A crash ends all connections. Half of their clients learn of it.
-    func breakConnections(of node: SimulatedNode) {
-        // The kernel has taken bytes of these for a paused process, so no later process may accept the rest.
-        for case .toNode(let connection, _) in node.heldEvents { connection.pipe.hasNodeEnded = true }
-        for connection in node.process?.connections ?? [] {
-            connection.pipe.hasNodeEnded = true
-            if node.random.happens(500_000) { deliverSoon(connection) }
-        }
-        for connection in node.process?.links ?? [] where node.random.happens(500_000) { close(connection) }
-    }
-
-    private func deliverSoon(_ connection: SimulatedConnection) {
-        if case .watcher = connection.owner { return }
-        if connection.isDeliveryDue || connection.isClosed || connection.isStalled { return }
-        connection.isStalled = connection.isWaiting && isClientMessageLost
-        if connection.isStalled { return }
-        connection.isDeliveryDue = true
-        world.queue.add(
-            .toClient(connection), at: world.after(world.random.longTailed(world.profile.messageTime)))
-    }
-
-    /// The node's output, or the end of the connection, has reached the client.
-    func deliver(_ connection: SimulatedConnection, _ event: SimulationEvent) throws(Violation) {
-        if case .peer(let link) = connection.owner { return try deliver(connection, to: link, event) }
-        connection.isDeliveryDue = false
-        let requestCount = connection.requestCount
-        connection.reader.bytes += exchange(&connection.pipe.written, with: [])
-        while !connection.isClosed, let response = try nextResponse(on: connection) {
-            try end(connection, isDueTimeout(response, on: connection) ? .unreachable : .response(response))
-        }
-        guard connection.pipe.hasNodeEnded, connection.requestCount == requestCount else { return }
-        try end(connection, connection.generation == nil ? .unreachable : .lost)
-    }
-
-    /// A node whose clock jumps between two parts of a request refuses it as too slow (http-api.md §10).
-    private func isDueTimeout(_ response: ReceivedResponse, on connection: SimulatedConnection) -> Bool {
-        guard response.status == 408, connection.isWaiting else { return false }
-        let node = nodes[connection.node]
-        return node.clock(at: world.now) >= connection.requestedAt + FrontendSettings(node: node.id).headTime
-    }
-
-    func nextResponse(on connection: SimulatedConnection) throws(Violation) -> ReceivedResponse? {
-        do throws(MessageError) {
-            return try connection.reader.next()
-        } catch {
-            throw Violation("wire: node \(connection.node + 1) sends no HTTP: \(error.message)")
-        }
-    }
-
-    func end(_ connection: SimulatedConnection, _ end: RequestEnd) throws(Violation) {
-        let wasWaiting = exchange(&connection.isWaiting, with: false)
-        if case .response(let response) = end {
-            guard wasWaiting else {
-                throw Violation("reply: a client gets \(response.status) without a request")
-            }
-            if response.field("connection") == "close" { close(connection) }
-        } else {
-            close(connection)
-        }
-        guard wasWaiting else { return }
-        var seen = end
-        if case .response(let response) = end, response.status == 401, lacksTokensFile(connection) {
-            seen = .unreachable
-        }
-        switch connection.owner {
-        case .keyClient, .etcdClient, .workloadClient: try clients?.take(seen, for: connection.owner)
-        case .tokenClient, .prober: try clients?.take(end, for: connection.owner)
-        case .intruder(let line):
-            close(connection)
-            guard case .response(let response) = end, response.status != 401, response.status != 403 else {
-                return
-            }
-            // A node that knows no token cannot judge one.
-            if response.status >= 500, lacksTokensFile(connection) { return }
-            throw Violation("access: \(line) gets \(response.status) without the right")
-        case .watcher, .peer: return
-        }
-    }
-
-    /// Sends a request that its token does not permit.
-    func intrude() {
-        let requests: [(line: String, body: String?, token: String)] = [
-            ("GET /kv/a", nil, "guest"), ("GET /kv/b/1", nil, ""), ("GET /kv?prefix=b", nil, "guest"),
-            ("DELETE /kv/b/1?redirect=no", nil, "guest"), ("GET /backup", nil, "app"),
-            ("POST /txn", #"{"then":[{"get":{"key":"b/1"}},{"delete":{"key":"b/2"}}]}"#, "guest"),
-            ("POST /txn?redirect=no", #"{"then":[{"delete":{"key":"a"}}]}"#, "guest"),
-            ("POST /v3/kv/deleterange", #"{"key":"YQ=="}"#, "guest"),
-        ]
-        let (line, body, token) = requests[world.random.index(requests.count)]
-        var connection: SimulatedConnection?
-        send(
-            request(line, body: body.map { Array($0.utf8) }, as: token), on: &connection,
-            to: world.random.index(nodes.count), for: .intruder(line), patience: 3_000 * millisecond)
+        processes.deliver(input, to: dialer)
     }
 }

@@ -1,5 +1,5 @@
 // swift-tools-version: 6.3
-// One target for each module. docs/internals/architecture.md lists their responsibilities and dependencies.
+// One target for each module. docs/internals/architecture.md lists their responsibilities.
 import PackageDescription
 
 /// Settings of all modules. Cross-module optimisation saves a quarter of the instructions of a read, because

@@ -11,14 +11,14 @@ struct Module: Equatable {
     /// Modules that come with Swift and need no declaration.
     let systemModules: Set<String>
 
-    /// Reads the module table, without C modules.
-    static func all(in page: Page) -> [Module] {
+    /// Reads the module table, without C modules. `declared` are the dependencies in the manifest.
+    static func all(in page: Page, declared: [String: Set<String>]) -> [Module] {
         page.table(below: "Modules").compactMap { row in
             guard row.count > 2, row[1] != "C" else { return nil }
             let (name, isDeterministic) = (row[0], row[1] == "deterministic")
             return Module(
                 name: name, isDeterministic: isDeterministic,
-                dependencies: Set(row[2].components(separatedBy: ", ").filter { !$0.isEmpty }),
+                dependencies: declared[name] ?? [],
                 systemModules: (isDeterministic ? [] : shellModules).union(moreModules[name] ?? []))
         }
     }

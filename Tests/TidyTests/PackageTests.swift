@@ -12,10 +12,10 @@ struct PackageFiles {
 
     private init() throws {
         let path = "docs/internals/architecture.md"
-        modules = Module.all(in: Page(path: path, text: try Checkout.text(path)))
         sources = try Checkout.swiftFiles(below: "Sources")
         tests = try ["Tests", "Fuzz/Targets", "Fuzz/Driver"].flatMap(Checkout.swiftFiles)
         declared = manifestDependencies(in: tokens(of: try Checkout.text("Package.swift")))
+        modules = Module.all(in: Page(path: path, text: try Checkout.text(path)), declared: declared)
     }
 }
 
@@ -55,9 +55,8 @@ struct PackageTests {
         for module in modules { expectNone(files(of: module).flatMap { Rules.imports($0, of: module) }) }
     }
 
-    @Test("the manifest, the module table and the imports name the same dependencies")
+    @Test("the manifest and the imports name the same dependencies")
     func manifest() {
-        expectNone(Rules.dependencies(declared, of: modules))
         for module in modules {
             expectNone(Rules.agreement(module, declared: declared, files: files(of: module)))
         }

@@ -70,15 +70,10 @@ struct RuleTests {
         #expect(declared == ["Wire": ["Consensus", "JSON"], "rast": ["Server", "Logging"], "CLinux": []])
     }
 
-    @Test("differences between manifest, module table and imports are found")
+    @Test("differences between manifest and imports are found")
     func agreement() {
         let files = [source("import Consensus\n")]
         let declared: [String: Set<String>] = ["Wire": ["CZlib", "Replica"]]
-        #expect(
-            Rules.dependencies(declared, of: [wire]).map(\.problem) == [
-                "Wire must not depend on Replica: the module table does not list it",
-                "Wire does not depend on Consensus, which the module table lists",
-            ])
         #expect(
             Rules.agreement(wire, declared: declared, files: files).map(\.problem) == [
                 "Wire imports Consensus and does not declare it",
@@ -110,15 +105,15 @@ struct RuleTests {
     func modules() {
         let text = """
             ## Modules
-            | module | kind | depends on | must not |
+            | module | kind | responsibility | must not |
             | --- | --- | --- | --- |
-            | Wire | deterministic | Consensus, CZlib | |
+            | Wire | deterministic | formats | |
             | CZlib | C | | |
             | Server | shell | | |
 
             | another | table |
             """
-        let found = Module.all(in: page(text))
+        let found = Module.all(in: page(text), declared: ["Wire": ["Consensus", "CZlib"]])
         #expect(found.first == wire && found.map(\.name) == ["Wire", "Server"])
         #expect(found.last?.systemModules.contains("Glibc") == true && found.last?.dependencies == [])
     }

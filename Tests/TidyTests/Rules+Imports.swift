@@ -1,4 +1,4 @@
-// Rules for dependencies: sources, manifests and documentation agree.
+// Rules for dependencies: sources and manifests agree.
 
 enum Rules {}
 
@@ -15,24 +15,11 @@ extension Rules {
         }
     }
 
-    /// Finds imports that the module table does not permit.
+    /// Finds imports that neither the manifest nor the module's kind permits.
     static func imports(_ file: SourceFile, of module: Module) -> [Finding] {
         imports(in: file).filter { imported, _ in
             !module.dependencies.contains(imported) && !module.systemModules.contains(imported)
         }.map { imported, line in file.finding(line, "\(module.name) must not import \(imported)") }
-    }
-
-    /// Finds differences between the manifest and the module table.
-    static func dependencies(_ declared: [String: Set<String>], of modules: [Module]) -> [Finding] {
-        modules.flatMap { module in
-            let named = declared[module.name] ?? []
-            return named.subtracting(module.dependencies).sorted().map { other in
-                manifest("\(module.name) must not depend on \(other): the module table does not list it")
-            }
-                + module.dependencies.subtracting(named).sorted().map { other in
-                    manifest("\(module.name) does not depend on \(other), which the module table lists")
-                }
-        }
     }
 
     /// Finds differences between the manifest and the imports of a module.

@@ -203,6 +203,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case failedSyncIgnored
     /// A batch header records a commit index that covers entries of pending writes.
     case commitRecordedTooEarly
+    /// A stopping journal records the commit index of entries that it drops (rule 11).
+    case stoppingJournalCommits
     /// A snapshot lacks the effect of its last entry.
     case snapshotLacksLastEntry
     /// A node installs a snapshot that is older than its commit index.

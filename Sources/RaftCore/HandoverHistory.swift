@@ -12,6 +12,8 @@ struct HandoverHistory: Sendable {
     /// The leaderships that members have recently lost by a fault. Each node counts for its peers, because a
     /// node that crashes forgets its own.
     private var losses: [(node: NodeID, count: UInt64, lastAt: Instant)] = []
+    /// The number of times that this node has transferred leadership because of a cut link.
+    private var cutLinkTransfers: UInt64 = 0
 
     private static let doublingsMax: UInt64 = 6
 
@@ -24,7 +26,12 @@ struct HandoverHistory: Sendable {
         switch handover.reason {
         case .fullDisk: .milliseconds(0)
         case .slowDisk: RaftTimes.handoverDelay
-        case .capacity, .priority:
+        case .capacity:
+            // A voter serves nothing meanwhile, so the successor's faults delay only a repeated transfer.
+            Self.double(
+                RaftTimes.preferenceDelay,
+                times: min(cutLinkTransfers, lossCount(of: handover.successor, at: now)))
+        case .priority:
             Self.double(RaftTimes.preferenceDelay, times: lossCount(of: handover.successor, at: now))
         }
     }
@@ -53,6 +60,7 @@ struct HandoverHistory: Sendable {
         if handover.reason == .priority { return }
         pausedUntil = now + Self.double(RaftTimes.candidacyPause, times: lossCount(of: own, at: now))
         noteLoss(of: own, at: now)
+        if handover.reason == .capacity { cutLinkTransfers += 1 }
     }
 
     private func lossCount(of node: NodeID, at now: Instant) -> UInt64 {

@@ -94,6 +94,26 @@ import Testing
         #expect(network.members.prefix(3).map(\.replica.isReady) == [true, true, true])
     }
 
+    @Test("earlier faults of the voter that reaches both ends of a cut link do not delay its leadership")
+    func cutLinkAfterFaults() throws {
+        var network = try TestNetwork.led(3)
+        for _ in 0..<3 {
+            network.advance(2_000)
+            let leader = try #require(network.leader)
+            network.members[leader].replica.transferLeadership(to: NodeID(2))
+            network.advance(1_000)
+            try #require(network.leader == 1)
+            network.isDown = [1]
+            network.advance(3_000)
+            network.isDown = []
+        }
+        network.advance(2_000)
+        try #require(network.leader != 1)
+        network.drops = { from, to, _ in Set([from, to]) == [0, 2] }
+        network.advance(10_000)
+        #expect(network.leader == 1)
+    }
+
     @Test("a preferred node that freezes again and again costs one election")
     func freezes() throws {
         var network = try network(priorities: [9, 1, 1])

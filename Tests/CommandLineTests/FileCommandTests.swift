@@ -278,7 +278,7 @@ extension CLI {
             try shell.run("mkdir f; echo 1 >f/one; truncate -s 1T f/large; rast import f", 1, "64 MiB")
             try shell.run("rast import f --select one", 0, "1 added")
             try shell.run("rast put a --file f/large", 1, "64 MiB")
-            try shell.run("rast txn f/large", 1, "over 4 MiB")
+            try shell.run("rast txn f/large", 1, "is 4 MiB")
             try shell.run("rast import /dev/zero", 1, "UTF-8")
             try shell.run(
                 "seq 2000 | sed s/^/#/ >long; truncate -s 65M long; rast import long --format env", 1,

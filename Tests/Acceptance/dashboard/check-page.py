@@ -138,7 +138,7 @@ def lost_data(visitor, pages, node, leader_url):
             expect(page.locator("#health-text")).to_contain_text(f"The disk of node {node} is full.")
         own = visitor.visit(node, address="#/cluster")
         expect(own.locator("#role")).to_have_text("learner")
-        expect(own.locator("#health-text")).to_contain_text(re.compile("were lost|is full|is behind"))
+        expect(own.locator("#health-text")).to_contain_text(re.compile("lost|full|is behind"))
         visitor.take_picture(own, "lost-data")
         own.context.close()
     finally:

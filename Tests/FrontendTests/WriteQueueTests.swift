@@ -131,6 +131,19 @@ struct WriteQueueTests {
         #expect(follower.forwardedRequests.count == 3)
     }
 
+    @Test("a keepalive does not share its connection to the leader with writes, whose responses may wait")
+    func urgentLink() throws {
+        var exchanges = PeerExchanges(electionTimeout: .milliseconds(500), seed: 1)
+        exchanges.assign(0, to: leader.service.replica.raft.id, at: "leader")
+        let dialCounts = try ["PUT /kv/a", "PUT /kv/b", "POST /leases/7/keepalive"].map { line in
+            send(line + "?redirect=no", "", to: follower)
+            let request = try #require(follower.forwardedRequests.last)
+            exchanges.forward(request, for: &follower.service)
+            return exchanges.events.count
+        }
+        #expect(dialCounts == [1, 1, 2])
+    }
+
     @Test("the flood of a follower without a queue waits at the leader")
     func oldFollower() throws {
         let (from, to) = (follower.service.replica.raft, leader.service.replica.raft)

@@ -143,6 +143,7 @@ struct CallTable: ~Copyable {
         stream.cutOff(isBetweenMessages: true)
         if stream.slot < stream.connection.streams.count { stream.connection.streams[stream.slot] = nil }
         (calls[id].sender.isEnding, calls[id].expiresAt) = (true, .max)
+        calls[id].delayed?.place.withdraw()
         setDeadline(id, after: settings.headTime)
     }
 

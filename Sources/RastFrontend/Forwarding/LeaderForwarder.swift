@@ -38,11 +38,12 @@ final class LeaderForwarder {
         if !isLarge { body.withSpan { start.append(bytes: $0) } }
         calls[id].phase.forward(at: calls.now, isWrite: kind != .repeatable)
         let needsQuorum = isExtended && !calls[id].awaitsQuorum
-        let order = Forwarding(
+        var order = Forwarding(
             to: leader, kind, start, rest: isLarge ? body : nil, timeout: .milliseconds(milliseconds),
             leaderlessTimeout: needsQuorum ? .milliseconds(Request.procedureTimeoutMilliseconds) : nil,
             itemCount: itemCount)
         let source = kind == .write || kind == .writeAfterGrant ? calls[id].writeSource : nil
+        order.isUrgent = source == nil
         calls.notify(.forward(order), from: source, for: id)
     }
 

@@ -9,7 +9,7 @@ extension PeerExchanges {
     /// The connection has ended or was silent, though this node still needed it.
     mutating func disconnect(broken link: Int) {
         // Peers and proxies close idle connections. A back-off would fail the next client's request.
-        if links[link].purpose == .forwarding, links[link].isIdle { return discard(link) }
+        if links[link].purpose.isForwarding, links[link].isIdle { return discard(link) }
         disconnect(link)
         guard links[link].purpose == .replica(.announcements) else { return }
         // The next process at the peer's address may be another one (rule 35).
@@ -25,7 +25,7 @@ extension PeerExchanges {
         for other in siblings(of: link) where other != link {
             // Clients must not wait for an attempt whose packets were lost in the failure.
             let isOvertaken =
-                links[other].purpose == .forwarding && links[other].isConnecting
+                links[other].purpose.isForwarding && links[other].isConnecting
                 && links[other].dialedAt < links[link].dialedAt
             // While this link had no connection, it could notice no failure. A response gets time to arrive.
             let isDue = links[other].isIdle || now >= links[link].dialedAt + electionTimeout

@@ -44,7 +44,7 @@ public struct PeerExchanges: ~Copyable {
 
     /// Whether this link carries the requests of clients.
     public static func isForwarding(_ link: Int) -> Bool {
-        link % linksPerPeer == PeerLink.Purpose.forwarding.number
+        PeerLink.Purpose.all[link % linksPerPeer].isForwarding
     }
 
     public static func carries(_ channel: PeerChannel, on link: Int) -> Bool {
@@ -164,7 +164,7 @@ public struct PeerExchanges: ~Copyable {
 
     /// The connection is lost. Requests in flight get no response.
     mutating func disconnect(_ link: Int) {
-        if links[link].purpose == .forwarding { lostRequests += links[link].clientsInFlight }
+        if links[link].purpose.isForwarding { lostRequests += links[link].clientsInFlight }
         let hadRequests = links[link].disconnect(at: now, jitter: jitter.next(), backOffMax: backOffMax)
         if hadRequests, case .replica = links[link].purpose { reportLoss(link, at: retryAt(link)) }
     }
@@ -210,7 +210,7 @@ public struct PeerExchanges: ~Copyable {
 
     /// Sends a client's request to the leader (rule 18).
     public mutating func forward(_ request: ForwardedRequest, for service: inout Service) {
-        guard let link = link(to: request.leader, .forwarding) else {
+        guard let link = link(to: request.leader, .forwarding(isUrgent: request.isUrgent)) else {
             return service.notForwarded(request.number, wasSent: false)
         }
         disconnectIfSilent(link)
@@ -226,10 +226,14 @@ public struct PeerExchanges: ~Copyable {
 
     /// The response to a request is no longer needed. Others on the same connection wait on.
     public mutating func cancelForwarding(of number: UInt64, to leader: NodeID, for service: inout Service) {
-        let link = link(to: leader, .forwarding)
+        var wasSent: Bool?
+        for isUrgent in [false, true] {
+            guard let link = link(to: leader, .forwarding(isUrgent: isUrgent)) else { continue }
+            wasSent = wasSent ?? links[link].forget(number)
+            disconnectIfSilent(link)
+        }
         // A request that is not in flight may have been on an earlier connection.
-        service.notForwarded(number, wasSent: link.flatMap { links[$0].forget(number) } ?? true)
-        if let link { disconnectIfSilent(link) }
+        service.notForwarded(number, wasSent: wasSent ?? true)
     }
 
     /// Replies to clients whose requests were on a connection that was lost.
@@ -311,7 +315,7 @@ public struct PeerExchanges: ~Copyable {
     /// progress of the request.
     private mutating func watchForSilence(_ link: Int) {
         guard links[link].silenceTimerAt == nil, let since = links[link].waitsSince else { return }
-        let interval = links[link].purpose == .forwarding ? dialTime : patience(link)
+        let interval = links[link].purpose.isForwarding ? dialTime : patience(link)
         let moment = min(since + patience(link), now + interval / 4)
         links[link].silenceTimerAt = moment
         timers.set(moment, for: LinkTimer.silence.name(link))
@@ -322,7 +326,7 @@ public struct PeerExchanges: ~Copyable {
         links[link].noteProgress(at: now)
         guard let since = links[link].waitsSince else { return }
         // The path may have been dropped after the oldest request passed it.
-        let isCut = links[link].purpose == .forwarding && links[link].isUnacknowledged(for: dialTime, at: now)
+        let isCut = links[link].purpose.isForwarding && links[link].isUnacknowledged(for: dialTime, at: now)
         if now < since + patience(link), !isCut { return watchForSilence(link) }
         log(.debug, "node \(links[link].peer) has been silent for too long: disconnecting")
         // (Other requests may wait for a slow disk.)

@@ -16,16 +16,22 @@ struct PeerLink: ~Copyable {
     enum Purpose: Hashable {
         /// Requests of the replica.
         case replica(PeerChannel)
-        /// Requests of clients that the leader is to execute: they wait for disks and quorums.
-        case forwarding
+        /// Requests of clients that the leader is to execute: they wait for disks and quorums. An urgent
+        /// one, such as a keepalive, must not wait behind writes in the leader's queue.
+        case forwarding(isUrgent: Bool)
 
         /// In the order of ``number``.
-        static let all = PeerChannel.allCases.map { Purpose.replica($0) } + [.forwarding]
+        static let all =
+            PeerChannel.allCases.map { Purpose.replica($0) } + [
+                .forwarding(isUrgent: false), .forwarding(isUrgent: true),
+            ]
+
+        var isForwarding: Bool { if case .forwarding = self { true } else { false } }
 
         var number: Int {
             switch self {
             case .replica(let channel): Int(channel.rawValue)
-            case .forwarding: PeerChannel.allCases.count
+            case .forwarding(let isUrgent): PeerChannel.allCases.count + (isUrgent ? 1 : 0)
             }
         }
     }
@@ -256,7 +262,7 @@ struct PeerLink: ~Copyable {
         isIdentified = false
         state = .open
         timing.backOff = Self.backOffMin
-        if purpose == .forwarding { timing.progressAt = now }
+        if purpose.isForwarding { timing.progressAt = now }
         mayRead = true
         isEnding = false
     }
@@ -351,7 +357,7 @@ struct PeerLink: ~Copyable {
     mutating func receive(_ pool: inout BufferPool, at now: UInt64) -> ReceiveResult {
         guard let transport else { return .broken }
         var receipt = transport.receive(into: &inbound, pool: &pool)
-        let bytesMax = purpose == .forwarding ? Self.forwardedBytesMax : Self.responseBytesMax
+        let bytesMax = purpose.isForwarding ? Self.forwardedBytesMax : Self.responseBytesMax
         if receipt == .full, inbound.count < bytesMax {
             inbound.reserve(min(max(2 * inbound.count, Self.responseBytesMax), bytesMax), pool: &pool)
             receipt = transport.receive(into: &inbound, pool: &pool)
@@ -398,7 +404,7 @@ struct PeerLink: ~Copyable {
         guard written > 0, let flight = flights.popFirst() else { return nil }
         written -= 1
         timing.roundTrip = now - flight.sentAt
-        if purpose == .replica(.appends) || purpose == .replica(.snapshots) || purpose == .forwarding {
+        if purpose == .replica(.appends) || purpose == .replica(.snapshots) || purpose.isForwarding {
             timing.progressAt = now
         }
         return flight

@@ -26,7 +26,7 @@ extension Service {
         if let rest = order.rest { body.append(rest) }
         let request = ForwardedRequest(
             number: forwards.lastNumber, leader: order.leader, body: body, timeout: order.timeout,
-            client: client)
+            client: client, isUrgent: order.isUrgent)
         var pending = PendingForward(
             number: request.number, ticket: ticket, leader: order.leader, term: header.term,
             kind: header.number != nil || order.kind == .repeatable ? order.kind : .untraceable,

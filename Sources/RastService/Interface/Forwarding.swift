@@ -29,6 +29,8 @@ public struct Forwarding: Sendable {
     public internal(set) var leaderlessTimeout: Interval
     /// The comparisons and operations of a transaction; otherwise 1.
     let itemCount: Int
+    /// It waits in no queue, and so has a connection of its own to the leader.
+    public var isUrgent = false
 
     public init(
         to leader: NodeID, _ kind: Kind, _ start: [UInt8], rest: ByteSlice? = nil, timeout: Interval,
@@ -49,6 +51,7 @@ public struct ForwardedRequest: Sendable {
     public let body: [ByteSlice]
     public let timeout: Interval
     public let client: ClientID
+    public let isUrgent: Bool
 }
 
 /// On the leader: the source of a forwarded request. A class, so that it adds little to each call.

@@ -17,8 +17,8 @@ let deterministic: [SwiftSetting] = common + [.strictMemorySafety()]
 /// scripts/fuzz builds libFuzzer's driver.
 let isFuzzing = Context.environment["FUZZ_DRIVER"] != nil
 
-/// Disables exclusivity checks in release builds of the simulator, the frontend and HTTP/2, where they add
-/// 20 % to the instructions of a gRPC call. Each runs in one thread. Debug builds and the fuzzer keep them.
+/// Disables exclusivity checks in release builds of the simulator and of HTTP/2, where they add 15 % to the
+/// instructions of a gRPC call. Each is one object in one thread. Debug builds and the fuzzer keep them.
 let unchecked = SwiftSetting.unsafeFlags(
     ["-enforce-exclusivity=\(isFuzzing ? "checked" : "unchecked")"], .when(configuration: .release))
 
@@ -104,7 +104,7 @@ let package = Package(
                 "RastService", "RastAPI", "RastAccess", "RastEtcdAPI", "RastHTTP", "RastHTTP2", "RastJSON",
                 "RastCollections", "RastReplica", "RastSnapshot", "RastWire", "RastKeyValue", "RaftCore",
                 .product(name: "DequeModule", package: "swift-collections"),
-            ], settings: deterministic + [unchecked]),
+            ], settings: deterministic),
         target(
             "RastSimulation",
             [

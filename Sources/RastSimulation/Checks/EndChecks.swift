@@ -137,7 +137,7 @@ final class EndChecks {
     /// Checks all recorded calls: by their revisions, and for each key also without them.
     func checkHistory() throws(Violation) {
         guard !oracle.isSuspended else { return }
-        try workloads.greedy.check(committed: oracle.model.greedyWrites)
+        try workloads.greedy.check(applied: oracle.model.greedyWrites)
         if let newest = expected.filter(\.isChecked).max(by: {
             $0.process?.replica.applied ?? .zero < $1.process?.replica.applied ?? .zero
         }) {

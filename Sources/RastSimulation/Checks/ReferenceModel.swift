@@ -30,7 +30,7 @@ struct ReferenceModel {
     /// By index, from 1: the reply to each entry's client, and the store's revision then.
     private var replies: [(reply: Reply, revision: Revision)] = []
     private var keysCount = 0
-    /// The numbers of the committed writes of ``GreedyClient``.
+    /// The numbers of the applied writes of ``GreedyClient``.
     private(set) var greedyWrites: [Int] = []
     /// Keys with this prefix have a TTL, and are never deleted by clients.
     static let ttlPrefix = Array("~passing/".utf8)
@@ -90,7 +90,10 @@ struct ReferenceModel {
         let command = WriteOrigin.read(logged.span).map { Array(logged[$0.command]) } ?? logged
         replies.append((reply, store.revision))
         if Command.isPurge(logged.span) { lastPurge = entry.index }
-        if let number = GreedyClient.number(in: command) { greedyWrites.append(number) }
+        // The first token of a cluster voids the entries in flight, and their nodes propose them again.
+        if case .conditionFailed = reply, let number = GreedyClient.number(in: command) {
+            greedyWrites.append(number)
+        }
         leases.follow(reply, at: index, in: store)
         versions.follow(command, of: entry, reply, from: before, to: store)
         problem = problem ?? versions.problem

@@ -33,15 +33,15 @@ final class GreedyClient {
         return Int(String(decoding: digits, as: UTF8.self))
     }
 
-    /// A served write is committed once, a refused one never, and any other one at most once.
-    func check(committed numbers: [Int]) throws(Violation) {
+    /// A served write is applied once, a refused one never, and any other one at most once.
+    func check(applied numbers: [Int]) throws(Violation) {
         var counts = statuses.map { _ in 0 }
         for number in numbers { counts[number] += 1 }
         for (number, status) in statuses.enumerated() {
             let allowed = status == 412 ? 1...1 : status == 429 || status == 503 ? 0...0 : 0...1
             if allowed.contains(counts[number]) { continue }
             throw Violation(
-                "flood: write \(number) gets \(status ?? 0), and is committed \(counts[number]) times")
+                "flood: write \(number) gets \(status ?? 0), and is applied \(counts[number]) times")
         }
     }
 }

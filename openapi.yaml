@@ -735,7 +735,7 @@ paths:
                   - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 1204, lag: 1, rttMs: 0.342, syncMs: 0.587, format: 7 }
                   - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, healthy: false, full: false, matchIndex: 260, lag: 945, rttMs: 0.319, format: 7 }
                 warnings:
-                  - { code: member_down, severity: warning, member: 3, message: 'Voter 3 does not answer. Start it. Only if its machine is lost for good, replace it.', command: rast members replace 3 --url URL }
+                  - { code: member_down, severity: warning, member: 3, message: 'Voter 3 is unreachable. Start it, or check the network. Do not replace it unless its machine is permanently lost.', command: rast members replace 3 --url URL }
         default: { $ref: '#/components/responses/Problem' }
     head: *headOfText
   /token:

@@ -244,6 +244,6 @@ struct IdempotencyTests {
         #expect(failed["Idempotency-Replayed"] == "true")
         let place = Transaction.OperationPosition(isThen: true, number: 2, .get)
         let large = try answer(.answerTooLarge(at: place), .transaction, key: "", isKeyed: true)
-        #expect(try (large.object["detail"] as? String)?.contains("65536") == true)
+        #expect(try (large.object["detail"] as? String)?.contains("64.0 KiB") == true)
     }
 }

@@ -22,7 +22,8 @@ extension CLI {
             try shell.run("rast members promote 2", 1, "caught up")
             try startNode(after: add, in: "2")
             for command in [
-                "status | grep 'Warning: An even'", "members demote 2", "members | grep '^2 *learner'",
+                "status | grep 'Warning: The number of voters is even'", "members demote 2",
+                "members | grep '^2 *learner'",
                 "members promote 2", "members | grep '^2 *voter'", "members remove 2",
             ] {
                 // A change is refused while a slow node is behind.

@@ -47,7 +47,7 @@ extension CLI {
                         trap "echo ended; exit" TERM; touch second; while :; do sleep 0.03; done' &
                     await test -e second
                     kill $!; wait $!
-                    """, 143, "200001\n", "status 9: it runs again in 1 s", "ended")
+                    """, 143, "200001\n", "with status 9: retrying in 1 s", "ended")
                 try shell.run("rast watch a/ -- /nowhere", 127, "/nowhere")
                 try shell.run("rast watch -- echo a", 2, "needs a PREFIX")
             }
@@ -62,7 +62,7 @@ extension CLI {
                     printf 'a\\0' | put e/NUL; head -c 140000 /dev/zero | tr '\\0' x | put e/LARGE
                     A=old B=kept RAST_TOKEN=secret rast exec e/ --allow NODE_OPTIONS -- \
                     sh -c 'echo "[$A|$B|$NODE_OPTIONS|$LD_PRELOAD$NUL$LARGE$RAST_TOKEN]"; exit 7'
-                    """, 7, "[$(touch hacked) b|kept|y|]", "\"db/host\" is not a variable's name",
+                    """, 7, "[$(touch hacked) b|kept|y|]", "\"db/host\" is not a valid variable name",
                     "--allow LD_PRELOAD", "NUL byte", "140000 bytes")
                 try shell.run(
                     "RAST_TOKEN=secret rast exec none/ --keep-token -- printenv RAST_TOKEN", 0, "secret")

@@ -56,7 +56,8 @@ struct LocalTestCluster {
                 members.allSatisfy({ $0.service.state.format == .newest })
             {
                 leader = found
-                return
+                // A connection changes to HTTP/2 in one iteration, and reads its frames in the next.
+                return try call("KV/Range", [])
             }
         }
         throw UnexpectedResult.noLeader

@@ -281,7 +281,7 @@ final class RestartTurns {
         if failure == nil {
             guard let end else { return bootNanoseconds() < provenAt(service) }
             let seconds = (bootNanoseconds() - service.startedAt) / 1_000_000_000
-            noteFailure(service, "\(runner.name) exited with status \(end), \(seconds) s after its start.")
+            noteFailure(service, "\(runner.name) exited with \(end), \(seconds) s after its start.")
         }
         guard let (failed, isRecorded) = failure else { return true }
         let next = keys.map { RestartTrial($0, prefixes: prefixes) }

@@ -37,7 +37,7 @@ extension WatchCommand {
                     applied = end == .exited(0) ? input : nil
                     if runs == count { return end }
                     if applied == nil, !runner.isStopping {
-                        printError("\(runner.name) failed with status \(end): retrying in \(retrySeconds) s.")
+                        printError("\(runner.name) failed with \(end): retrying in \(retrySeconds) s.")
                     }
                 }
                 let retryAt = applied == nil ? bootNanoseconds() + retrySeconds * 1_000_000_000 : nil

@@ -8,7 +8,7 @@ struct TokenReader {
     init(_ text: [UInt8]) { self.text = text }
 
     mutating func file() throws(TokenFileError) -> [AccessToken] {
-        let expected = "{\"tokens\":[…]} was expected, such as `rast token create` writes it"
+        let expected = "{\"tokens\":[…]} was expected, as `rast token create` writes it"
         var seen: [String] = []
         guard !text.isEmpty, try next() == .objectStart, try nextName(of: ["tokens"], &seen) != nil,
             try next() == .arrayStart

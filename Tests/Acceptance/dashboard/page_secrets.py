@@ -41,6 +41,8 @@ def require_hidden(page: Page) -> None:
 
 def masks(visitor: Any, page: Page, name: str) -> None:
     expect(page.locator("#list .is-mask")).to_have_count(len(SECRETS))
+    # Only rows in sight get their values, and the fonts decide how many fit on a phone.
+    page.locator("[data-key='shop/sort-key']").scroll_into_view_if_needed()
     expect(page.locator("#list .is-value")).to_have_text(list(PLAIN.values()))
     expect(page.locator("#examples")).to_be_hidden()
     require_hidden(page)

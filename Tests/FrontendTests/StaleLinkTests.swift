@@ -39,11 +39,15 @@ private final class PeerPipes {
 
     func loseAnnouncement() throws {
         let link = try connect(.announcements, .announce)
-        for _ in 1...15 {
+        wait(tenths: 15)
+        try #require(link.pipe.hasNodeEnded)
+    }
+
+    func wait(tenths: Int) {
+        for _ in 0..<tenths {
             exchanges.now += 100_000_000
             exchanges.expireTimers(for: &node.service)
         }
-        try #require(link.pipe.hasNodeEnded)
     }
 }
 
@@ -56,6 +60,19 @@ private final class PeerPipes {
         try #require(!link.pipe.hasNodeEnded)
         try peer.loseAnnouncement()
         #expect(link.pipe.hasNodeEnded)
+    }
+
+    @Test(
+        "one that was busy while announcements had no connection must advance within an election timeout",
+        arguments: [true, false], [1, 6])
+    func untested(advances: Bool, tenths: Int) throws {
+        let peer = try PeerPipes()
+        let link = try peer.connect(.appends, .append)
+        let announcements = try peer.connect(.announcements, .announce)
+        if advances { link.pipe.written.removeFirst() }
+        peer.wait(tenths: tenths)
+        peer.respond(on: announcements)
+        #expect(link.pipe.hasNodeEnded == (!advances && tenths > 5))
     }
 
     @Test("a busy one is replaced when the peer is back, unless it has advanced", arguments: [true, false])

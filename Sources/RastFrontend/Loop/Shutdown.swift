@@ -201,7 +201,11 @@ public struct Shutdown {
     ) {
         let now = frontend.now
         let isBusy = service.hasWaitingRequests || service.leadsOthers || frontend.isBusy || host.isBusy
-        if isBusy, now < until { return transferLeadership(&service, at: now) }
+        // The successor may need this node's vote, and news of its term can overtake the request for it.
+        let owesVote =
+            service.replica.raft.leader == nil
+            && successors.last.map { service.replica.isStaying($0) } == true
+        if isBusy || owesVote, now < until { return transferLeadership(&service, at: now) }
         guard exchange(&refusesConnections, with: true),
             now >= min(until, host.acceptedAt + FrontendTimes.firstRequest)
         else { return }

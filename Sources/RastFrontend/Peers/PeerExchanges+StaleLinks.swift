@@ -16,7 +16,15 @@ extension PeerExchanges {
         reportLoss(link, at: now)
         for other in siblings(of: link) where links[other].isOpen {
             // A busy link may be the cause: a large request delays all others on a slow network.
-            if links[other].isIdle { discard(other) } else { links[other].suspect() }
+            if links[other].isIdle { discard(other) } else { links[other].suspect(until: now) }
+        }
+    }
+
+    /// Without a connection, the link for announcements could notice no failure.
+    mutating func suspectSiblings(ofDialed link: Int) {
+        guard links[link].purpose == .replica(.announcements) else { return }
+        for other in siblings(of: link) where links[other].isOpen {
+            links[other].suspect(until: now + electionTimeout)
         }
     }
 
@@ -27,10 +35,7 @@ extension PeerExchanges {
             let isOvertaken =
                 links[other].purpose.isForwarding && links[other].isConnecting
                 && links[other].dialedAt < links[link].dialedAt
-            // While this link had no connection, it could notice no failure. A response gets time to arrive.
-            let isDue = links[other].isIdle || now >= links[link].dialedAt + electionTimeout
-            let isUntested = isDue && links[other].isQuiet(since: links[link].dialedAt)
-            if links[other].isStale || isOvertaken || isUntested {
+            if links[other].isStale(at: now) || isOvertaken {
                 discard(other)
             } else {
                 links[other].endBackOff()

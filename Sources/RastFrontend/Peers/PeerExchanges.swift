@@ -134,6 +134,7 @@ public struct PeerExchanges: ~Copyable {
 
     mutating func connect(_ link: Int) {
         links[link].beginConnecting(at: now)
+        suspectSiblings(ofDialed: link)
         events.append(.connect(LinkAttempt(link: link, number: links[link].attempt)))
     }
 

@@ -85,8 +85,8 @@ struct PeerLink: ~Copyable {
     private var queued = 0
     /// Those of them that are known to have reached the peer's machine.
     private var delivered = 0
-    /// The acknowledged bytes when the peer stopped answering announcements; nil once it sends bytes here.
-    private var acknowledgedAtFailure: Int?
+    /// The acknowledged bytes when announcements did not test the path; nil once the peer sends bytes here.
+    private var suspicion: (acknowledged: Int, dueAt: UInt64)?
     private var responses = PeerResponseReader()
     /// Requests without a response, oldest first. The first `written` of them are in `outbound` or sent.
     private var flights: Deque<Flight> = []
@@ -275,14 +275,15 @@ struct PeerLink: ~Copyable {
         (state, timing.backOff) = (.disconnected(until: 0), Self.backOffMin)
     }
 
-    mutating func suspect() { acknowledgedAtFailure = acknowledgedBytes }
+    /// The connection must show that it works: at once if it is idle, otherwise by `dueAt`.
+    mutating func suspect(until dueAt: UInt64) {
+        let earlier = isStale(at: dueAt) ? suspicion?.dueAt : nil
+        suspicion = (acknowledgedBytes, min(dueAt, earlier ?? dueAt))
+    }
 
-    /// Whether the peer's machine has neither sent nor acknowledged a byte since ``suspect()``.
-    var isStale: Bool { acknowledgedAtFailure.map { acknowledgedBytes <= $0 } ?? false }
-
-    /// Whether the connection is older than `time`, has received nothing since, and has no bytes in transit.
-    func isQuiet(since time: UInt64) -> Bool {
-        isOpen && max(openedAt, timing.lastBytesAt) < time && acknowledgedBytes == queued
+    /// Whether the peer's machine has neither sent nor acknowledged a byte since ``suspect(until:)``.
+    func isStale(at now: UInt64) -> Bool {
+        suspicion.map { acknowledgedBytes <= $0.acknowledged && (isIdle || now >= $0.dueAt) } ?? false
     }
 
     private var acknowledgedBytes: Int { queued - outbound.count - (transport?.unacknowledgedBytes ?? 0) }
@@ -293,7 +294,7 @@ struct PeerLink: ~Copyable {
         transport = nil
         session = nil
         outbound = SendBuffer()
-        (queued, delivered, acknowledgedAtFailure) = (0, 0, nil)
+        (queued, delivered, suspicion) = (0, 0, nil)
         inbound = ReceiveBuffer()
         responses = PeerResponseReader()
         flights.removeAll()
@@ -362,7 +363,7 @@ struct PeerLink: ~Copyable {
             inbound.reserve(min(max(2 * inbound.count, Self.responseBytesMax), bytesMax), pool: &pool)
             receipt = transport.receive(into: &inbound, pool: &pool)
         }
-        if case .received = receipt { (timing.lastBytesAt, acknowledgedAtFailure) = (now, nil) }
+        if case .received = receipt { (timing.lastBytesAt, suspicion) = (now, nil) }
         return receipt
     }
     private static let responseBytesMax = 64 << 10

@@ -1,0 +1,38 @@
+// A leader that stops stays for the election of its successor (rule 43).
+import RaftCore
+import RastFrontend
+import RastReplica
+import RastService
+import RastSimulation
+import Testing
+
+@Suite struct ShutdownTests {
+    @Test("a leader that learns the new term from a response stays until it hears its successor")
+    func owedVote() throws {
+        let cluster = try ThreeNodes()
+        cluster.run(milliseconds: 1_100)
+        let leader = try #require(cluster.leader)
+        var shutdown = Shutdown(electionTimeout: .milliseconds(500))
+        func proceed() {
+            for _ in 0..<3 { shutdown.proceed(&leader.frontend, &leader.service, .init(acceptedAt: 0)) }
+        }
+        shutdown.request(
+            signal: 15, drainTime: .milliseconds(0), quorumWait: .milliseconds(0), &leader.frontend,
+            &leader.service)
+        proceed()
+        let successor = try #require(
+            cluster.nodes.first { node in
+                shutdown.messages.last?.text
+                    == "transferring leadership to node \(node.service.replica.raft.id)"
+            })
+        cluster.blocked = (successor, leader)
+        cluster.run(milliseconds: 700)
+        try #require(leader.service.replica.raft.leader == nil)
+        proceed()
+        #expect(!shutdown.refusesConnections)
+        cluster.blocked = nil
+        cluster.run(milliseconds: 200)
+        proceed()
+        #expect(shutdown.refusesConnections)
+    }
+}

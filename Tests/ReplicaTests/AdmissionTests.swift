@@ -59,6 +59,24 @@ struct AdmissionTests {
         #expect(net.members[at].replica.store.count == 4)
     }
 
+    @Test(
+        "a restart before its promotion does not open a new node among members with tokens",
+        arguments: [true, false])
+    func restartWithoutTokens(rises: Bool) {
+        var record = MemberRecord(id: NodeID(1), urls: MemberURLs(client: "http://1", peer: "http://1"))
+        record.protection = .tokensFile
+        let members = Membership(
+            voters: [NodeID(1)], learners: [NodeID(2)], rising: rises ? [NodeID(2)] : [],
+            roster: Roster(format: .tokens, records: [record]))
+        let configuration = ClusterConfiguration(index: Restored.id.index, membership: members)
+        var member = Member(
+            2, of: [1, 2], store: Restored.store,
+            snapshot: StoredSnapshot(
+                id: Restored.id, configuration: configuration, sum: 0, bytes: Restored.bytes))
+        member.advance(10)
+        #expect(member.replica.protection.requiresTokens == rises)
+    }
+
     @Test("the loss of data is durable before the cluster's id, so that no restart forgets it")
     func mark() throws {
         let net = try net(3)

@@ -97,7 +97,10 @@ extension Replica {
         contacts.probe(addressesToProbe, in: bootstrap.cluster)
         updateFormerAddress()
         // A founder that starts late has lost no data, but is as new as any other joining node.
-        let isNew = raft.log.lastIndex == .zero && !protection.report.options.contains(.tokensFile)
+        // A rising learner may have restarted before a leader recorded its protection.
+        let isRising = [latest, known.membership].contains { $0.rising.contains(settings.node) }
+        let isNew =
+            (raft.log.lastIndex == .zero || isRising) && !protection.report.options.contains(.tokensFile)
         protection.update(
             of: settings.node, in: latest.roster, peers: all, isJoining: bootstrap.hasLostData || isNew)
         contacts.version += 1

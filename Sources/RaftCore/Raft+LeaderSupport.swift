@@ -24,12 +24,14 @@ extension Raft {
     /// Whether this node has done its part for the leader's next commit.
     private var hasAcknowledgedNextEntry: Bool {
         // After a timeout the leader asks again, and that answer waits for the whole backlog of this disk.
-        if case .append(let waiting) = acknowledgements.last?.request.body,
-            waiting.after.index <= leaderCommit
-        {
-            return false
+        let isAsked = acknowledgements.contains {
+            if case .append(let waiting) = $0.request.body {
+                waiting.after.index <= leaderCommit
+            } else {
+                false
+            }
         }
-        return durable > leaderCommit && log.term(at: durable) == term
+        return !isAsked && durable > leaderCommit && log.term(at: durable) == term
     }
 
     /// Restarts the election timeout.

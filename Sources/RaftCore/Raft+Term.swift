@@ -66,7 +66,7 @@ extension Raft {
         if role == .candidate { drawElectionDeadline() }
         electionDeadline = electionDeadline + Interval(nanoseconds: diskTime.nanoseconds / 2 * 3)
         if awaitsVotesUntil != nil {
-            let end = now + Interval(nanoseconds: diskTime.nanoseconds / 2)
+            let end = now + Interval(nanoseconds: diskTime.nanoseconds / 2 * (role == .candidate ? 3 : 1))
             (awaitsVotesUntil, electionDeadline) = (end, max(electionDeadline, end))
         }
         maybeWin(into: &out)

@@ -172,6 +172,7 @@ extension Journal {
             guard !space.isReserved, files.spare?.isInFlight == false else { return }
             return prepareSpare(upTo: settings.firstSegmentBytes, into: &operations)
         }
+        if isUpkeepPaused { return }
         chooseSpare()
         guard let spare = files.spare else { return }
         if spare.isReused {

@@ -37,7 +37,7 @@ extension Journal {
     /// - Precondition: the node's log has no corruption that peers must repair.
     public mutating func continueErasure(now: Instant, into operations: inout [DiskOperation]) -> ErasureStep?
     {
-        guard canReplaceFiles, let active = files.active else { return nil }
+        guard canReplaceFiles, !isUpkeepPaused, let active = files.active else { return nil }
         switch erasure.phase {
         case .idle:
             guard erasure.isRequested else { return nil }

@@ -205,7 +205,8 @@ extension Journal {
         while case .remove(let file) = cleanup.steps.first, cleanup.filesNotKept.contains(file) {
             cleanup.steps.removeFirst()
         }
-        guard isStarted, failure == nil, shutdown == .none, !isCorrupted, !cleanup.isInFlight else { return }
+        guard isStarted, failure == nil, shutdown == .none, !isCorrupted, !cleanup.isInFlight, !isUpkeepPaused
+        else { return }
         guard let step = cleanup.steps.isEmpty ? shrinkPool() : cleanup.steps.removeFirst() else { return }
         var through: LogIndex?
         switch step {

@@ -12,6 +12,12 @@ extension Journal {
         writeVote(.stored(hardState), into: &operations)
     }
 
+    /// Keeps the disk free for votes: no file is prepared or removed, unless space is short (rule 17).
+    public mutating func pauseUpkeep(_ pauses: Bool, into operations: inout [DiskOperation]) {
+        let pauses = pauses && space.failure == nil && !space.isReserved
+        if exchange(&isUpkeepPaused, with: pauses) { continueCleanup(into: &operations) }
+    }
+
     /// Stores the id of the cluster, and opens the log. Reported as `.storedIdentity`.
     ///
     /// - Precondition: the journal is started, and the node does not belong to another cluster.

@@ -41,6 +41,7 @@ public struct Journal: Sendable {
     var incoming = IncomingTransfer()
     var cleanup = Cleanup()
     var erasure = Erasure()
+    var isUpkeepPaused = false
 
     var queue = DiskQueue()
     var space = SpaceState()

@@ -45,6 +45,9 @@ extension Service {
         }
         meters.noteApplied(&replica.progress.nanoseconds)
         meters.noteCommitted(through: replica.raft.commit, at: now)
+        let isElectionSlow =
+            state.leaderlessReason == .election && replica.alarms(of: node).contains(.slowSync)
+        journal.pauseUpkeep(isElectionSlow, into: &operations)
         journal.iterationEnded(now: now, commit: replica.raft.commit, into: &operations)
         publish()
     }

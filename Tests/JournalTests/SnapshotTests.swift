@@ -57,6 +57,21 @@ struct SnapshotTests {
         member.check(found, "compacted")
     }
 
+    @Test("paused upkeep leaves the disk to votes, and continues afterwards")
+    func pausedUpkeep() throws {
+        var member = try member()
+        let before = segments(member.disk)
+        var operations: [DiskOperation] = []
+        member.journal.pauseUpkeep(true, into: &operations)
+        member.compact(to: 40)
+        member.endIteration()
+        #expect(member.queue.isEmpty && segments(member.disk) == before)
+        member.journal.pauseUpkeep(false, into: &operations)
+        member.enqueue(operations)
+        member.drain()
+        #expect(segments(member.disk).count < before.count)
+    }
+
     @Test("compaction retains at least the requested size of the log")
     func retainedLog() throws {
         var kept: [Int] = []

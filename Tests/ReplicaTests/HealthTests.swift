@@ -7,18 +7,34 @@ import Testing
 
 @Suite("Health")
 struct HealthTests {
-    private func heartbeat(to member: inout Member, leaderCommit: UInt64, isStalled: Bool = false) {
-        let body = Message.Body.heartbeat(commit: LogIndex(leaderCommit), round: 1)
+    private func heartbeat(to member: inout Member, leaderCommit: UInt64?, isStalled: Bool = false) {
+        let body = Message.Body.heartbeat(commit: LogIndex(leaderCommit ?? 0), round: 1)
         let message = Message(
             from: NodeID(2), to: member.id, incarnation: Incarnation(1), term: Term(1), body: body)
         var envelope = Envelope(cluster: cluster, message: message)
         (envelope.format, envelope.leaderCommit, envelope.isStalled) = (
-            .newest, LogIndex(leaderCommit), isStalled
+            .newest, leaderCommit.map { LogIndex($0) }, isStalled
         )
         var bytes: [UInt8] = []
         envelope.encode(into: &bytes)
         member.replica.receivedRequest(.heartbeat, body: bytes.span, exchange: Exchange(1))
         member.advance(100)
+    }
+
+    @Test("a follower supports a stalled leader while it owes an acknowledgement", arguments: [false, true])
+    func owedAcknowledgement(isAskedAgain: Bool) {
+        var member = Member(1, of: [1, 2, 3])
+        func send(after index: UInt64, count: UInt64) {
+            member.request(
+                by: 2, term: 1, append(after: index, of: min(index, 1), [(1, count)]),
+                lines: lines(from: index + 1, count: count, term: 1))
+        }
+        send(after: 0, count: 1)
+        member.hasQuickDisk = false
+        if isAskedAgain { send(after: 0, count: 2) } else { send(after: 1, count: 1) }
+        send(after: 2, count: 1)
+        for _ in 0..<15 { heartbeat(to: &member, leaderCommit: nil, isStalled: true) }
+        #expect(member.effects.peerRequests(to: 3, .preVote).isEmpty == isAskedAgain)
     }
 
     @Test("a follower is ready once it has caught up, and until it lags for 3 s")

@@ -10,6 +10,8 @@ public enum ReplicaTimes {
     public static let overlap = Interval.milliseconds(1)
     /// A follower that no client and no commit waits for gets one append and one commit index in this time.
     public static let appendDelay = Interval.milliseconds(10)
+    /// Bulk writes wait this long for a follower to catch up. Then it is left behind.
+    static let overrun = Interval.milliseconds(2_000)
     /// A follower reports readers for this time after a local read.
     static let localReader = Interval.milliseconds(1_000)
     /// The timeouts of waiting requests are checked this often.

@@ -13,12 +13,14 @@ struct ModelLink {
     var bytesPerMicrosecond: Double
     var roundTrip: Int
     var sync: Int
+    /// The cost that one sync takes.
+    var batchBytesMax = Int.max
     /// Nil admits all writes at once.
     var window: WriteWindow? = WriteWindow()
     private var random: Random
     private var now = 0
     private var linkFreeAt = 0
-    private var lastSync = (start: 0, end: 0)
+    private var lastSync = (start: 0, end: 0, bytes: 0)
     private var flights: ArraySlice<(flight: WriteWindow.Flight?, start: Int, end: Int)> = []
 
     init(megabits: Double, roundTrip: Int = 2_000, sync: Int = 2_000, seed: UInt64) {
@@ -60,10 +62,11 @@ struct ModelLink {
     private mutating func send(_ cost: Int) {
         linkFreeAt = max(linkFreeAt, now) + Int(Double(cost) / bytesPerMicrosecond)
         let (arrival, moment) = (linkFreeAt + roundTrip / 2, instant)
-        if arrival > lastSync.start {
+        if arrival > lastSync.start || lastSync.bytes + cost > batchBytesMax {
             let start = max(arrival, lastSync.end)
-            lastSync = (start, start + sync + Int(random.next(below: UInt64(2_000 + sync / 10))))
+            lastSync = (start, start + sync + Int(random.next(below: UInt64(2_000 + sync / 10))), 0)
         }
+        lastSync.bytes += cost
         flights.append((window?.begin(cost, at: moment), now, lastSync.end + roundTrip / 2))
     }
 }

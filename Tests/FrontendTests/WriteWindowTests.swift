@@ -34,6 +34,45 @@ struct WriteWindowTests {
         #expect((1...flood.milliseconds).contains(figures.milliseconds))
     }
 
+    @Test(
+        "a flood that begins on very slow disks leaves a backlog of few syncs", arguments: [768, 1_024], 0..<4
+    )
+    func slowDisks(kibibytesPerSync: Int, seed: Int) {
+        var link = ModelLink(megabits: 1_000, roundTrip: 40_000, sync: 600_000, seed: UInt64(seed))
+        link.batchBytesMax = kibibytesPerSync << 10
+        link.run(5, writers: 1, cost: 400)
+        for _ in 0..<4 {
+            let figures = link.run(64, writers: 64, cost: 100_000)
+            #expect((600...2_700).contains(figures.milliseconds))
+        }
+    }
+
+    @Test("one delayed probe does not widen the window")
+    func delayedProbe() {
+        var (window, now) = (WriteWindow(), Instant(nanoseconds: 0))
+        /// Returns the number of writes that the window has admitted.
+        func round(milliseconds: UInt64) -> Int {
+            var flights: [WriteWindow.Flight] = []
+            while window.admits(20_000) { flights.append(window.begin(20_000, at: now)) }
+            now = now + .milliseconds(milliseconds)
+            for flight in flights { window.end(flight, isApplied: true, at: now) }
+            return flights.count
+        }
+        #expect([40, 700, 700, 700, 40, 100].map(round) == [1, 3, 3, 1, 1, 3])
+    }
+
+    @Test("a narrowed window admits one large write, and small ones beside it")
+    func narrowed() {
+        var link = ModelLink(megabits: 1_000, roundTrip: 40_000, seed: 0)
+        link.run(500, writers: 64, cost: 100_000)
+        link.window?.isNarrowed = true
+        link.run(70, writers: 64, cost: 100_000)
+        #expect((2e6...2.5e6).contains(link.run(10, writers: 64, cost: 100_000).bytesPerSecond))
+        #expect(link.run(640, writers: 64, cost: 400).bytesPerSecond > 500_000)
+        link.window?.isNarrowed = false
+        #expect(speed(of: &link, 2_000, writers: 64, cost: 100_000) > 0.8)
+    }
+
     @Test("the window follows the latency up and down", arguments: [40_000, 600_000], 0..<4)
     func changedLatency(sync: Int, seed: Int) {
         var link = ModelLink(megabits: 400, seed: UInt64(seed))

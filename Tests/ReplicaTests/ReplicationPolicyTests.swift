@@ -125,6 +125,34 @@ import Testing
         #expect(try appends(member, to: 3) == [1, 1, 1, 2])
     }
 
+    @Test(
+        "bulk writes wait up to 2 s for a follower with clients that takes entries too slowly",
+        arguments: [false, true], [false, true])
+    func overrun(hasReaders: Bool, catchesUp: Bool) {
+        var member = leader(fastest: 2, window: 2_500)
+        let term = member.replica.raft.term.rawValue
+        func wait() {
+            for _ in 0..<21 {
+                member.advance(100)
+                for peer: UInt64 in [2, 3] { member.response(by: peer, term: term, .heard(round: 0)) }
+            }
+        }
+        wait()
+        member.acknowledge(by: 3, lacksReaders: !hasReaders)
+        #expect(member.replica.hasOverrunFollower == false)
+        let last = member.replica.raft.log.lastIndex
+        for ticket: UInt64 in 2...4 {
+            member.put("k", String(repeating: "v", count: 600_000), ticket: ticket)
+            member.acknowledge(by: 2)
+        }
+        #expect(member.replica.hasOverrunFollower == hasReaders)
+        member.response(by: 3, term: term, .appended(match: last + 1), lacksReaders: !hasReaders)
+        #expect(member.replica.hasOverrunFollower == hasReaders)
+        if catchesUp { member.response(by: 3, term: term, .appended(match: last + 2)) } else { wait() }
+        #expect(member.replica.raft.role == .leader)
+        #expect(member.replica.hasOverrunFollower == false)
+    }
+
     @Test("beyond its own window, a leader's entries wait for its disk")
     func ownWindow() throws {
         var member = leader(fastest: 2, window: 2_500)

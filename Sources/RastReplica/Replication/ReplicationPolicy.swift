@@ -1,6 +1,7 @@
 // Decides when a leader sends entries and commit indexes to each follower (rule 32).
 internal import DequeModule
 internal import RaftCore
+internal import RastWire
 
 /// Only the time of sending depends on this policy. Consensus offers waiting entries again in each iteration.
 struct ReplicationPolicy: Sendable {
@@ -17,6 +18,8 @@ struct ReplicationPolicy: Sendable {
         /// Without clients, it gets no message for a commit index before this time.
         var nextCommitAt = Instant(nanoseconds: 0)
         var unsynced = UnsyncedBytes()
+        /// If it falls behind, bulk writes wait for it until this time.
+        var awaitedUntil = Instant(nanoseconds: 0)
 
         func hasClients(at now: Instant) -> Bool { hasReaders || now < hasRequestsUntil }
     }
@@ -46,7 +49,10 @@ struct ReplicationPolicy: Sendable {
         let at = position(of: id)
         followers[at].unsynced.rewind(to: sent)
         let match = raft.progress(of: id)?.match ?? .zero
-        guard followers[at].unsynced.count(after: match) < settings.unsyncedBytesMax else { return false }
+        guard followers[at].unsynced.count(after: match) < settings.unsyncedBytesMax else {
+            followers[at].lastComplete = nil
+            return false
+        }
         guard !followers[at].isInQuorum, !followers[at].hasClients(at: raft.now),
             let last = followers[at].lastComplete,
             submittedBytes - last.submittedBytes <= Self.deferredBytesMax,
@@ -64,6 +70,16 @@ struct ReplicationPolicy: Sendable {
         }
         followers[at].nextCommitAt = now + delay
         return true
+    }
+
+    /// Whether a follower with clients has just fallen behind, so that its window holds new entries back.
+    fileprivate func hasOverrunFollower(at now: Instant, isSound: (NodeID) -> Bool) -> Bool {
+        followers.contains { follower in
+            guard follower.lastComplete == nil, now < follower.awaitedUntil else { return false }
+            // A client that waits makes no further request.
+            return (follower.hasReaders || now < follower.hasRequestsUntil + ReplicaTimes.overrun)
+                && isSound(follower.id)
+        }
     }
 
     /// Whether the members that made the last commit are a quorum of the present configuration.
@@ -93,6 +109,7 @@ struct ReplicationPolicy: Sendable {
         let at = position(of: id)
         followers[at].unsynced.add(bytes, through: last)
         followers[at].lastComplete = isComplete ? (now, submittedBytes) : nil
+        if isComplete { followers[at].awaitedUntil = now + ReplicaTimes.overrun }
     }
 
     mutating func noteCommit(_ index: LogIndex, in raft: borrowing Raft) {
@@ -118,6 +135,16 @@ struct ReplicationPolicy: Sendable {
         if let at = followers.firstIndex(where: { $0.id == id }) { return at }
         followers.append(Follower(id: id))
         return followers.count - 1
+    }
+}
+
+extension Replica {
+    /// On the leader: whether bulk writes are to wait for a voter (rule 50). TCP shares a link unevenly, so
+    /// a sound one would fall ever further behind the majority. A slow disk slows nobody.
+    public var hasOverrunFollower: Bool {
+        leading.replication.hasOverrunFollower(at: now) {
+            raft.membership.isVoter($0) && raft.isHeard($0) && !alarms(of: $0).contains(.slowSync)
+        }
     }
 }
 

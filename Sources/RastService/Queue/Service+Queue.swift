@@ -82,6 +82,7 @@ extension Service {
         while let first = queue.proposed.first, first.index <= replica.applied {
             queue.window.end(queue.proposed.removeFirst().flight, isApplied: true, at: now)
         }
+        queue.window.isNarrowed = replica.hasOverrunFollower
         if hasQueuedWrites { serveQueue() }
     }
 

@@ -37,12 +37,16 @@ public struct WriteWindow: Sendable {
     private static let lightBytes = 16 << 10
     private static let largeBytes = 128 << 10
     private static let bytesMin = 64 << 10
-    /// A burst after a light load begins at 16 MB/s.
+    /// A burst after a light load begins at 16 MB/s, but with no more than the journal syncs at once.
     private static let assumedBytesPerMicrosecond = 16
+    private static let firstBytesMax = 768 << 10
     /// Scheduling alone varies the latency by this much.
     private static let jitterMicroseconds = 15_000
     /// Under load, only a probe notices a lower base latency. Each costs up to two rounds.
     private static let roundsPerProbe = 32
+
+    /// While a follower catches up, the window admits as little as during a probe.
+    public var isNarrowed = false
 
     private var bytes = bytesMin
     private var bytesMax = Int.max
@@ -64,8 +68,11 @@ public struct WriteWindow: Sendable {
     public init() {}
 
     /// With group commit, a write waits for the running sync, and then for its own.
+    private var unqueuedMicroseconds: Int {
+        2 * baseMicroseconds + max(baseMicroseconds / 4, Self.jitterMicroseconds)
+    }
     private var targetMicroseconds: Int {
-        2 * baseMicroseconds + max(baseMicroseconds / (isBaseOfLargeWrite ? 4 : 1), Self.jitterMicroseconds)
+        max(unqueuedMicroseconds, isBaseOfLargeWrite ? 0 : 3 * baseMicroseconds)
     }
     private var isLoaded: Bool { inFlight.count > 1 && inFlight.bytes > Self.lightBytes }
 
@@ -76,7 +83,7 @@ public struct WriteWindow: Sendable {
 
     /// Whether a write may begin. Two of any size fit, so that one is sent while the other one is synced.
     public func admits(_ cost: Int) -> Bool {
-        let (count, limit) = isProbing ? (1, Self.lightBytes) : (2, min(bytes, bytesMax))
+        let (count, limit) = isProbing || isNarrowed ? (1, Self.lightBytes) : (2, min(bytes, bytesMax))
         return inFlight.count < count || inFlight.bytes + cost <= limit || isExpress(cost)
     }
 
@@ -134,7 +141,7 @@ public struct WriteWindow: Sendable {
         let lasting = samples.newer.isLoaded ? min(sample.microseconds, samples.newer.microseconds) : 0
         slowestMicroseconds = max(slowestMicroseconds, lasting)
         // Slow start: a sync may take many more writes in the same time, and only trying shows that.
-        if max(slowestMicroseconds, sample.microseconds) <= targetMicroseconds {
+        if max(slowestMicroseconds, sample.microseconds) <= unqueuedMicroseconds {
             bytes = max(bytes, 2 * sample.load)
         }
         isProbing = lasting > targetMicroseconds * 5 / 4 || roundsSinceProbe >= Self.roundsPerProbe
@@ -142,10 +149,13 @@ public struct WriteWindow: Sendable {
 
     private mutating func learn(withoutLoad sample: Sample) {
         let (older, newer) = samples
+        // Appends that were sent twice may still have filled the link, so a second write must confirm a rise.
+        if isProbing, newer.isLoaded, sample.microseconds > targetMicroseconds { return }
         baseMicroseconds = min(sample.microseconds, older.microseconds, newer.microseconds)
         isBaseOfLargeWrite = sample.load > Self.largeBytes
         if !older.isLoaded, !newer.isLoaded, sample.load <= Self.lightBytes {
-            (bytes, slowestMicroseconds) = (Self.assumedBytesPerMicrosecond * targetMicroseconds, 0)
+            bytes = min(Self.assumedBytesPerMicrosecond * targetMicroseconds, Self.firstBytesMax)
+            slowestMicroseconds = 0
         } else if isProbing {
             bytes = max(Self.bytesMin, capacity(by: older), capacity(by: newer))
         }

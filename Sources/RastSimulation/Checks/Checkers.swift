@@ -140,7 +140,7 @@ final class Checkers {
     // Outgoing messages ------------------------------------------------------------------------------------
 
     /// A message must not claim more than the sender's disk holds.
-    func check(_ message: Message, leaving node: Machine) throws(Violation) {
+    func check(_ message: Message, leaving node: Machine, precedesVote: Bool = false) throws(Violation) {
         let durable = node.durable
         func broken(_ what: String) -> Violation {
             Violation(
@@ -153,7 +153,7 @@ final class Checkers {
         if node.health == .lostData {
             // A node that syncs its vote refuses pre-votes at once, as it did without a vote.
             let isRefusal = if case .preVoted(granted: false) = message.body { true } else { false }
-            guard !node.isRegainingVote || isRefusal else {
+            guard !node.isRegainingVote || precedesVote || isRefusal else {
                 throw Violation(
                     "readmission: node \(node.id) has its vote back before its disk records it, and sends "
                         + "\(message.body)")

@@ -56,10 +56,12 @@ struct DurableState {
     }
 
     /// The name of a segment became durable. Its header says after which entry the log continues.
-    mutating func continueLog(after base: EntryID) {
+    mutating func continueLog(after base: EntryID, _ table: EntryTable) {
         let index = Int(base.index.rawValue)
         if index < log.count { log.removeSubrange(index...) }
         logInSegments = nil
+        // A snapshot of applied entries can be ahead of a slow log.
+        if let snapshot { useSnapshot(snapshot, table) }
     }
 
     /// Whether the segment files have the first `count` entries of a log, at least one.

@@ -18,6 +18,7 @@ extension SimulatedCluster {
         }
         guard node.isChecked else { return }
         noteLeader(node)
+        node.responsesBeforeVote = []
         for effect in process.service.effects { try observe(effect, node) }
         try checkers.check(node)
         try checkers.checkLoweredLimits(node)
@@ -45,7 +46,12 @@ extension SimulatedCluster {
         case .clearCorruption:
             try checkers.checkRecoveryIndex(of: node)
             node.knowsCorruption = false
-        case .rejoined(let hardState): node.regainedVoteCount = hardState.count
+        case .rejoined(let hardState):
+            node.regainedVoteCount = hardState.count
+            let earlier = node.process?.service.effects.prefix {
+                if case .rejoined = $0 { false } else { true }
+            }
+            for case .answer(_, let body) in earlier ?? [] { node.responsesBeforeVote.append(body) }
         case .changedMembers(let ticket, let result):
             try faults.answered(SlotToken(rawValue: ticket.rawValue), try? result.get())
         // Only an operator can give a node entries that the cluster lacks.

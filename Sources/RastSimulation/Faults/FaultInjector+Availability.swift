@@ -68,6 +68,8 @@ extension FaultInjector {
             affected.append((one + 1 + world.random.index(nodes.count - 1)) % nodes.count)
             cutLinks { affected.contains($0) && affected.contains($1) }
         }
+        // So a leader loses its role with a full window of writes.
+        if plan.faults.contains(.clientGreedy), affected == [leader.index] { flood(leader) }
         availability.reachable = nodes.indices.filter { !affected.contains($0) }
         for client in workloads.clients where !availability.reachable.contains(client.node) {
             client.node = availability.anyNode(&client.random)

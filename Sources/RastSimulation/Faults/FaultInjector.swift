@@ -62,9 +62,7 @@ final class FaultInjector {
             // paused, and must not confirm a read that begins after it continues.
             if world.random.happens(500_000) { node.pausesInRound = true } else { pause(node) }
         case .stoppedGracefully: terminate(node)
-        case .clientGreedy:
-            world.counts.count(.clientGreedy)
-            for _ in 0..<48 { workloads.greedy.write(at: node, timeout: world.random.draw(10...4_000)) }
+        case .clientGreedy: flood(node)
         case .diskStalled: stall(node)
         case .diskSlowed: slowDown(node)
         case .partitioned: partition()
@@ -89,6 +87,11 @@ final class FaultInjector {
         default: preconditionFailure("only faults of whole nodes are drawn")
         }
         if plan.faults.contains(.leaderSuspected), world.random.happens(200_000) { suspectLeader() }
+    }
+
+    func flood(_ node: Machine) {
+        world.counts.count(.clientGreedy)
+        for _ in 0..<48 { workloads.greedy.write(at: node, timeout: world.random.draw(10...4_000)) }
     }
 
     /// Most nodes conclude within moments that their leader has ended. No guarantee may depend on their being

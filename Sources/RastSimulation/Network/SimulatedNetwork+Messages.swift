@@ -193,7 +193,8 @@ extension SimulatedNetwork {
                 throw Violation("wire: node \(node.id) sends a response that cannot be decoded: \(error)")
             }
             world.trace.message(envelope.message)
-            try checkers.check(envelope.message, leaving: node)
+            try checkers.check(
+                envelope.message, leaving: node, precedesVote: node.responsesBeforeVote.contains(body))
             try checkers.check(envelope.message, of: node, answering: row)
         }
         world.trace.end()

@@ -18,6 +18,7 @@ extension Operator {
         }
         var restarted = 0
         for machine in victims {
+            if happens(500_000) { stallWatch(at: machine) }
             terminate(machine) { [self] in
                 let running = members.count { $0.process != nil }
                 if 2 * running <= members.count {
@@ -38,6 +39,16 @@ extension Operator {
         }
         expect("all stopped nodes have returned", within: 8 * UInt64(count)) { _ in restarted == count }
         heal()
+    }
+
+    /// The node then still answers its peers for a while after its permit.
+    private func stallWatch(at machine: Machine) {
+        let (watch, generation) = (checker.open("/watch?prefix=w", at: machine), machine.generation)
+        watch.capacity = 1
+        world.after(world.random.draw(500...2_500) * millisecond) {
+            watch.capacity = 0
+            if machine.generation == generation { machine.iterate { watch.notify(&$0.frontend) } }
+        }
     }
 
     /// The members get new flags by a stop of the whole cluster, which must be prompt.

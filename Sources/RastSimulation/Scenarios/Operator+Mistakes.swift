@@ -256,9 +256,11 @@ extension Operator {
         heal()
         administer("POST /cluster/leader", body: #"{"id":\#(machine.id)}"#)
         heal()
-        then { [self] in put(bytes: 11 << 20, at: machine) }
-        wait(1_000...1_000)
-        heal()
+        expectSameTerm("a large value") {
+            then { [self] in put(bytes: 11 << 20, at: machine) }
+            wait(1_000...1_000)
+            heal()
+        }
     }
 
     private func put(bytes: Int, at machine: Machine?) {

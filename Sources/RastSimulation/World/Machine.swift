@@ -139,6 +139,8 @@ final class Machine {
     var committedAtRollback = 0
     /// The node has its vote back, but its disk does not record it yet.
     var isRegainingVote = false
+    /// The responses that it decided before, in the same iteration. They leave after the report of its vote.
+    var responsesBeforeVote: [[UInt8]] = []
     /// The number of the vote record that restores its vote.
     var regainedVoteCount: UInt64 = 0
     /// Recovery found corruption that is not repaired yet.

@@ -143,7 +143,7 @@ extension SimulatedCluster {
         case .log:
             guard let base = node.newSegmentBase else { return }
             node.newSegmentBase = nil
-            node.durable.continueLog(after: base)
+            node.durable.continueLog(after: base, oracle.table)
         }
     }
 

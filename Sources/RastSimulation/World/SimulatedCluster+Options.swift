@@ -66,7 +66,9 @@ extension SimulatedCluster {
 
     /// Small windows and batches would add round trips.
     private func setScenarioLimits(_ settings: inout Replica.Options, _ node: Machine) {
-        settings.electionTimeout = .milliseconds(node.random.draw(450...700))
+        // Equal options and equal delays leave only the random timeouts to resolve a split vote.
+        let timeout = node.random.draw(450...700)
+        if plan.seed % 3 > 0 { settings.electionTimeout = .milliseconds(timeout) }
         (settings.snapshotEntries, settings.chunkBytes) = (world.snapshotEntries, Machine.chunkBytes)
         (settings.store.historyEvents, settings.unsyncedBytesMax) = (50, world.unsyncedBytesMax)
         settings.longEntryKeys = Machine.longEntryKeys

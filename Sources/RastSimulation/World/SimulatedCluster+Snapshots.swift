@@ -158,7 +158,7 @@ extension Machine {
         }
         if let newSegmentBase {
             for var state in states {
-                state.continueLog(after: newSegmentBase)
+                state.continueLog(after: newSegmentBase, table)
                 states.append(state)
             }
         }

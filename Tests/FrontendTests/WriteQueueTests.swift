@@ -88,6 +88,37 @@ struct WriteQueueTests {
         #expect(leader.service.replica.store.count + follower.forwardedRequests.count == 1)
     }
 
+    @Test(
+        "a call is dropped when its stream is reset, or its connection ends", arguments: [false, true],
+        [false, true])
+    func abandonedCall(atFollower: Bool, endsConnection: Bool) throws {
+        let node = atFollower ? follower : leader
+        flood(node)
+        let connection = LocalHTTP2(node)
+        let stream = connection.call("KV/Put", [1: "call", 2: .init(stringLiteral: modest)])
+        try #require(try node.metric("rast_writes_waiting") == 8)
+        if endsConnection { connection.pipe.hasClientEnded = true } else { connection.client.cancel(stream) }
+        connection.run()
+        node.wait(for: .milliseconds(20), step: .milliseconds(5))
+        #expect(try node.metric("rast_writes_waiting") == 7)
+    }
+
+    @Test(
+        "a flood slows down for a follower that falls behind, if that has readers", arguments: [false, true])
+    func overrunFollower(hasReaders: Bool) throws {
+        let cluster = try ThreeNodes { $0.unsyncedBytesMax = 300_000 }
+        cluster.run(milliseconds: 1_100)
+        let (leader, follower) = (try #require(cluster.leader), try #require(cluster.follower))
+        if hasReaders { follower.service.replica.noteLocalRead() }
+        for body in ["1", "2", "3", large, large, large] {
+            if body == large { cluster.delayed = follower }
+            send("PUT /kv/a", body, to: leader)
+            cluster.run(milliseconds: 20)
+        }
+        flood(leader)
+        #expect(try leader.metric("rast_writes_waiting") == (hasReaders ? 7 : 6))
+    }
+
     @Test("waiting writes are reported, with their memory")
     func usage() throws {
         func clients() throws -> String { try LocalClient(leader).ask("GET /usage/clients").text }

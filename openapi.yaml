@@ -2152,7 +2152,7 @@ components:
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
-          example: { type: 'about:blank', title: Content Too Large, status: 413, detail: The body exceeds this node's limit of 1048576 bytes., code: too_large }
+          example: { type: 'about:blank', title: Content Too Large, status: 413, detail: The body exceeds this node's limit of 1.0 MiB., code: too_large }
     UnsupportedEncoding:
       description: Values are stored unchanged, so requests must not have a `Content-Encoding`.
       headers: { Accept-Encoding: { schema: { type: string, const: identity } } }

@@ -69,7 +69,7 @@ extension Failures {
                         return words.allSatisfy(row.contains)
                     }
                 }
-                #expect(shows(" follower ", " whole ", " yes"), "\(shown)")
+                #expect(shows(" follower ", " ok ", " yes"), "\(shown)")
                 let value = String(repeating: "v", count: 256 << 10)
                 for number in 0..<12 { try cluster.store(leader, "large-\(number)", value) }
 
@@ -84,7 +84,7 @@ extension Failures {
                 // Its small file system ended with the process.
                 cluster.kill(other)
                 try cluster.start(other)
-                #expect(shows(" follower ", " whole ", " yes"), "\(shown)")
+                #expect(shows(" follower ", " ok ", " yes"), "\(shown)")
             }
         }
 

@@ -196,7 +196,7 @@ public struct Refusal: Error, Equatable, Sendable {
 
     /// `413`: the body is too large.
     public static func tooLarge(bytesMax: Int) -> Refusal {
-        Refusal(413, .tooLarge, "The body exceeds this node's limit of \(bytesMax) bytes.")
+        Refusal(413, .tooLarge, "The body exceeds this node's limit of \(readable(bytes: bytesMax)).")
     }
 
     /// `409`: a peer's message that is meant for another cluster or another receiver.

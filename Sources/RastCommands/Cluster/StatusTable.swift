@@ -210,7 +210,7 @@ struct StatusTable {
         if row.status?.isStoreFull == true { words.append("store_full") }
         if row.member?.isFull == true, !words.contains("disk_full") { words.append("disk_full") }
         guard words.isEmpty else { return Cell(text: clean(words.joined(separator: ",")), colour: .red) }
-        return Cell(text: row.status?.condition == nil ? "-" : "whole")
+        return Cell(text: row.status?.condition == nil ? "-" : "ok")
     }
 
     /// The number of entries that the member lacks. A new leader does not know it before the member answers.

@@ -9,8 +9,8 @@ struct UsageCommand: ParsableCommand {
         commandName: "usage",
         abstract: "Show the largest folders, or the busiest clients.",
         discussion: """
-            Like du, it sums the keys in each folder directly below the prefix, the largest first. SIZE has \
-            the bytes of keys and values. MEMORY counts toward --max-store-bytes and quotas. Only keys that \
+            Like du, it sums the keys in each folder directly below the prefix, the largest first. SIZE is \
+            the size of keys and values. MEMORY counts toward --max-store-bytes and quotas. Only keys that \
             your token may read are counted. A second table shows the quotas, if there are any.
 
             With --clients, it asks every member for its connections, watches and request rates by token and \

@@ -24,7 +24,7 @@ struct LockCommand: ParsableCommand {
 
             If someone deletes the key, all these processes get SIGTERM at once. If no node answers, they \
             get it when a quarter of --ttl is left (at most 10 s), and SIGKILL before the lease can end. The \
-            time that the machine was suspended counts. A waiting client survives outages.
+            lease also runs while this machine is suspended. A waiting client survives outages.
 
             With --hold, the lock is held for at least that time after it was taken, even if the command or \
             the machine has ended. So a cron job runs on only one of several machines. A command that cannot \

@@ -68,8 +68,7 @@ public struct ImportPlan {
             }
             guard entry.value.count <= valueBytesMax else {
                 throw EntryError(
-                    "\(quoted(entry.key)) is \(entry.value.count) bytes, and values are limited to 64 MiB",
-                    in: file, line: entry.line)
+                    "\(quoted(entry.key)) exceeds the value limit of 64 MiB", in: file, line: entry.line)
             }
             if let first = lines.updateValue(entry.line, forKey: entry.key) {
                 throw EntryError(

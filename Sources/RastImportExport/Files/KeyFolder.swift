@@ -143,8 +143,7 @@ package struct KeyFolder {
                 throw failure(name, "this is not a regular file or folder")
             }
             guard status.st_size <= ImportPlan.valueBytesMax else {
-                throw failure(
-                    name, "it is \(status.st_size) bytes, and values are limited to 64 MiB")
+                throw failure(name, "it exceeds the value limit of 64 MiB")
             }
             let raw = open(file, O_RDONLY | O_CLOEXEC)
             guard raw >= 0 else { throw failure(name, code: errno) }

@@ -81,7 +81,7 @@ extension MemberSurvey {
             let fact = "Member \(id) was added, but has never responded at \(record.urls.peer)."
             return Trouble(.memberNotStarted, id, fact, "Start it.", command: joinCommand + " --id \(id)")
         }
-        // The path to a leader that this node hears has a trouble of its own.
+        // A leader that still sends heartbeats to this node gets a separate warning.
         let isHeard =
             id == raft.leader && now - (raft.lastLeaderContact ?? now) <= raft.settings.electionTimeout
         if !isAnswering(id), !isHeard { return trouble(ofSilent: id, in: members, mayChange: mayChange) }

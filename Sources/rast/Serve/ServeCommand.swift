@@ -57,7 +57,7 @@ struct ServeCommand: ParsableCommand {
     var maxValueSize = ByteCount(NodeConfiguration.Defaults.valueBytesMax)
     @Option(
         help: .bytes(
-            "The memory for the last versions of keys. A majority's value applies. Default: 64 MiB, or a "
+            "The memory for old versions of keys. Set it on a majority of voters. Default: 64 MiB, or a "
                 + "32nd of the memory."))
     var versionsBytes: ByteCount?
     @Option(

@@ -33,9 +33,9 @@ struct ServeTuningOptions: ParsableArguments {
     @Option(
         help: .time("How often to reread snapshot and log, and to replace bad files; off or 0 for never."))
     var scrubInterval = "\(NodeConfiguration.Defaults.scrubInterval.milliseconds / 3_600_000)h"
-    @Option(help: .count("The number of events to retain for watches. A majority's value applies."))
+    @Option(help: .count("The number of events to retain for watches. Set it on a majority of voters."))
     var historyEvents = Store.HistoryLimits.standard.historyEvents
-    @Option(help: .bytes("The size of the keys and values in retained events. A majority's value applies."))
+    @Option(help: .bytes("The total size of retained events. Set it on a majority of voters."))
     var historyBytes = ByteCount(Store.HistoryLimits.standard.historyBytes)
     @Option(help: .count("The maximum number of client connections. A small node lowers the default."))
     var maxConnections = NodeConfiguration.Defaults.connectionsMax

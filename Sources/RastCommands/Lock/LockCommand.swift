@@ -105,7 +105,10 @@ struct LockError: CommandFailure {
 
     /// With the name of a lock, a denial names the grant for it.
     static func refused(_ response: ClientResponse, lock: String? = nil) -> LockError {
-        let grant = lock.map { " The token needs `rast token create --lock \(shellWord($0))`." }
+        let grant = lock.map {
+            " An admin can add --lock \(shellWord($0)) with `rast token update`, which must repeat the "
+                + "token's other grants."
+        }
         return LockError(
             reason: "\(response.endpoint): \(response.errorText)\(response.status == 403 ? grant ?? "" : "")",
             exitStatus: response.isDenied ? 1 : 3)

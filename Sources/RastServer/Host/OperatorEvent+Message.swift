@@ -124,7 +124,7 @@ extension OperatorEvent {
             the data directory of the node whose data you want, empty those of the others, and start these \
             again
             """
-        case .clustersMatch: "all peers belong to this cluster, or are empty: writes are accepted again"
+        case .clustersMatch: "peers of another cluster no longer prevent this node from accepting writes"
         case .readmitsRolledBack(let node):
             """
             node \(node) started from an older state of its disk, and lacks what it had acknowledged: it \

@@ -230,6 +230,21 @@ struct GRPCTests {
         #expect(try lonely.send([.createWatch("a")], on: stream).isEmpty)
     }
 
+    @Test("a stream that needs a leader ends in time on a stopping node too, and Go can resume it")
+    func stopWithoutLeader() throws {
+        let lonely = LocalHTTP2(try LocalNode(of: 3))
+        let stream = lonely.call("Watch/Watch", nil, [("hasleader", "true")])
+        lonely.node.wait(for: .milliseconds(2_000))
+        lonely.node.frontend.phase.isStopping = true
+        lonely.node.wait(for: .milliseconds(500))
+        lonely.run()
+        #expect(!stream.isOver)
+        lonely.node.wait(for: .milliseconds(600))
+        lonely.run()
+        #expect(stream.grpcStatus == 14)
+        #expect(stream["grpc-message"] != "etcdserver: no leader")
+    }
+
     @Test("a stream that needs a leader outlasts three election timeouts without one")
     func slowElection() throws {
         var settings = FrontendSettings(node: NodeID(1))

@@ -56,9 +56,9 @@ extension WatchHub {
         guard case .sound(let needsLeader) = terms, obstacle?.lacksOnlyLeader != false else {
             return obstacle.map { .failure(.noLeader($0)) }
         }
-        guard needsLeader, health.isLeaderlessForLong, !calls.phase.isStopping,
-            let reason = calls.service.leaderlessReason
+        guard needsLeader, health.isLeaderlessForLong, let reason = calls.service.leaderlessReason
         else { return nil }
+        if calls.phase.isStopping { return .failure(.refused(.shuttingDown)) }
         // Otherwise the fault is this node's own, and the others may have a leader.
         guard reason.scope == .node else { return .leaderless }
         return .failure(.noLeader(NoLeader(reason: reason, reachable: [], missing: [], lastLeader: nil)))

@@ -122,6 +122,23 @@ struct UndoTests {
         #expect(comparedCount > 500)
     }
 
+    @Test("a later delete is a conflict, although its event has lost the previous record", arguments: [6, 7])
+    func deleteWithoutPrevious(format: Int) throws {
+        var model = Modelled(events: 100, budget: 1 << 20, format: format)
+        let limits = Store.HistoryLimits(historyEvents: 100, historyBytes: 1_000)
+        model.apply { Command.append(limits, at: $0, to: &$1) }
+        model.put("large", String(repeating: "v", count: 2_000))
+        for value in ["1", "2"] { model.put("a", value) }
+        for key in ["a", "large"] { model.delete(prefix: key) }
+        try #require(model.store.history.floor < Revision(4))
+        try #require(model.store.oldestReadable > Revision(5))
+        guard case .undoRefused(.changed(let writes, 1)) = Self.undo([Revision(4)], in: &model) else {
+            Issue.record("the delete is no conflict")
+            return
+        }
+        #expect(writes.map(\.origin.revision) == [Revision(5)])
+    }
+
     @Test("entries of format 6 keep their result for a key that had a TTL", arguments: [(6, 2), (7, 1)])
     func formats(format: Int, keyCount: Int) {
         var model = Modelled(events: 100, budget: 1 << 20, format: format)

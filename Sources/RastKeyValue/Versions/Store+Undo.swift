@@ -235,8 +235,10 @@ extension Store {
             else { return }
             writes[key] = record.moment
         }
+        // Without its previous record, the event of a deletion looks like a change that is ignored.
+        let eventsFloor = hasBoundedUndo ? oldestReadable : history.floor
         // A key loses its oldest versions first, so a list that has a revision has all later ones.
-        for (key, revision) in since where revision < history.floor {
+        for (key, revision) in since where revision < eventsFloor {
             var before = PastState.unknown
             for entry in versions.list(of: key.span).entries where entry.mark != .lost {
                 let change = KeyChange(name: entry, before: before, after: PastState(entry))

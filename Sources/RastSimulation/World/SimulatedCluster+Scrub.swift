@@ -45,8 +45,9 @@ extension SimulatedCluster {
         node.flipped.last?.passes += 1
         guard let (file, generation, passes) = node.flipped.last, generation == node.generation, passes >= 2,
             let process = node.process, !process.service.scrubber.isRepairing, node.operations.isEmpty,
-            process.service.operations.isEmpty,
-            node.snapshotTask == nil
+            process.service.operations.isEmpty, node.snapshotTask == nil,
+            // During an election, a slow disk postpones the removal of files (rule 17).
+            process.service.state.hasLeader
         else { return }
         let disk = node.disk.afterWorstLoss
         var isGone = disk.bytes(of: file).isEmpty

@@ -39,6 +39,7 @@ final class PromiseChecker {
     /// The commit index at each review, and since when the leader has had an entry after it.
     private var commits: [LogIndex] = []
     private var pending: (term: Term, since: UInt64)?
+    private var electedAt: UInt64 = 0
     private var observations: [Observation]
     private var pausesWatches = false
     var pausesWrites = false
@@ -50,6 +51,8 @@ final class PromiseChecker {
     private static let contactTime = 2_500 * millisecond
     /// A node must notice a lag or a stall within this time, and end its streams within it again.
     private static let noticeTime = 7_000 * millisecond
+    /// After an election, nodes accept watches again until the lag limit shows that the new leader stalls.
+    private static let firstCommitTime = 3_500 * millisecond
 
     init(on network: SimulatedNetwork) {
         (self.network, world) = (network, network.world)
@@ -187,6 +190,7 @@ final class PromiseChecker {
         }
         commits.append(commit)
         let isNewLeader = term != highestTerm
+        if isNewLeader, leader != nil { electedAt = world.now }
         highestTerm = raft?.term ?? highestTerm
         let oldCommit = commits.dropLast(Int(Self.noticeTime / Self.reviewInterval)).last ?? .zero
         let isStalled = pending.map { world.now - $0.since > Self.noticeTime } ?? false
@@ -258,7 +262,8 @@ final class PromiseChecker {
             world.fail("health: n\(machine.number) is ready, but lacks old entries or cannot commit")
         }
         guard world.now - since > Self.noticeTime else { return }
-        if observations[number].watch?.hasNodeEnded == false, !hasEnded {
+        let isAfterElection = world.now - electedAt <= Self.firstCommitTime
+        if observations[number].watch?.hasNodeEnded == false, !hasEnded, !isAfterElection {
             world.fail("health: a watch on n\(machine.number) stays open, and misses all changes")
         }
         let hasLeader =

@@ -25,6 +25,8 @@ final class SimulatedConnection {
     struct Flow {
         /// Whether bytes are in transit, or the end was sent.
         var isSending = false
+        /// The last bytes that left were the end of an HTTP head.
+        var hasJustPassedHead = false
         /// When the last bytes that have left cover the distance.
         var arrivesAt: UInt64 = 0
         /// The sender has crashed without a word. The other end learns that when it sends.

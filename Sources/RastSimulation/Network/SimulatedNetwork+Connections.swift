@@ -107,6 +107,7 @@ extension SimulatedNetwork {
         let bytes =
             end == 1 && isProxyFailing(on: connection) ? Self.proxyError : Array(source.written.prefix(count))
         source.written.removeFirst(min(count, source.written.count))
+        connection.flows[end].hasJustPassedHead = bytes.suffix(4).elementsEqual("\r\n\r\n".utf8)
         let isLast = source.hasNodeEnded && source.written.isEmpty && !connection.flows[end].hidesEnd
         (connection.flows[end].isSending, connection.flows[1 - end].hidesEnd) = (isLast, false)
         try carry(bytes, isLast: isLast, from: end, connection)

@@ -75,7 +75,9 @@ extension SimulatedNetwork {
     /// replace a response that it has begun to pass on.
     func isProxyFailing(on connection: SimulatedConnection) -> Bool {
         guard connection.link.map(PeerExchanges.isForwarding) == true, world.random.happens(proxyErrors),
-            connection.pipe.written.starts(with: "HTTP/1.1 ".utf8)
+            connection.pipe.written.starts(with: "HTTP/1.1 ".utf8),
+            // The body is the client's response, and so begins like one.
+            !connection.flows[1].hasJustPassedHead
         else { return false }
         world.counts.count(.proxyFailed)
         return true

@@ -22,6 +22,21 @@ private final class PeerPipes {
     /// Sends a request, which must make a connection.
     func connect(_ channel: PeerChannel, _ route: PeerRoute) throws -> Link {
         exchanges.send(PeerRequest(to: NodeID(2), channel: channel, route: route, head: [0x20]))
+        return try accept()
+    }
+
+    /// Makes the connection for votes, without a request.
+    func keepConnected() throws -> Link {
+        exchanges.keepConnected()
+        return try accept()
+    }
+
+    func announce() {
+        exchanges.send(PeerRequest(to: NodeID(2), channel: .announcements, route: .announce, head: [0x20]))
+        exchanges.flush()
+    }
+
+    private func accept() throws -> Link {
         var link: Link?
         for case .connect(let attempt) in exchange(&exchanges.events, with: []) {
             let pipe = MemoryPipe()
@@ -32,9 +47,10 @@ private final class PeerPipes {
     }
 
     /// To an announcement, this is the response of 0.1.0.
-    func respond(on link: Link) {
-        link.pipe.unread += "HTTP/1.1 404 -\r\nRast-Node: 2\r\nContent-Length: 0\r\n\r\n".utf8
-        exchanges.take(link.pipe.event, of: link.number, for: &node.service)
+    func respond(on link: Link, as node: Int = 2, status: Int = 404) {
+        link.pipe.written.removeAll()
+        link.pipe.unread += "HTTP/1.1 \(status) -\r\nRast-Node: \(node)\r\nContent-Length: 0\r\n\r\n".utf8
+        exchanges.take(link.pipe.event, of: link.number, for: &self.node.service)
     }
 
     func loseAnnouncement() throws {
@@ -52,6 +68,31 @@ private final class PeerPipes {
 }
 
 @Suite struct StaleLinkTests {
+    @Test("the connection for votes is tested once, and ends if another node responds", arguments: [2, 3])
+    func votes(responder: Int) throws {
+        let peer = try PeerPipes()
+        let link = try peer.keepConnected()
+        peer.announce()
+        try #require(link.pipe.written.starts(with: "POST /raft/announce ".utf8))
+        peer.respond(on: link, as: responder)
+        peer.announce()
+        #expect(link.pipe.written.isEmpty)
+        #expect(link.pipe.hasNodeEnded == (responder != 2))
+    }
+
+    @Test("it ends too if a node with the peer's id keeps refusing")
+    func votesInDoubt() throws {
+        let peer = try PeerPipes()
+        let link = try peer.keepConnected()
+        for hasEnded in [false, true] {
+            peer.announce()
+            try #require(!link.pipe.written.isEmpty)
+            peer.respond(on: link, status: 503)
+            #expect(link.pipe.hasNodeEnded == hasEnded)
+            peer.wait(tenths: 10)
+        }
+    }
+
     @Test("an idle connection ends with the failed announcement")
     func idle() throws {
         let peer = try PeerPipes()

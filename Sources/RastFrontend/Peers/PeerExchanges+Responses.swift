@@ -53,6 +53,7 @@ extension PeerExchanges {
                 let isStranger = !links[link].isIdentified && identify(link, response.head)
                 let isMember = take(response.head, response.body, to: flight.owner, link, &service)
                 links[link].consume(response.body.upperBound)
+                if !isMember { links[link].isIdentified = false }
                 if isStranger { disconnect(fromStrangerOn: link) }
                 // The name may lead to the real member by now.
                 let isInDoubt = !isMember && now >= links[link].openedAt + Self.doubtTime

@@ -28,6 +28,16 @@ extension PeerExchanges {
         }
     }
 
+    /// The link for votes connects without a request, so it may have followed an outdated name to another
+    /// node, whose failure no announcement would notice. A copy of the announcement shows who is there.
+    mutating func identifyVotesLink(with announcement: PeerRequest) {
+        guard let link = link(to: announcement.to, .replica(.votes)),
+            links[link].isOpen, links[link].isIdle, !links[link].isIdentified
+        else { return }
+        links[link].enqueue(announcement, at: now)
+        touch(link)
+    }
+
     /// The peer has answered an announcement, so its other links must work too.
     mutating func renewSiblings(of link: Int) {
         for other in siblings(of: link) where other != link {

@@ -193,6 +193,7 @@ public struct PeerExchanges: ~Copyable {
     public mutating func send(_ request: PeerRequest) {
         guard let link = link(to: request.to, .replica(request.channel)) else { return }
         connectIfDue(link)
+        if request.channel == .announcements { identifyVotesLink(with: request) }
         // The replica repeats requests that take long. On a slow network, the copies would crowd them out.
         if request.channel == .snapshots, links[link].isInTransit(forAtLeast: 3 * electionTimeout, at: now) {
             return

@@ -72,7 +72,7 @@ struct PeerLink: ~Copyable {
     private(set) var state = LinkState.disconnected(until: 0)
     private var transport: (any Transport)?
     private(set) var session: (any PeerProofs)?
-    /// Whether a response has shown which node is there.
+    /// Whether a response has shown that the member is there.
     var isIdentified = false
     private(set) var openedAt: UInt64 = 0
     /// When the latest attempt to connect began.

@@ -17,8 +17,8 @@ public enum PeerChannel: UInt8, Hashable, Sendable, CaseIterable {
     case appends, votes, quick
     /// Chunks of snapshots, which are large and not urgent.
     case snapshots
-    /// `announce`. 0.1.0 sends its `404` before the responses to earlier requests, so no other
-    /// request may share this connection.
+    /// `announce`. 0.1.0 sends its `404` before the responses to earlier requests, so it must never
+    /// follow another request.
     case announcements
 }
 

@@ -47,9 +47,10 @@ private final class PeerPipes {
     }
 
     /// To an announcement, this is the response of 0.1.0.
-    func respond(on link: Link, as node: Int = 2, status: Int = 404) {
+    func respond(on link: Link, as node: Int? = 2, status: Int = 404) {
+        let field = node.map { "Rast-Node: \($0)\r\n" } ?? ""
         link.pipe.written.removeAll()
-        link.pipe.unread += "HTTP/1.1 \(status) -\r\nRast-Node: \(node)\r\nContent-Length: 0\r\n\r\n".utf8
+        link.pipe.unread += "HTTP/1.1 \(status) -\r\n\(field)Content-Length: 0\r\n\r\n".utf8
         exchanges.take(link.pipe.event, of: link.number, for: &self.node.service)
     }
 
@@ -80,14 +81,16 @@ private final class PeerPipes {
         #expect(link.pipe.hasNodeEnded == (responder != 2))
     }
 
-    @Test("it ends too if a node with the peer's id keeps refusing")
-    func votesInDoubt() throws {
+    @Test(
+        "it ends too if a node with the peer's id, or another program, keeps refusing",
+        arguments: [(2, 503), (nil, 404)] as [(Int?, Int)])
+    func votesInDoubt(responder: Int?, status: Int) throws {
         let peer = try PeerPipes()
         let link = try peer.keepConnected()
         for hasEnded in [false, true] {
             peer.announce()
             try #require(!link.pipe.written.isEmpty)
-            peer.respond(on: link, status: 503)
+            peer.respond(on: link, as: responder, status: status)
             #expect(link.pipe.hasNodeEnded == hasEnded)
             peer.wait(tenths: 10)
         }

@@ -94,11 +94,15 @@ extension PeerExchanges {
                 isSmall ? ByteSlice(Array(bytes[range])) : ByteSlice(bytes, range),
                 number: number)
         case .replica(.announce) where status == 404:
+            // Any web server may be at an outdated address.
+            if links[link].purpose == .replica(.votes) {
+                return links[link].respondingNode(head) == links[link].peer
+            }
             service.replica.announcementNotUnderstood(by: links[link].peer)
         case .replica(let route):
             guard status == 200 else {
                 log(.debug, "node \(links[link].peer) answered \(status) to \(route.rawValue)")
-                if presence[link / Self.linksPerPeer].otherNode == nil {
+                if reachability[link / Self.linksPerPeer].otherNode == nil {
                     events.append(.refused(link: link, status: status))
                 }
                 reportLoss(link, at: now + 100_000_000)
@@ -119,7 +123,8 @@ extension PeerExchanges {
         guard let found = links[link].respondingNode(head), found != NodeID(0), !links[link].peer.isProbe
         else { return false }
         links[link].isIdentified = true
-        let (isStranger, before) = (found != links[link].peer, presence[link / Self.linksPerPeer].otherNode)
+        let isStranger = found != links[link].peer
+        let before = reachability[link / Self.linksPerPeer].otherNode
         note(on: link) { $0.otherNode = isStranger ? found : nil }
         if isStranger { events.append(.stranger(link: link, found, isNew: found != before)) }
         return isStranger

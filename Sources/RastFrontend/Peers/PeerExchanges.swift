@@ -24,8 +24,8 @@ public struct PeerExchanges: ~Copyable {
     let limits = HeadLimits()
     /// By place; nil where there is no peer.
     private var peers: [NodeID?] = []
-    var presence: [PeerPresence] = []
-    /// When the service last got ``presence``, and whether that has changed since.
+    var reachability: [PeerReachability] = []
+    /// When the service last got ``reachability``, and whether that has changed since.
     var describedAt: UInt64 = 0
     var hasNews = false
     var probe: LeaderProbe?
@@ -72,11 +72,11 @@ public struct PeerExchanges: ~Copyable {
     public mutating func assign(_ place: Int, to peer: NodeID?, at authority: String) {
         if place == peers.count {
             peers.append(nil)
-            presence.append(PeerPresence())
+            reachability.append(PeerReachability())
             roundTrips.append(Histogram())
         }
         if peers[place] != peer { roundTrips[place] = Histogram() }
-        (peers[place], presence[place]) = (peer, PeerPresence())
+        (peers[place], reachability[place]) = (peer, PeerReachability())
         for purpose in PeerLink.Purpose.all {
             let link = link(at: place, purpose)
             let isNew = link == links.count

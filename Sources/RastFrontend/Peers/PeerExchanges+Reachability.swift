@@ -3,7 +3,7 @@ internal import RaftCore
 public import RastService
 
 /// The evidence of the connections to one peer.
-struct PeerPresence {
+struct PeerReachability {
     /// Whether the last connection could be made; nil: none was tried to the end.
     var isAccepting: Bool?
     /// Since when the peer accepts connections, but does not respond; nil: it responds, or has ended since.
@@ -18,7 +18,7 @@ extension PeerExchanges {
     /// A connection shows that a peer is there, unless the process at the other end is another node, or
     /// hangs. So a peer that still loads its data is reachable, although it answers no request.
     private func isReachable(at place: Int) -> Bool {
-        let (peer, response) = (presence[place], lastResponse(at: place))
+        let (peer, response) = (reachability[place], lastResponse(at: place))
         guard peer.otherNode == nil, peer.isAccepting != false else { return false }
         if peer.isAccepting == true, peer.muteSince ?? 0 <= response ?? 0 { return true }
         return response.map { now - min(now, $0) < max(2_000_000_000, 4 * electionTimeout) } ?? false
@@ -46,8 +46,8 @@ extension PeerExchanges {
         }
     }
 
-    mutating func note(on link: Int, _ change: (inout PeerPresence) -> Void) {
-        change(&presence[link / Self.linksPerPeer])
+    mutating func note(on link: Int, _ change: (inout PeerReachability) -> Void) {
+        change(&reachability[link / Self.linksPerPeer])
         hasNews = true
     }
 }

@@ -71,7 +71,9 @@ extension ArgumentHelp {
 /// The value of an option for a size.
 package struct ByteCount: ExpressibleByArgument {
     package let bytes: Int
-    package var defaultValueDescription: String { "\(bytes)" }
+    package var defaultValueDescription: String {
+        bytes > 0 && bytes.isMultiple(of: 1 << 20) ? "\(bytes >> 20)MiB" : "\(bytes)"
+    }
 
     package init(_ bytes: Int) { self.bytes = bytes }
 

@@ -40,11 +40,11 @@ public struct Corruption: Hashable, Sendable, CustomStringConvertible {
     public var description: String {
         let finding =
             switch reason {
-            case .batch: "a durable batch is corrupted"
+            case .batch: "the log is corrupted"
             case .header: "the header of a log file is corrupted"
             case .segment: "a log file is missing"
             case .snapshot: "the snapshot before the log is missing or corrupted"
-            case .entry: "a durable entry is corrupted"
+            case .entry: "a log entry is corrupted"
             case .record: "the record of earlier corruption is itself corrupted"
             }
         return "\(finding): log/\(segment).ndjson, byte \(offset), from entry \(index) on"

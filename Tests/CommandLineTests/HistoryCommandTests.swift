@@ -280,7 +280,7 @@ extension CLI {
             #expect(try !shell.run("rast import new --prefix app/ --prune --dry-run").contains("undo"))
             try shell.run("rast import new --prefix app/ --prune", 0, "rast undo 3 ")
             #expect(try shell.run("rast export app/ --at 2 --format env") == "old='1'\n")
-            try shell.run("rast export app/ --at 2001-01-01", 1, "earliest state that works is revision 1")
+            try shell.run("rast export app/ --at 2001-01-01", 1, "oldest available revision is 1")
         }
 
         @Test("a version from before a restore can be read and restored")

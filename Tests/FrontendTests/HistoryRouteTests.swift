@@ -105,7 +105,7 @@ struct HistoryRouteTests {
         #expect(text.contains(#""cause":"dropped","detail":"The key app/b has lost versions"#))
         let refusal = try node.ask("POST /revert", #"{"prefix":"app/","to":6,"dryRun":true}"#, as: admin)
         #expect(refusal.status == 410)
-        #expect(refusal.text.contains("The earliest state that works is revision 7."))
+        #expect(refusal.text.contains("The oldest available revision is 7."))
     }
 
     @Test("a dry run tells what a revert would restore after a deletion, and deletes nothing")

@@ -114,7 +114,7 @@ public struct Refusal: Error, Equatable, Sendable {
             case .requestLineTooLong: "\(limits.requestLineBytesMax) bytes"
             case .headTooLarge: "\(limits.fieldBytesMax) bytes"
             case .tooManyFields: "\(limits.fieldCountMax)"
-            case .contentTooLarge: bodyBytesMax.map { "\($0) bytes" }
+            case .contentTooLarge: bodyBytesMax.map { readable(bytes: $0) }
             default: nil
             }
         let limit = most.map { " (at most \($0))" } ?? ""

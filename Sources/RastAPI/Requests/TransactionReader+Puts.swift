@@ -113,7 +113,8 @@ extension TransactionReader {
     func checkValue(_ count: Int) throws(Refusal) {
         guard count > valueBytesMax else { return }
         throw bad(
-            "the value is too large: \(count) bytes, and the limit is \(valueBytesMax)", .tooLarge,
+            "the value is too large: \(count) bytes, and the limit is \(readable(bytes: valueBytesMax))",
+            .tooLarge,
             status: 413)
     }
 }

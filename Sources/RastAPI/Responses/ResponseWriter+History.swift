@@ -133,8 +133,8 @@ extension Refusal {
         }
         self.init(
             410, .compacted,
-            "The state of these keys at that point is not known exactly. \(text) The earliest "
-                + "state that works is revision \(earliest.moment.revision).")
+            "The state of these keys at that point is not known exactly. \(text) The oldest "
+                + "available revision is \(earliest.moment.revision).")
     }
 
     static func tooManyReverts(_ count: Int) -> Refusal {

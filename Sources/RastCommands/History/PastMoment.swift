@@ -111,8 +111,8 @@ enum PastMoment {
         else { return failed("\(unknown) Try a later state or fewer keys, or see \(hint)") }
         let time = earliest["time"]?.bytes.flatMap { clock == nil ? ", of \(printable($0))" : nil } ?? ""
         return failed(
-            "\(unknown) \(printable(detail)) The earliest state that works is "
-                + "revision \(revision)\(time). See \(hint)"
+            "\(unknown) \(printable(detail)) The oldest available revision is "
+                + "\(revision)\(time). See \(hint)"
         )
     }
 

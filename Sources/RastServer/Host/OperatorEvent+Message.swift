@@ -78,7 +78,7 @@ extension OperatorEvent {
             "node \(node) is new or has lost its data: it becomes a learner, and copies all data"
         case .admitted:
             "this node follows as a learner: it votes only once it has caught up and was promoted"
-        case .rejoined: "this node has all entries up to the one that readmitted it"
+        case .rejoined: "this node has caught up"
         case .divergedState, .stateRepaired, .divergedPeer, .noStateMajority: stateMessage
         case .members(let event): event.message
         case .membership(let membership, let isCommitted): membership.message(isCommitted: isCommitted)

@@ -13,7 +13,7 @@ groups:
           summary: 'No node of {{ or $labels.job "rast" }} answers Prometheus'
           action: "Start the nodes. If they run, read the error on Prometheus' page of targets."
 
-      # The nodes' own list of troubles, with their severities. Three codes have alerts below of their own.
+      # The nodes' own warnings, with their severities. Three codes have alerts below of their own.
       - alert: RastTrouble
         expr: max by (job, code, member, severity) (rast_warning{severity!="notice", code!~"member_down|no_leader|other_cluster"})
         for: 1m

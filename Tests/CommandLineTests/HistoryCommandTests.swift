@@ -79,7 +79,7 @@ extension CLI {
             try shell.run("rast revert hot --to 6", 1, "nothing was changed", "rast history hot")
             try shell.run(
                 "rast get hot --at 6", 1, "incomplete at revision 6", "The key hot has changed more often",
-                "works is revision 7,")
+                "available revision is 7,")
             try shell.run("rast get hot --at 7")
             #expect(try shell.run("rast get hot; rast get a/b --at 3") == "122")
         }

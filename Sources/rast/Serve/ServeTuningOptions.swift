@@ -17,7 +17,7 @@ struct ServeTuningOptions: ParsableArguments {
     @Option(
         help: .bytes(
             "Take a snapshot after this much new log on disk. The default grows with the snapshot. "
-                + "(default: \(NodeConfiguration.Defaults.snapshotBytes))"))
+                + "(default: \(NodeConfiguration.Defaults.snapshotBytes >> 20)MiB)"))
     var snapshotBytes: ByteCount?
     @Option(
         help: .count(

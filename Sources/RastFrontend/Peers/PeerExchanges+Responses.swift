@@ -93,11 +93,13 @@ extension PeerExchanges {
             service.forwarded(
                 isSmall ? ByteSlice(Array(bytes[range])) : ByteSlice(bytes, range),
                 number: number)
-        case .replica(.announce) where status == 404:
-            // Any web server may be at an outdated address.
-            if links[link].purpose == .replica(.votes) {
-                return links[link].respondingNode(head) == links[link].peer
+        case .replica(.announce) where links[link].purpose == .replica(.votes):
+            // The replica must not get the copy's response, which says nothing about the other links.
+            guard status == 200 else {
+                return status == 404 && links[link].respondingNode(head) == links[link].peer
             }
+            return (try? NodeReport(bytes.span.extracting(range)))?.cluster == service.replica.cluster
+        case .replica(.announce) where status == 404:
             service.replica.announcementNotUnderstood(by: links[link].peer)
         case .replica(let route):
             guard status == 200 else {

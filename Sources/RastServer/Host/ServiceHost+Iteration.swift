@@ -21,6 +21,7 @@ extension ServiceHost {
 
     /// Reviews the memory and the members, at the beginning of an iteration.
     mutating func review(at now: UInt64) {
+        let core = core
         self.now = now
         reclaimer.check(&core.service.replica, hasCopies: !core.service.pins.isEmpty, now: now)
         monitorMembers()
@@ -54,6 +55,7 @@ extension ServiceHost {
 
     /// Passes on the results of the other threads.
     mutating func takeResults() {
+        let core = core
         results.takeNow(into: &buffers.results)
         for result in buffers.results { core.service.take(result) }
         buffers.results.removeAll(keepingCapacity: true)
@@ -63,6 +65,7 @@ extension ServiceHost {
     }
 
     mutating func followContacts() {
+        let core = core
         peers.update(to: core.service.replica.contacts, &core.exchanges)
         listPeers()
     }

@@ -9,12 +9,14 @@ internal import RastSystem
 
 extension ServiceHost {
     mutating func take(_ event: PollerEvent, ofLink link: Int) {
+        let core = core
         guard peers.isOpen(link, after: event, &core.exchanges) else { return }
         core.exchanges.take(TransportEvent(event), of: link, for: &core.service)
     }
 
     /// Continues the links whose handshakes have ended.
     mutating func takeHandshakes() {
+        let core = core
         // Their events were ignored meanwhile, so the end of a connection shows only in a read.
         let event = TransportEvent(isReadable: true, isWritable: true, isEnding: false, isHungUp: false)
         for link in peers.finishHandshakes(&core.exchanges) {

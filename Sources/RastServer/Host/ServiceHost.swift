@@ -15,6 +15,8 @@ internal import RastWire
 
 /// Carries out the operations and tasks of a ``Service``, and passes their results back.
 struct ServiceHost: ~Copyable {
+    /// Copy it to a local before a call that also changes another property. Otherwise a build with the thread
+    /// sanitizer fails with "overlapping accesses".
     let core: NodeCore
     private(set) var configuration: NodeConfiguration
     let log: Logger

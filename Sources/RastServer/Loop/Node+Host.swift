@@ -12,9 +12,13 @@ extension Node: NodeHost {
 
     mutating func carryOut(_ task: ServiceTask) { host.carryOut(task) }
 
-    mutating func take(_ event: LinkEvent) { host.peers.take(event, &core.exchanges) }
+    mutating func take(_ event: LinkEvent) {
+        let core = core
+        host.peers.take(event, &core.exchanges)
+    }
 
     mutating func reach(_ point: IterationPoint) {
+        let core = core
         switch point {
         case .inputTaken:
             meter.note(.events)

@@ -24,6 +24,7 @@ extension Node {
     }
 
     mutating func followShutdown(from phase: ServicePhase) {
+        let core = core
         host.health.isStopping = core.shutdown.isDraining
         for message in exchange(&core.shutdown.messages, with: []) { log.log(message) }
         if core.frontend.phase != phase { ioThreads.announce(core.frontend.phase) }

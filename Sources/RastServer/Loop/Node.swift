@@ -17,6 +17,7 @@ struct Node: ~Copyable {
     let log: Logger
     var configuration: NodeConfiguration
     var source: ConnectionSource
+    /// See ``ServiceHost/core``.
     let core: NodeCore
     var ioThreads: IOThreads
     var host: ServiceHost
@@ -113,6 +114,7 @@ struct Node: ~Copyable {
     }
 
     private mutating func take(_ readiness: RastSystem.PollerEvent) {
+        let core = core
         let slot = readiness.token.slot
         switch slot & EventSource.kindMask {
         case EventSource.connectionBits: core.frontend.take(readiness)
@@ -134,6 +136,7 @@ struct Node: ~Copyable {
     // Polling ---------------------------------------------------------------------------------------------
 
     private mutating func registerConnections() {
+        let core = core
         core.frontend.registerPeers(with: urgent)
         host.peers.registerConnections(with: poller, urgent: urgent, &core.exchanges)
         guard let moment = listensAgainAt, now >= moment else { return }

@@ -31,9 +31,9 @@ private final class PeerEnd {
     }
 
     func append(bytes: Int) {
-        let body = [UInt8](repeating: 0x20, count: bytes)
+        let body = bytes > 0 ? [ByteSlice([UInt8](repeating: 0x20, count: bytes))] : []
         let channel: PeerChannel = route == .append ? .appends : .snapshots
-        exchanges.send(PeerRequest(to: NodeID(2), channel: channel, route: route, head: body))
+        exchanges.send(PeerRequest(to: NodeID(2), channel: channel, route: route, head: [], body: body))
     }
 
     /// Lets a tenth of a second pass, in which the network delivers this many bytes.
@@ -93,6 +93,16 @@ struct PeerExchangesTests {
         for _ in 1...99 { peer.step(delivering: 1_000) }
         peer.respond(as: 2, status: 200)
         #expect(peer.lifetime { _ in 0 } == 5)
+    }
+
+    @Test("only an empty append is queued behind one that is long in transit", arguments: [0, 100])
+    func congested(bytes: Int) throws {
+        let peer = try PeerEnd(appends: [100_000])
+        for _ in 1...6 { peer.step(delivering: 1_000) }
+        let before = peer.pipe.written.count
+        peer.append(bytes: bytes)
+        peer.step(delivering: 0)
+        #expect((peer.pipe.written.count > before) == (bytes == 0))
     }
 
     @Test("a connection whose responder refuses the cluster's requests ends after a second")

@@ -198,8 +198,10 @@ public struct PeerExchanges: ~Copyable {
         if request.channel == .snapshots, links[link].isInTransit(forAtLeast: 3 * electionTimeout, at: now) {
             return
         }
+        // An empty append is never dropped, because the report of its loss would repeat the entries in flight.
         let isCongested =
-            request.channel == .appends && links[link].isInTransit(forAtLeast: electionTimeout, at: now)
+            request.channel == .appends && !request.body.isEmpty
+            && links[link].isInTransit(forAtLeast: electionTimeout, at: now)
         guard links[link].hasCapacity, !isCongested else {
             return reportLoss(link, at: retryAt(link))
         }

@@ -47,6 +47,15 @@ struct WriteWindowTests {
         }
     }
 
+    @Test("a first burst that overloads the link is the last one", arguments: 0..<4)
+    func firstBurst(seed: Int) {
+        var link = ModelLink(megabits: 4, roundTrip: 20_000, seed: UInt64(seed))
+        link.run(5, writers: 1, cost: 400)
+        // The writes of the burst, and those that take their places.
+        #expect(link.run(96, writers: 96, cost: 16_000).milliseconds > 1_000)
+        #expect(link.run(48, writers: 96, cost: 16_000).milliseconds < 300)
+    }
+
     @Test("one delayed probe does not widen the window")
     func delayedProbe() {
         var (window, now) = (WriteWindow(), Instant(nanoseconds: 0))

@@ -50,6 +50,8 @@ public struct WriteWindow: Sendable {
 
     private var bytes = bytesMin
     private var bytesMax = Int.max
+    /// No load has tested this size yet, so a single slow sample refutes it.
+    private var isAssumed = false
     private var inFlight = (count: 0, bytes: 0, expressBytes: 0)
     private var baseMicroseconds = 0
     /// Then the base latency includes a long transfer, so the target needs less of a margin.
@@ -144,7 +146,8 @@ public struct WriteWindow: Sendable {
         if max(slowestMicroseconds, sample.microseconds) <= unqueuedMicroseconds {
             bytes = max(bytes, 2 * sample.load)
         }
-        isProbing = lasting > targetMicroseconds * 5 / 4 || roundsSinceProbe >= Self.roundsPerProbe
+        let delay = exchange(&isAssumed, with: false) ? sample.microseconds : lasting
+        isProbing = delay > targetMicroseconds * 5 / 4 || roundsSinceProbe >= Self.roundsPerProbe
     }
 
     private mutating func learn(withoutLoad sample: Sample) {
@@ -155,7 +158,7 @@ public struct WriteWindow: Sendable {
         isBaseOfLargeWrite = sample.load > Self.largeBytes
         if !older.isLoaded, !newer.isLoaded, sample.load <= Self.lightBytes {
             bytes = min(Self.assumedBytesPerMicrosecond * targetMicroseconds, Self.firstBytesMax)
-            slowestMicroseconds = 0
+            (slowestMicroseconds, isAssumed) = (0, true)
         } else if isProbing {
             bytes = max(Self.bytesMin, capacity(by: older), capacity(by: newer))
         }

@@ -85,9 +85,15 @@ extension FaultInjector {
 }
 
 extension SimulatedDisk {
-    /// The format in `rast.json`.
+    /// The highest format in `rast.json` and the snapshots. Older versions refuse either.
     var format: FormatVersion {
         guard let bytes = try? read(.identity, offset: 0, count: pageBytes) else { return .first }
-        return (try? Identity(bytes.span))?.format ?? .first
+        var format = (try? Identity(bytes.span))?.format ?? .first
+        for case (.snapshot(let id), _) in (try? snapshotFiles()) ?? [] {
+            let line = Array(self.bytes(of: .snapshot(id)).prefix { $0 != 0x0A })
+            guard let head = try? SnapshotHead(line.span) else { continue }
+            format = max(format, head.configuration.membership.roster.format)
+        }
+        return format
     }
 }

@@ -31,6 +31,21 @@ private final class PeerPipes {
         return try accept()
     }
 
+    func failToConnect() {
+        exchanges.send(PeerRequest(to: NodeID(2), channel: .appends, route: .append, head: [0x20]))
+        for case .connect(let attempt) in exchange(&exchanges.events, with: []) {
+            exchanges.failed(attempt, isRefused: false)
+        }
+    }
+
+    func isReachable() -> Bool {
+        node.service.peers = [
+            PeerStatus(id: NodeID(2), clientURL: "", acceptsClients: true, peerURL: "", host: "two")
+        ]
+        exchanges.describePeers(to: &node.service)
+        return node.service.peers[0].isReachable
+    }
+
     func announce() {
         exchanges.send(PeerRequest(to: NodeID(2), channel: .announcements, route: .announce, head: [0x20]))
         exchanges.flush()
@@ -69,6 +84,16 @@ private final class PeerPipes {
 }
 
 @Suite struct StaleLinkTests {
+    @Test("a failed attempt to connect counts only until the peer answers an announcement")
+    func reachableAgain() throws {
+        let peer = try PeerPipes()
+        let announcements = try peer.connect(.announcements, .announce)
+        peer.failToConnect()
+        #expect(!peer.isReachable())
+        peer.respond(on: announcements)
+        #expect(peer.isReachable())
+    }
+
     @Test("the connection for votes is tested once, and ends if another node responds", arguments: [2, 3])
     func votes(responder: Int) throws {
         let peer = try PeerPipes()

@@ -4,7 +4,8 @@ public import RastService
 
 /// The evidence of the connections to one peer.
 struct PeerReachability {
-    /// Whether the last connection could be made; nil: none was tried to the end.
+    /// Whether the last connection could be made, or an announcement was answered since; nil: none was tried
+    /// to the end.
     var isAccepting: Bool?
     /// Since when the peer accepts connections, but does not respond; nil: it responds, or has ended since.
     var muteSince: UInt64?

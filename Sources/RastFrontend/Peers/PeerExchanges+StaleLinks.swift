@@ -41,6 +41,10 @@ extension PeerExchanges {
 
     /// The peer has answered an announcement, so its other links must work too.
     mutating func renewSiblings(of link: Int) {
+        // A link whose attempt has failed may have no request for a further one.
+        if reachability[link / Self.linksPerPeer].isAccepting == false {
+            note(on: link) { $0.isAccepting = true }
+        }
         for other in siblings(of: link) where other != link {
             // Clients must not wait for an attempt whose packets were lost in the failure.
             let isOvertaken =

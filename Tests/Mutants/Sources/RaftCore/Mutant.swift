@@ -455,8 +455,6 @@ public enum Mutant: String, CaseIterable, Sendable {
     case deadBusyLinkKept
     /// A connection stays although nothing has tested its path for a while (rule 16).
     case untestedLinkKept
-    /// The connection for votes stays although it leads to another node (rule 16).
-    case votesLinkUnidentified
     /// A node at a new address goes on, although its identity answers at the former one (rule 35).
     case copyTakenForMove
     /// A member follows a leader whose id still answers from another process (rule 35).

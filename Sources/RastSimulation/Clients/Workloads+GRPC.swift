@@ -21,6 +21,8 @@ final class GRPCSession {
     var calls: [(stream: ReceivedStream, request: UnaryRequest)] = []
     /// Since when the node has had no leader, by its own clock, and the state that a leader would change.
     var leaderless: (since: UInt64, term: Term, contact: Instant?, last: LogIndex)?
+    /// The last real time at which the stream was not overdue.
+    var permittedAt: UInt64 = 0
 
     init(window: Int) {
         self.window = window
@@ -220,9 +222,14 @@ extension Workloads {
             !connection.acceptor.isPaused
         else {
             session.leaderless = (process.frontend.now, term, contact, last)
+            session.permittedAt = world.now
             return
         }
-        guard process.frontend.now > first.since + 4_000 * millisecond else { return }
+        let time = process.frontend.now - first.since
+        if time <= 3_000 * millisecond { session.permittedAt = world.now }
+        // After a jump of the node's clock, the status still needs time to arrive. The fastest clock takes
+        // 400 ms for this last second.
+        guard time > 4_000 * millisecond, world.now > session.permittedAt + 400 * millisecond else { return }
         throw Violation(
             "grpc: node \(connection.acceptor.number) keeps a stream that needs a leader, without one")
     }

@@ -141,7 +141,7 @@ final class GoClient {
     /// A node answers at once. The network takes at most 12 ms.
     private func checkPing(_ channel: GoChannel) {
         guard channel.isReady, channel.process != nil, !channel.machine.isPaused, channel.awaitsPingAnswer,
-            world.now > channel.pings.sentAt + 25 * millisecond
+            world.now > max(channel.pings.sentAt, channel.machine.continuedAt) + 25 * millisecond
         else { return }
         world.fail("http2: n\(channel.machine.number) does not answer a ping")
     }

@@ -48,6 +48,8 @@ final class Machine {
     /// are ignored.
     var generation = 0
     var isPaused = false
+    /// When its last pause has ended.
+    var continuedAt: UInt64 = 0
     /// The node is paused soon after its next round of heartbeats.
     var pausesInRound = false
     /// While it is set, all input belongs to one iteration that has begun at this time.

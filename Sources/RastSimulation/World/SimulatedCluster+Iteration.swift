@@ -69,7 +69,7 @@ extension SimulatedCluster {
     /// The clock has jumped for the process. It reads its input in any order, and messages may be lost.
     func wake(_ node: Machine) {
         guard node.isPaused, let process = node.process else { return }
-        node.isPaused = false
+        (node.isPaused, node.continuedAt) = (false, world.now)
         world.line(node, "continues")
         tick(node, after: world.isSteady ? 0 : node.random.next(below: 2 * millisecond))
         let keepsMessages = node.random.happens(700_000)

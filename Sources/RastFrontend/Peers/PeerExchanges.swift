@@ -198,7 +198,7 @@ public struct PeerExchanges: ~Copyable {
         if request.channel == .snapshots, links[link].isInTransit(forAtLeast: 3 * electionTimeout, at: now) {
             return
         }
-        // An empty append is never dropped, because the report of its loss would repeat the entries in flight.
+        // An empty append is queued, because the report of its loss would repeat the entries in flight.
         let isCongested =
             request.channel == .appends && !request.body.isEmpty
             && links[link].isInTransit(forAtLeast: electionTimeout, at: now)

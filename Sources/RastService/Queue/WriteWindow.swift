@@ -60,7 +60,7 @@ public struct WriteWindow: Sendable {
     /// The flights up to this number belong to an earlier leader.
     private var lastForgotten: UInt64 = 0
     private var round: Round?
-    /// A stall delays one round, so a single sample neither shrinks the window nor raises the base latency.
+    /// A stall delays one round, so one sample neither shrinks a tested window nor raises the base latency.
     private var samples = (older: Sample(), newer: Sample())
     /// The highest latency that has lasted for two rounds since the load began.
     private var slowestMicroseconds = 0

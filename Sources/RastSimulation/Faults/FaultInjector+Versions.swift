@@ -77,7 +77,7 @@ extension FaultInjector {
         let isNewer = bytes.indices.contains { at in
             bytes[at] == 0x22 && Self.newerNames.contains { bytes[at...].starts(with: $0) }
         }
-        guard isNewer, node.disk.afterWorstLoss.format == .first else { return }
+        guard isNewer, node.disk.afterWorstLoss.markedFormat == .first else { return }
         throw Violation("format: node \(node.id) writes format 2 to a directory that older versions accept")
     }
 
@@ -85,12 +85,17 @@ extension FaultInjector {
 }
 
 extension SimulatedDisk {
+    /// The format in `rast.json`.
+    var markedFormat: FormatVersion {
+        guard let bytes = try? read(.identity, offset: 0, count: pageBytes) else { return .first }
+        return (try? Identity(bytes.span))?.format ?? .first
+    }
+
     /// The highest format in `rast.json` and the snapshots. Older versions refuse either.
     var format: FormatVersion {
-        guard let bytes = try? read(.identity, offset: 0, count: pageBytes) else { return .first }
-        var format = (try? Identity(bytes.span))?.format ?? .first
+        var format = markedFormat
         for case (.snapshot(let id), _) in (try? snapshotFiles()) ?? [] {
-            let line = Array(self.bytes(of: .snapshot(id)).prefix { $0 != 0x0A })
+            let line = Array(bytes(of: .snapshot(id)).prefix { $0 != 0x0A })
             guard let head = try? SnapshotHead(line.span) else { continue }
             format = max(format, head.configuration.membership.roster.format)
         }

@@ -47,7 +47,7 @@ struct SeedTests {
     @Test("runs of one minute pass all checks, and contain every kind of fault")
     func seeds() async {
         let reports = await withTaskGroup(of: SimulationReport.self) { group in
-            for seed in 1...76 as ClosedRange<UInt64> {
+            for seed in 1...120 as ClosedRange<UInt64> {
                 group.addTask { SimulationPlan.mixed(seed: seed).run(isTraced: false) }
             }
             return await group.reduce(into: []) { $0.append($1) }

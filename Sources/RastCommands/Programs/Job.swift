@@ -71,7 +71,7 @@ struct Job: Sendable {
     var nextStepAt: UInt64? {
         let now = bootNanoseconds()
         let times: [UInt64?] = [
-            signals.dueAt, heldUntil, abortAt, stopRequestExpiry,
+            signals.hasChildChanged ? now : signals.dueAt, heldUntil, abortAt, stopRequestExpiry,
             ending.map { now + JobEnding.stepNanoseconds * ($0.isStuck ? 10 : 1) },
             ending.flatMap { $0.killAt > now ? $0.killAt : nil },
         ]
@@ -187,6 +187,7 @@ struct Job: Sendable {
     }
 
     private mutating func reap() {
+        signals.hasChildChanged = false
         for (process, status) in processes.reap(options: WUNTRACED | WCONTINUED) where process == command {
             guard let end = CommandEnd(waitStatus: status) else {
                 noteSuspension(by: status >> 8 & 0xFF)

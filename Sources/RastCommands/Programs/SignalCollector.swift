@@ -44,6 +44,8 @@ struct SignalCollector: Sendable {
     private var arrivals: [SignalArrival] = []
     /// When ``take()`` should be called.
     private(set) var dueAt: UInt64?
+    /// Set when SIGCHLD is read. No descriptor reports that change again, so it must be reaped before a wait.
+    var hasChildChanged = false
 
     /// systemd and timeout(1) signal one process first, and the others right afterwards.
     private static let windowNanoseconds: UInt64 = 20_000_000
@@ -77,7 +79,9 @@ struct SignalCollector: Sendable {
     @discardableResult
     mutating func read() -> Bool {
         var hasNews = false
-        for signal in signals.take() {
+        let own = signals.take()
+        if own.contains(SIGCHLD) { hasChildChanged = true }
+        for signal in own where signal != SIGCHLD {
             note(signal, at: \.atRunner)
             hasNews = true
         }

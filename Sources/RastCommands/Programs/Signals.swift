@@ -68,12 +68,12 @@ struct SignalQueue: Sendable {
         if descriptor < 0 { throw SystemError("signalfd", code: -descriptor) }
     }
 
-    /// The pending signals, without SIGCHLD and those that this process or `partner` has caused.
+    /// The pending signals, without those that this process or `partner` has caused.
     func take(exceptFrom partner: pid_t? = nil) -> [Int32] {
         var signals: [Int32] = []
         while let record = SignalRecord(from: descriptor) {
             let (signal, sender) = (record.signal, record.sender)
-            if signal != SIGCHLD, sender != getpid(), sender != partner { signals.append(signal) }
+            if sender != getpid(), sender != partner { signals.append(signal) }
         }
         return signals
     }

@@ -77,7 +77,9 @@ struct Supervisor {
         }
         manager.relayNotifications()
         manager.sendKeepaliveIfDue()
-        for signal in signals.take(exceptFrom: runner) { link.send(.received(signal), waits: true) }
+        for signal in signals.take(exceptFrom: runner) where signal != SIGCHLD {
+            link.send(.received(signal), waits: true)
+        }
         for message in messages where message == .flush { link.send(.flush, waits: true) }
         return messages
     }

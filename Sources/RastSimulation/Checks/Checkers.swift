@@ -141,7 +141,7 @@ final class Checkers {
 
     /// A message must not claim more than the sender's disk holds.
     func check(_ message: Message, leaving node: Machine, precedesVote: Bool = false) throws(Violation) {
-        let durable = node.durable
+        let durable = node.durable.inBothSlots
         func broken(_ what: String) -> Violation {
             Violation(
                 "durability: node \(node.id) sends \(what) in term \(message.term), and its disk holds "
@@ -195,7 +195,7 @@ final class Checkers {
         of node: Machine, for candidate: NodeID, in term: Term,
         else broken: @autoclosure () -> Violation
     ) throws(Violation) {
-        let durable = node.durable
+        let durable = node.durable.inBothSlots
         guard durable.term > term.rawValue || durable.term == term.rawValue && durable.vote == candidate
         else {
             throw broken()

@@ -8,7 +8,7 @@ struct DurableState {
     private(set) var term: UInt64 = 0
     private(set) var vote: NodeID?
     /// The content of the other slot, while it differs.
-    private var olderVote: (term: UInt64, vote: NodeID?)?
+    private(set) var olderVote: (term: UInt64, vote: NodeID?)?
     private(set) var log: [LogRecord] = []
     /// The log in the segment files alone, where it differs from the log together with the snapshot.
     private var logInSegments: [LogRecord]?
@@ -78,16 +78,15 @@ struct DurableState {
     }
 
     private mutating func takeVote(_ bytes: [UInt8]) {
-        // If one write has two slots, the first is the newer one.
         guard let slot = try? VoteSlot(bytes.span, at: 0) else { return }
         olderVote = (slot.term.rawValue, slot.vote) == (term, vote) ? nil : (term, vote)
         term = slot.term.rawValue
         vote = slot.vote
     }
 
-    /// The state without a vote that only one slot has; nil if both have it.
-    var withOlderVote: DurableState? {
-        guard let olderVote else { return nil }
+    /// The state without a vote that only one slot has. No message may rely on that vote (rule 9).
+    var inBothSlots: DurableState {
+        guard let olderVote else { return self }
         var state = self
         (state.term, state.vote) = olderVote
         return state

@@ -61,10 +61,10 @@ extension SimulatedCluster {
         case .write(let file, let offset, let slices, _):
             if node.isStarted, node.isChecked, file.folder != .snapshot {
                 node.noteUnconfirmed(action, oracle.table)
-            } else if file == .vote, node.unconfirmed != nil, let state = node.durable.withOlderVote {
+            } else if file == .vote, node.unconfirmed != nil, node.durable.olderVote != nil {
                 // The second slot is only in the cache, so this start overwrites the first. No message has
                 // relied on their vote (rule 9).
-                node.unconfirmed = state
+                node.unconfirmed = node.durable.inBothSlots
             }
             let total = slices.reduce(0) { $0 + $1.count }
             let limit = node.random.happens(600_000) ? total : node.random.index(total + 1)

@@ -69,6 +69,9 @@ private final class PeerPipes {
         exchanges.take(link.pipe.event, of: link.number, for: &self.node.service)
     }
 
+    /// The format that the replica has learned from the peer's responses.
+    var knownFormat: FormatVersion? { node.service.replica.contacts[NodeID(2)]?.reads }
+
     func loseAnnouncement() throws {
         let link = try connect(.announcements, .announce)
         wait(tenths: 15)
@@ -119,6 +122,19 @@ private final class PeerPipes {
             #expect(link.pipe.hasNodeEnded == hasEnded)
             peer.wait(tenths: 10)
         }
+    }
+
+    @Test("the replica gets the response to an announcement, but not that to its copy")
+    func copyIsNoAnswer() throws {
+        let peer = try PeerPipes()
+        let votes = try peer.keepConnected()
+        let announcements = try peer.connect(.announcements, .announce)
+        peer.announce()
+        try #require(!votes.pipe.written.isEmpty)
+        peer.respond(on: votes)
+        #expect(peer.knownFormat == nil)
+        peer.respond(on: announcements)
+        #expect(peer.knownFormat == .first)
     }
 
     @Test("an idle connection ends with the failed announcement")

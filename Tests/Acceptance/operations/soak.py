@@ -24,8 +24,9 @@ from soak_clients import Clients
 MIB = 1 << 20
 # Descriptors of a node besides those of its clients: files, peers, epoll.
 OWN_DESCRIPTORS_MAX = 64
-# A slow machine gets this much more time for the snapshots and responses that a run needs.
-OVERTIME_SECONDS_MAX = 120
+# A slow machine gets this much more time for the snapshots and responses that a run needs. Beside a build, the load
+# gets a tenth of the processor or less, because of its low priority.
+OVERTIME_SECONDS_MAX = 900
 
 
 @dataclasses.dataclass

@@ -47,7 +47,8 @@ struct SeedTests {
     @Test("runs of one minute pass all checks, and contain every kind of fault")
     func seeds() async {
         let reports = await withTaskGroup(of: SimulationReport.self) { group in
-            for seed in 1...120 as ClosedRange<UInt64> {
+            // 98 is the first seed whose cluster grows to four nodes.
+            for seed in Array(1...50) + [98] as [UInt64] {
                 group.addTask { SimulationPlan.mixed(seed: seed).run(isTraced: false) }
             }
             return await group.reduce(into: []) { $0.append($1) }

@@ -46,6 +46,11 @@ private final class PeerPipes {
         return node.service.peers[0].isReachable
     }
 
+    func requestVote() {
+        exchanges.send(PeerRequest(to: NodeID(2), channel: .votes, route: .vote, head: [0x20]))
+        exchanges.flush()
+    }
+
     func announce() {
         exchanges.send(PeerRequest(to: NodeID(2), channel: .announcements, route: .announce, head: [0x20]))
         exchanges.flush()
@@ -135,6 +140,18 @@ private final class PeerPipes {
         #expect(peer.knownFormat == nil)
         peer.respond(on: announcements)
         #expect(peer.knownFormat == .first)
+    }
+
+    @Test("a vote may wait for its syncs, unless the next request does not arrive", arguments: [true, false])
+    func cutBehindVote(arrives: Bool) throws {
+        let peer = try PeerPipes()
+        let link = try peer.connect(.votes, .vote)
+        link.pipe.written.removeAll()
+        peer.wait(tenths: 20)
+        peer.requestVote()
+        if arrives { link.pipe.written.removeAll() }
+        peer.wait(tenths: 15)
+        #expect(link.pipe.hasNodeEnded == !arrives)
     }
 
     @Test("an idle connection ends with the failed announcement")

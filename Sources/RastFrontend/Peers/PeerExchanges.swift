@@ -319,7 +319,7 @@ public struct PeerExchanges: ~Copyable {
     /// progress of the request.
     private mutating func watchForSilence(_ link: Int) {
         guard links[link].silenceTimerAt == nil, let since = links[link].waitsSince else { return }
-        let interval = links[link].purpose.isForwarding ? dialTime : patience(link)
+        let interval = links[link].purpose.isPatient ? dialTime : patience(link)
         let moment = min(since + patience(link), now + interval / 4)
         links[link].silenceTimerAt = moment
         timers.set(moment, for: LinkTimer.silence.name(link))
@@ -330,7 +330,7 @@ public struct PeerExchanges: ~Copyable {
         links[link].noteProgress(at: now)
         guard let since = links[link].waitsSince else { return }
         // The path may have been dropped after the oldest request passed it.
-        let isCut = links[link].purpose.isForwarding && links[link].isUnacknowledged(for: dialTime, at: now)
+        let isCut = links[link].purpose.isPatient && links[link].isUnacknowledged(for: dialTime, at: now)
         if now < since + patience(link), !isCut { return watchForSilence(link) }
         log(.debug, "node \(links[link].peer) has been silent for too long: disconnecting")
         // (Other requests may wait for a slow disk.)

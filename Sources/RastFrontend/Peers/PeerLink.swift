@@ -27,6 +27,8 @@ struct PeerLink: ~Copyable {
             ]
 
         var isForwarding: Bool { if case .forwarding = self { true } else { false } }
+        /// Whether a response may take many seconds. Only later requests then test the path.
+        var isPatient: Bool { isForwarding || self == .replica(.votes) }
 
         var number: Int {
             switch self {

@@ -237,7 +237,7 @@ public final class DataDirectory: Sendable {
             let holder = String(decoding: bytes[..<count].prefix { $0 != 0x0A }, as: UTF8.self)
             throw StartFailure(
                 "The data directory \(path) is in use by process \(holder.isEmpty ? "(unknown)" : holder): "
-                    + "stop that one first, or give this node a directory of its own with --data.")
+                    + "stop that process first, or choose another directory with --data.")
         }
         if result < 0 { throw failure("lock \(path)/lock", -result) }
         // The id is for people. If the disk is too full for it, nothing else depends on it.

@@ -170,7 +170,7 @@ struct MembersReplaceCommand: ParsableCommand {
         of old: UInt64, with id: UInt64, within limit: UInt64, _ client: inout MembersClient
     ) throws -> ClientResponse {
         let start = monotonicNanoseconds()
-        var reportedAt = start
+        var reported = (state: "", at: start)
         while true {
             usleep(Self.pollMicroseconds)
             let response = try client.send(.get)
@@ -187,8 +187,8 @@ struct MembersReplaceCommand: ParsableCommand {
                     "member \(id) \(state) after \(wait). The replacement continues: repeat this command to "
                         + "wait, or cancel it with `rast members remove \(id)`.")
             }
-            if now - reportedAt >= Self.progressNanoseconds {
-                reportedAt = now
+            if now - reported.at >= Self.progressNanoseconds, state != reported.state {
+                reported = (state, now)
                 writeText("Member \(id) \(state).\n", to: STDERR_FILENO)
             }
         }

@@ -35,4 +35,28 @@ import Testing
         proceed()
         #expect(shutdown.refusesConnections)
     }
+
+    @Test("one that its successor has removed owes no vote")
+    func removed() throws {
+        let cluster = try ThreeNodes()
+        cluster.run(milliseconds: 1_100)
+        let node = try #require(cluster.leader)
+        var shutdown = Shutdown(electionTimeout: .milliseconds(500))
+        shutdown.request(
+            signal: 15, drainTime: .milliseconds(3_000), quorumWait: .milliseconds(0), &node.frontend,
+            &node.service)
+        cluster.run(milliseconds: 500)
+        let removal = "DELETE /cluster/members/\(node.service.replica.raft.id) HTTP/1.1\r\nHost: a\r\n\r\n"
+        let pipe = MemoryPipe()
+        pipe.unread += removal.utf8
+        try #require(cluster.leader).notify(of: pipe)
+        cluster.run(milliseconds: 2_500)
+        try #require(node.service.replica.raft.membership.voters.count == 2)
+        try #require(node.service.replica.raft.leader == nil)
+        for _ in 0..<20 {
+            shutdown.proceed(&node.frontend, &node.service, .init(acceptedAt: 0))
+            cluster.run(milliseconds: 100)
+        }
+        #expect(shutdown.refusesConnections)
+    }
 }

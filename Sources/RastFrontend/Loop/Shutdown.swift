@@ -204,6 +204,7 @@ public struct Shutdown {
         // The successor may need this node's vote, and news of its term can overtake the request for it.
         let owesVote =
             service.replica.raft.leader == nil
+            && service.replica.raft.membership.isVoter(service.replica.raft.id)
             && successors.last.map { service.replica.isStaying($0) } == true
         if isBusy || owesVote, now < until { return transferLeadership(&service, at: now) }
         guard exchange(&refusesConnections, with: true),

@@ -42,8 +42,8 @@ extension FaultInjector {
     /// Some upgrades stop at a release in between, until that is active.
     private func upgradedFormat(of node: Machine) -> FormatVersion {
         guard world.hasFaults, plan.seed % 8 == 4, node.disk.format == .first else { return .newest }
-        let stops: [FormatVersion] = [.memberRecords, .versions, .folderVersions]
-        return stops[Int(plan.seed / 8 % 3)]
+        let stops: [FormatVersion] = [.memberRecords, .versions, .folderVersions, .quotas]
+        return stops[Int(plan.seed / 8 % UInt64(stops.count))]
     }
 
     /// The newest format of the version that starts. An older one would refuse a marked directory.

@@ -44,11 +44,20 @@ const grantedIn = (right, folder) =>
 /** The parameters of the lists that together have all readable keys of a folder. */
 const readableRanges = folder =>
   [...grantedIn('read', folder).map(prefix => ({ prefix })), ...singleKeysIn(folder).map(({ key }) => onlyKey(key))];
-function grantsText(right) {
-  if (mayAll(right, '')) return `Your token may ${right} all keys.`;
+/** The keys with a right, apart from those of locks, in words. */
+function grantedText(right) {
+  if (mayAll(right, '')) return 'all keys';
   const named = (text, names) => names.length ? [text + names.map(name => `“${name}”`).join(', ')] : [];
-  const parts = [...named('keys that begin with ', granted(right)), ...named('exactly ', grantedKeys(right))];
-  return `Your token may ${right} ${parts.length ? `only ${parts.join(', and ')}` : 'no keys'}.`;
+  const parts = [
+    ...named('keys that begin with ', withoutLocks(granted(right))), ...named('exactly ', withoutLocks(grantedKeys(right))),
+  ];
+  return parts.length ? `only ${parts.join(', and ')}` : 'no keys';
+}
+const grantsText = right => `Your token may ${right} ${grantedText(right)}.`;
+/** Both rights in one sentence. */
+function rightsText() {
+  const [read, write] = ['read', 'write'].map(grantedText);
+  return `Your token may ${read === write ? `read and write ${read}` : `read ${read}. It may write ${write}`}.`;
 }
 
 /** Nodes of version 0.1 have no tokens, and do not know the route. */
@@ -155,9 +164,9 @@ function showAccess() {
 }
 function showExamples() {
   // The page's own address is that of the API, behind a proxy, too.
-  const root = new URL('.', location.href).href, folder = escaped(granted('read')[0] || '');
+  const root = new URL('.', location.href).href, folder = escaped(withoutLocks(granted('read'))[0] || '');
   const curl = access.name ? 'curl -u ":$RAST_TOKEN"' : 'curl';
-  setText($('grants'), isAdmin() ? '' : grantsText('write'));
+  $('grants').replaceChildren(...(isAdmin() ? [] : [rightsText(), ...locksSentence()]));
   setText($('examples'), `${curl} -L -X PUT ${root}kv/${folder}greeting -d hello
 ${curl} -L ${root}kv/${folder}greeting
 ${curl} -L '${root}kv?prefix=${folder}flags/'

@@ -9,6 +9,11 @@ function barOf(part, whole, label) {
   bar.style.setProperty('--filled', `${percent}%`);
   return bar;
 }
+/** @param {number} used @param {number} limit */
+function percentText(used, limit) {
+  const percent = limit ? Math.floor(100 * used / limit) : 100;
+  return `${used && !percent ? '<1' : percent}%`;
+}
 /**
  * A bar with its numbers.
  * @param {string} label
@@ -17,9 +22,8 @@ function barOf(part, whole, label) {
  */
 function gaugeOf(label, used, limit) {
   const level = used >= limit * .95 ? ' is-full' : used >= limit * .8 ? ' is-high' : '';
-  const percent = limit ? Math.floor(100 * used / limit) : 100;
   return make('span', { class: `gauge${level}`, title: `${label}: ${size(used)} of memory in use` },
-    barOf(used, limit, label), `${used && !percent ? '<1' : percent}% of ${size(limit)}`);
+    barOf(used, limit, label), `${percentText(used, limit)} of ${size(limit)}`);
 }
 /** @param {Quota} quota */
 const quotaGauge = ({ prefix, usedBytes, bytes }) => gaugeOf(`Quota for ${prefix}`, usedBytes, bytes);

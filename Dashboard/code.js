@@ -15,9 +15,11 @@ function jsonFault() {
 }
 function showCode() {
   const text = String($('value').value), fault = text ? jsonFault() : null, isJSON = isMeantAsJSON();
-  const lines = open.isBase64 || text.length > codeLengthMax ? [] : text.split('\n');
-  const rows = (lines.length > codeLinesMax ? [] : lines).map((line, place) =>
-    make('div', place + 1 === fault?.line ? { class: 'is-invalid' } : null, ...(isJSON ? coloredLine(line) : [line])));
+  const all = open.isBase64 || text.length > codeLengthMax ? [] : text.split('\n');
+  const lines = all.length > codeLinesMax ? [] : all;
+  const contents = isJSON ? lines.map(coloredLine) : isMeantAsYAML() ? coloredYAML(lines) : lines.map(line => [line]);
+  const rows = contents.map((parts, place) =>
+    make('div', place + 1 === fault?.line ? { class: 'is-invalid' } : null, ...parts));
   $('code-lines').replaceChildren(...rows);
   $('code').classList.toggle('has-lines', rows.length > 0);
   $('value').setAttribute('aria-invalid', String(!!fault));

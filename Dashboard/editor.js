@@ -35,8 +35,8 @@ async function openKey(key) {
 function createKey() {
   closeEditor();
   edit({ key: null, revision: 0, seen: 0 });
-  $('name').value = grantedIn('write', listed.folder || '')[0] ?? granted('write')[0]
-    ?? grantedKeys('write')[0] ?? '';
+  const writable = [...grantedIn('write', listed.folder || ''), ...granted('write'), ...grantedKeys('write')];
+  $('name').value = withoutLocks(writable)[0] ?? '';
   if (drafts.has('')) restore(drafts.get(''));
   $('name').focus();
 }

@@ -1,5 +1,5 @@
 // Shows the recent changes of the folder on display, with their diffs, and follows new ones.
-const feedPageSize = 20, feedMax = 500, feedOpenKeys = 2, feedValueBytesMax = 64 << 10;
+const feedPageSize = 20, feedMax = 500, feedOpenKeys = 2;
 
 /**
  * `revision` is that of the store before the last read.
@@ -51,7 +51,8 @@ async function keepFeed() {
   keepDiffs();
 }
 /**
- * The latest changes in all parts of a folder that the token may read.
+ * The latest changes in all parts of a folder that the token may read. Expiring keys are left out: they have no undo,
+ * and a few registered services would bury all other changes.
  * @param {string} folder
  * @param {number} limit
  */
@@ -59,7 +60,10 @@ async function readChanges(folder, limit) {
   /** @type {Map<number, Change>} */
   const found = new Map();
   for (const range of readableRanges(folder)) {
-    const answer = await readKeys({ ...range, history: true, limit }, 'kv', { patience: 30000 });
+    const query = { ...range, history: true, limit };
+    let answer = await readKeys({ ...query, expiring: 'no' }, 'kv', { patience: 30000 });
+    // During an upgrade, a proxy may pass the request to an older node.
+    if (answer.body?.code === 'unknown_parameter') answer = await readKeys(query, 'kv', { patience: 30000 });
     if (answer.status !== 200) return { changes: [], error: explainHistory(answer) };
     for (const change of answer.body.changes) {
       const { put, deleted, keys } = found.get(change.revision) ?? { put: 0, deleted: 0, keys: [] };
@@ -85,7 +89,7 @@ function changeRow(folder, change) {
   const undo = keys.every(key => may('write', key)) ? undoButton([revision]) : '';
   const blocks = keys.map(key => {
     const place = make('div', { class: 'pending' }, 'Loading…');
-    unreadDiffs.set(place, { key, revision, undo: total === 1 ? undo : '' });
+    unreadDiffs.set(place, { key, revision });
     const link = make('a', { href: addressOf(key) }, printable(key.slice(folder.length) || key));
     return make('div', { class: 'changed-key' }, link, place);
   });
@@ -95,10 +99,9 @@ function changeRow(folder, change) {
   return make('li', null, make('div', { class: 'row' }, head, revertButton, undo), ...blocks.slice(0, feedOpenKeys), rest);
 }
 
-/** @typedef {{key: string, revision: number, undo: HTMLElement | '', isWanted?: boolean}} UnreadDiff */
 /**
  * By the element that the diff replaces.
- * @type {WeakMap<HTMLElement, UnreadDiff>}
+ * @type {WeakMap<HTMLElement, {key: string, revision: number}>}
  */
 const unreadDiffs = new WeakMap();
 let isReadingDiffs = false;
@@ -111,53 +114,11 @@ async function keepDiffs() {
     && Math.abs(place.getBoundingClientRect().top - innerHeight / 2) < innerHeight;
   while (isFeedShown()) {
     const place = [...$('change-list').querySelectorAll('.pending')].find(isNear), unread = unreadDiffs.get(place);
-    const view = unread && await readDiff(unread, place);
+    const view = unread && await readDiff(unread.key, unread.revision - 1, unread.revision);
     if (!view) break;
     place.replaceWith(view);
   }
   isReadingDiffs = false;
-}
-/**
- * Returns null if the node does not answer.
- * @param {UnreadDiff} unread
- * @param {HTMLElement} place
- */
-async function readDiff(unread, place) {
-  const { key, revision, undo } = unread;
-  /** @param {string} text */
-  const note = text => make('p', { class: 'quiet' }, text);
-  if (!hasPath(key)) return note('A browser cannot request this key’s versions.');
-  const bytesMax = unread.isWanted ? Infinity : feedValueBytesMax;
-  const [old, now] = await Promise.all([revision - 1, revision].map(at => readVersion(key, at, bytesMax)));
-  if (!old || !now) return null;
-  if (old.isLarge || now.isLarge) {
-    const load = button('Compare large values', 'mask', () => {
-      unread.isWanted = true;
-      load.replaceWith(place);
-      keepDiffs();
-    });
-    return load;
-  }
-  if (now.isUnknown || (!old.entry && !now.entry)) return note('The values of this change are not available.');
-  const isExpiring = now.entry?.lease !== undefined || now.entry?.ttl !== undefined;
-  if (isExpiring && undo) undo.replaceWith(make('span', { class: 'pill' }, now.entry.lease ? 'lease' : 'expires'));
-  return make('div', null, diffView(old.entry, now.entry), old.isUnknown ? note('The previous value is no longer available.') : '');
-}
-/**
- * A key at a revision. An absent key has no `entry`.
- * @param {string} key
- * @param {number} at
- * @param {number} bytesMax
- * @returns {Promise<{entry?: any, isLarge?: boolean, isUnknown?: boolean} | null>}
- */
-async function readVersion(key, at, bytesMax) {
-  let answer = await readKeys({ at }, pathOf(key), { method: 'HEAD', isRaw: true });
-  if (answer.status === 200) {
-    if (Number(answer.headers.get('Content-Length')) > bytesMax) return { isLarge: true };
-    answer = await readKeys({ at, format: 'json' }, pathOf(key));
-  }
-  if (answer.status === 200) return { entry: answer.body };
-  return answer.status < 400 || answer.status >= 429 ? null : { isUnknown: answer.status !== 404 };
 }
 
 addEventListener('scroll', keepDiffs, { passive: true });

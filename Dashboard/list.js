@@ -53,20 +53,24 @@ async function list(isQuiet) {
   const { entries, prefixes, next, revision } = answer.body;
   Object.assign(listed, { at: Date.now(), revision });
   showItems([...prefixes.map(key => ({ key, isFolder: true })), ...entries]);
-  const parts = [];
-  if (entries.length) parts.push(count(entries.length, 'key'));
-  if (prefixes.length) parts.push(count(prefixes.length, 'folder'));
-  const text = parts.join(' and ') || (folder ? 'This folder is empty.' : 'The store is empty.');
+  const text = amountText(entries.length, prefixes.length) || (folder ? 'This folder is empty.' : 'The store is empty.');
   showNote(next ? `Showing the first ${text}.` : text, isQuiet);
   $('more').hidden = !next || limit >= listMax;
 }
 /** The node never filters a list. So a folder that the token may not read shows its readable parts. */
 function showGranted(folder) {
   listed.revision = status?.store.revision ?? -1;
-  showItems([...grantedIn('read', folder).map(key => ({ key, isFolder: true })), ...singleKeysIn(folder)]);
+  // Locks are empty most of the time, so the first page only links to them.
+  const shown = names => folder ? names : withoutLocks(names);
+  const folders = shown(grantedIn('read', folder)).map(key => ({ key, isFolder: true }));
+  const keys = shown(singleKeysIn(folder).map(({ key }) => key)).map(key => ({ key }));
+  showItems([...folders, ...keys]);
   $('more').hidden = true;
-  showNote(grantsText('read'));
+  showNote(amountText(keys.length, folders.length) || 'Your token may read no keys here.');
 }
+/** Such as “2 keys and 1 folder”; empty without any. */
+const amountText = (keys, folders) =>
+  [keys && count(keys, 'key'), folders && count(folders, 'folder')].filter(Boolean).join(' and ');
 const singleKeysIn = folder =>
   grantedKeys('read').filter(key => key.startsWith(folder)).map(key => ({ key }));
 function showListError(answer) {

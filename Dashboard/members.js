@@ -1,22 +1,21 @@
-// Shows a row for each member: its role, its progress in the log, and its connection to the leader.
+// Shows a row for each member: its role, its lag, and its connection to the leader.
 const rows = new Map();
 
 function showMembers() {
   const members = [...status.members].sort((a, b) => a.id - b.id);
   const hub = status.cluster.leader?.id ?? status.node.id;
-  const scale = scaleOf(members);
   for (const [id, row] of rows) {
     if (!members.some(member => member.id === id)) { row.item.remove(); rows.delete(id); }
   }
-  const narrow = innerWidth <= 720, middle = narrow ? 46 : 62, pitch = narrow ? 112 : 76;
+  const narrow = innerWidth <= 720, middle = narrow ? 46 : 62, pitch = narrow ? 92 : 60;
   const points = members.map((member, place) => {
     const row = rows.get(member.id) || newRow(member.id);
     if ($('members').children[place] !== row.item) {
       $('members').insertBefore(row.item, $('members').children[place] || null);
     }
     const link = linkOf(member, hub), role = roleOf(member);
-    showRow(row, member, role, link === 'cut', scale);
-    return { y: place * pitch + 41, link, role, self: member.self, id: member.id };
+    showRow(row, member, role, link === 'cut');
+    return { y: place * pitch + 30, link, role, self: member.self, id: member.id };
   });
   const from = points.find(point => point.link === 'hub');
   const isVote = !status.cluster.leader;
@@ -25,16 +24,6 @@ function showMembers() {
   for (const point of points) parts.push(...drawNode(point, middle));
   $('arcs').setAttribute('height', members.length * pitch);
   $('arcs').replaceChildren(...parts);
-  setText($('scale'), `entries ${number(scale.low)} to ${number(scale.high)}`);
-}
-/** The range of entries that the tracks show. */
-function scaleOf(members) {
-  const { appliedIndex, commitIndex, lastIndex } = status.raft;
-  const ends = members.flatMap(member => member.self ? [appliedIndex, commitIndex] : progressOf(member) ?? []);
-  const high = Math.max(lastIndex, ...ends, 1);
-  let reach = 100;
-  while (high - Math.min(...ends, high) > reach * .9) reach = nice(reach * 1.5);
-  return { low: Math.max(0, high - reach), high };
 }
 /** The state of a member's connection to the hub: the leader, or this node without one. */
 function linkOf(member, hub) {
@@ -59,16 +48,15 @@ function newRow(id) {
   const row = {
     name: make('strong'), role: make('span', { class: 'pill' }), trouble: make('span', { class: 'pill trouble' }),
     here: make('span', { class: 'quiet small' }, 'this node'), link: make('a'), says: make('div'),
-    track: draw('svg', { class: 'track', role: 'img' }),
     change: button('Change…', 'small', () => openMemberDialog(id)),
   };
   const who = make('div', { class: 'who' }, row.name, row.role, row.trouble, row.here, row.link);
   row.change.setAttribute('aria-label', `Change node ${id}`);
-  row.item = make('li', null, who, row.track, row.says, row.change);
+  row.item = make('li', null, who, row.says, row.change);
   rows.set(id, row);
   return row;
 }
-function showRow(row, member, role, isCut, { low, high }) {
+function showRow(row, member, role, isCut) {
   const { node, raft } = status;
   setText(row.name, `Node ${member.id}`);
   setText(row.role, isCut ? 'unreachable' : role);
@@ -86,8 +74,6 @@ function showRow(row, member, role, isCut, { low, high }) {
   const says = [text, sync, member.role === 'learner' && learnerText(member)].filter(Boolean).join(' · ');
   setText(row.says, says);
   row.says.className = isCut ? 'says bad' : 'says';
-  const got = member.self ? { applied: raft.appliedIndex, stored: raft.lastIndex } : { stored: progressOf(member) };
-  drawTrack(row.track, got, { low, high, isCut, label: `Node ${member.id}: ${says}` });
 }
 /** Whether a learner will become a voter. Version 0.1 has no other learners, and does not mark them. */
 const isRising = member =>
@@ -96,9 +82,16 @@ function learnerText(member) {
   if (member.replaces) return `replaces node ${member.replaces} once it has caught up`;
   return isRising(member) ? 'no vote until it has caught up' : 'non-voting read replica';
 }
+/** A follower can apply all that it knows of, and still lack entries. Only the leader knows its lag. */
+function currentText() {
+  const own = status.members.find(member => member.self);
+  if (status.node.role === 'leader') return 'up to date';
+  return own && progressOf(own) !== undefined ? lagText(own) : 'all known entries applied';
+}
+const lagText = ({ lag }) => lag ? `${count(lag, 'entry', 'entries')} behind` : 'up to date';
 function ownText({ appliedIndex, commitIndex, lastIndex, lastLeaderContactMs }) {
   const waiting = commitIndex - appliedIndex, uncommitted = lastIndex - commitIndex;
-  const parts = [`committed ${number(commitIndex)}`, waiting > 0 ? `${number(waiting)} to apply` : 'all applied'];
+  const parts = [waiting > 0 ? `${count(waiting, 'entry', 'entries')} to apply` : currentText()];
   if (uncommitted > 0) parts.push(`${number(uncommitted)} not committed yet`);
   if (status.node.role !== 'leader' && lastLeaderContactMs !== undefined) {
     parts.push(`last leader contact ${duration(lastLeaderContactMs / 1000)} ago`);
@@ -114,27 +107,11 @@ function memberText(member, isCut) {
     if (isCut) return 'progress unknown: it has not answered this leader';
     return member.matchIndex === 0 ? 'progress unknown until it answers' : 'progress known to the leader only';
   }
-  const lag = member.lag ? `${count(member.lag, 'entry', 'entries')} behind` : 'up to date';
-  const parts = [member.id === leader ? 'leader' : isCut ? `last seen ${lag}` : lag, `index ${number(progress)}`];
+  const parts = [isCut ? `last seen ${lagText(member)}` : lagText(member)];
   if (member.rttMs !== undefined && !isCut) {
     parts.push(`${duration(member.rttMs / 1000)} round trip${status.node.role === 'leader' ? '' : ' to the leader'}`);
   }
   return parts.join(' · ');
-}
-function drawTrack(track, got, { low, high, isCut, label }) {
-  const width = track.clientWidth || 300;
-  const x = index => Math.max(0, Math.min(1, (index - low) / (high - low || 1))) * (width - 2);
-  const bar = (index, kind) =>
-    draw('rect', { x: 0, y: 5, width: Math.max(2, x(index)), height: 10, rx: 3, class: kind });
-  const parts = [draw('rect', { x: 0, y: 5, width, height: 10, rx: 3, class: 'f-rail' })];
-  if (got.stored !== undefined) parts.push(bar(got.stored, isCut ? 'f-cut' : 'f-soft'));
-  if (got.applied !== undefined) parts.push(bar(got.applied, 'f-accent'));
-  if (got.stored !== undefined) {
-    const at = Math.max(0, x(status.raft.commitIndex) - 1);
-    parts.push(draw('rect', { x: at, y: 1, width: 2, height: 18, class: 'f-ink' }));
-  }
-  track.setAttribute('aria-label', label);
-  track.replaceChildren(...parts);
 }
 function drawArc(from, to, x, pitch, isVote) {
   const steps = Math.abs(to.y - from.y) / pitch, bulge = Math.min(x - 12, 16 + 13 * steps) * 4 / 3;

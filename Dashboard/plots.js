@@ -1,4 +1,5 @@
 // Plots the samples of the last two minutes.
+const plotSecondsMin = 10;
 const perSecond = n => `${number(n)}/s`;
 const plots = [
   { name: 'Writes', form: perSecond, floor: 5, lines: writeLines },
@@ -62,12 +63,14 @@ for (const plot of plots) {
 }
 
 function showPlots() {
-  if (!status || !samples.length) return;
+  if (!status || !samples.length || !$('activity').open) return;
   const hasMetrics = ['here', 'unknown'].includes(metricsState);
   const note = `/metrics returns ${metricsState}, so reads, latencies and sync times are missing.`;
   setText($('metrics-note'), hasMetrics ? '' : note);
   $('metrics-note').hidden = hasMetrics;
-  const end = samples.at(-1).at, start = end - historySeconds * 1000;
+  // The samples begin when the page opens, so the time axis grows with them.
+  const end = samples.at(-1).at;
+  const start = end - Math.min(historySeconds * 1000, Math.max(plotSecondsMin * 1000, end - samples[0].at));
   const distance = p => Math.abs(p.at - start - pointed * (end - start));
   const picked = pointed === null ? null : samples.reduce((best, p) => distance(p) < distance(best) ? p : best);
   for (const plot of plots) {
@@ -83,7 +86,7 @@ function showPlot(plot, start, end, picked) {
   const all = lines.flatMap(line => shown.map(line.of)).filter(v => v != null);
   const high = nice(Math.max(plot.floor, ...all));
   const frame = {
-    narrow, left, right, top, bottom, height, high,
+    narrow, left, right, top, bottom, height, high, span: elapsed(start, end),
     x: at => left + (at - start) / (end - start) * (right - left), y: v => bottom - v / high * (bottom - top),
   };
   const parts = drawScale(plot, frame, picked);
@@ -99,7 +102,7 @@ function showPlot(plot, start, end, picked) {
   plot.svg.replaceChildren(...parts);
   showLegend(plot, lines, picked || shown.at(-1), high);
 }
-function drawScale(plot, { narrow, left, right, height, high, y }, picked) {
+function drawScale(plot, { narrow, left, right, height, high, span, y }, picked) {
   const parts = [];
   for (const part of [0, .5, 1]) {
     const at = Math.round(y(high * part)) + .5, text = part ? (plot.tick || plot.form)(high * part) : '0';
@@ -108,7 +111,7 @@ function drawScale(plot, { narrow, left, right, height, high, y }, picked) {
     else if (part === 1) parts.push(draw('text', { x: left, y: at - 3, class: 'f-quiet' }, text));
   }
   const time = picked ? new Date(picked.at).toLocaleTimeString() : 'now';
-  parts.push(draw('text', { x: left, y: height - 3, class: 'f-quiet' }, '2 min ago'));
+  parts.push(draw('text', { x: left, y: height - 3, class: 'f-quiet' }, `${span} ago`));
   parts.push(draw('text', { x: right, y: height - 3, class: 'end f-quiet' }, time));
   return parts;
 }
@@ -143,7 +146,7 @@ function showLegend(plot, lines, point, high) {
     return v == null ? '' : plot.form(v);
   });
   const all = lines.map((line, place) => `${line.name}: ${values[place] || 'no data'}`).join('; ');
-  plot.svg.setAttribute('aria-label', `${plot.name}, last two minutes. ${all}. The axis ends at ${plot.form(high)}.`);
+  plot.svg.setAttribute('aria-label', `${plot.name}. ${all}. The axis ends at ${plot.form(high)}.`);
   while (plot.legend.children.length > lines.length) plot.legend.lastChild.remove();
   lines.forEach((line, place) => {
     const item = plot.legend.children[place]
@@ -153,4 +156,5 @@ function showLegend(plot, lines, point, high) {
     setText(item.children[2], ` ${line.name}`);
   });
 }
+$('activity').addEventListener('toggle', showPlots);
 addEventListener('resize', () => status && show());

@@ -18,13 +18,14 @@ function conclude(kind, ...content) {
   announce(kind, ...content);
   $('done').focus();
 }
-/** A heading with a number of keys, and the first of their names. Nothing without keys. */
-function namedKeys(what, keys = [], total = keys.length) {
+/** A heading with a number of keys, and the first of their names. `blocks` replace the first names. Nothing without keys. */
+function namedKeys(what, keys = [], total = keys.length, blocks = []) {
   if (!total) return '';
-  const names = keys.slice(0, namedMax).map(printable);
-  if (total > names.length) names.push(`… and ${number(total - names.length)} more`);
-  return make('div', { class: 'named' }, make('strong', null, `${count(total, 'key')} ${what}`),
-    make('pre', { tabindex: '0' }, names.join('\n')));
+  const names = keys.slice(blocks.length, namedMax).map(printable);
+  const unnamed = total - blocks.length - names.length;
+  if (unnamed > 0) names.push(`… and ${number(unnamed)} more`);
+  return make('div', { class: 'named' }, make('strong', null, `${count(total, 'key')} ${what}`), ...blocks,
+    names.length ? make('pre', { tabindex: '0' }, names.join('\n')) : '');
 }
 const skippedKeys = body =>
   namedKeys('skipped because of a lock, TTL or lease', body.skippedKeys, body.skipped);
@@ -41,8 +42,6 @@ async function sendChange(path, fields) {
 }
 /** `scope` has a `key`, or a `prefix` that is not empty. */
 const sendRevert = (scope, to, dryRun) => sendChange('revert', { ...scope, to, dryRun });
-const plannedKeys = plan => [namedKeys('to restore', plan.restoredKeys, plan.restored),
-  namedKeys('to delete', plan.deletedKeys, plan.deleted), skippedKeys(plan)];
 /** Shows the result of a revert or an undo. */
 function showChanged(head, body) {
   const { restored, deleted, revision } = body;
@@ -59,16 +58,21 @@ async function askToUndo(revisions, cluster) {
   if (!plan.restored && !plan.deleted) { conclude('', 'There is nothing to undo.', skippedKeys(plan)); return; }
   const [first] = plan.undone, more = revisions.length > 1 ? ` and ${number(revisions.length - 1)} more` : '';
   const name = `revision ${first.revision}${more}${first.by === undefined ? '' : ` by ${first.by}`}`;
-  if (!await confirmed(`Undo ${name}? No other keys are affected.`, 'Undo', plan.deleted > 0, ...plannedKeys(plan))) return;
+  const details = await planView(plan, revisions.length === 1 ? revisions[0] - 1 : null);
+  // The user may have been signed out while the values were read.
+  if (!access) return;
+  if (!await confirmed(`Undo ${name}? No other keys are affected.`, 'Undo', plan.deleted > 0, ...details)) return;
   const body = await sendChange('undo', { revisions, cluster });
   if (body) showChanged(`Undid ${name}`, body);
 }
 /** Shows a dry run, and reverts if the user agrees. */
 async function askToRevert(scope, to) {
   const keysOf = plan => JSON.stringify([plan.restored, plan.deleted, plan.restoredKeys, plan.deletedKeys]);
-  const ask = (plan, text) => confirmed(
-    `${text}Revert ${scopeText(scope)} to revision ${to}? This undoes all later changes there.`,
-    'Revert', plan.deleted > 0, ...plannedKeys(plan));
+  const ask = async (plan, lead) => {
+    const text = `${lead}Revert ${scopeText(scope)} to revision ${to}? This undoes all later changes there.`;
+    const details = await planView(plan, to);
+    return !!access && confirmed(text, 'Revert', plan.deleted > 0, ...details);
+  };
   const plan = await sendRevert(scope, to, true);
   if (!plan) return;
   if (!plan.restored && !plan.deleted) {

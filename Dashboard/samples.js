@@ -3,6 +3,11 @@ const samples = [], historySeconds = 120;
 /** The last sample of each node, because a proxy may send each request to another one. */
 const lastSamples = new Map();
 let metricsState = 'unknown', metricsAt = 0;
+/**
+ * Times from the node's metrics, in milliseconds: 0 if there is none, and absent if the metric is unknown.
+ * @type {{certificateExpiry?: number, lastBackup?: number}}
+ */
+let nodeTimes = {};
 
 /** Returns the plotted counters; null without metrics. A node or proxy that refuses them is asked less often. */
 async function readMetrics() {
@@ -12,7 +17,14 @@ async function readMetrics() {
   const isRefused = answer.status !== 200;
   metricsState = isRefused ? `${answer.status}` : 'here';
   metricsAt = isRefused ? performance.now() + 15000 : 0;
+  nodeTimes = {
+    certificateExpiry: timeIn(answer.text, 'certificate_expiry'), lastBackup: timeIn(answer.text, 'last_backup'),
+  };
   return isRefused ? null : sumsOf(answer.text);
+}
+function timeIn(metrics, name) {
+  const found = new RegExp(`^rast_${name}_timestamp_seconds (\\d+)$`, 'm').exec(metrics);
+  return found ? Number(found[1]) * 1000 : undefined;
 }
 /** Sums up the plotted counters from Prometheus' text format. */
 function sumsOf(text) {

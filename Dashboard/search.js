@@ -1,10 +1,9 @@
 // Searches names and values for a text. The node has no index, so the page reads the folder as a stream.
 const searchSliceMs = 15, searchReportMs = 200, excerptLead = 24, excerptMax = 200;
 
-/** @param {boolean} hasMasked whether masked values are searched, which shows an onlooker what they contain. */
-const newSearch = hasMasked => ({
-  folder: String(listed.folder), text: listed.search, pattern: patternOf(listed.search), hasMasked,
-  stop: new AbortController(), total: 0, searched: 0, skipped: 0, isCut: false,
+const newSearch = () => ({
+  folder: String(listed.folder), text: listed.search, pattern: patternOf(listed.search),
+  stop: new AbortController(), total: 0, searched: 0, isCut: false,
   found: /** @type {Map<string, object>} */ (new Map()),
 });
 /** @typedef {ReturnType<typeof newSearch>} Search */
@@ -19,13 +18,13 @@ const patternOf = text => new RegExp(text.replace(/[\\^$.*+?()[\]{}|/]/g, '\\$&'
 function endSearch() {
   searching?.stop.abort();
   searching = null;
-  $('search-progress').hidden = $('search-masked').hidden = true;
+  $('search-progress').hidden = true;
 }
 /** Searches the folder on display. */
-async function find(hasMasked = !!searching?.hasMasked) {
+async function find() {
   endSearch();
   listing++;
-  const own = searching = newSearch(hasMasked);
+  const own = searching = newSearch();
   $('search-progress').hidden = false;
   $('search-bar').removeAttribute('value');
   showNote('Searching…');
@@ -35,12 +34,10 @@ async function find(hasMasked = !!searching?.hasMasked) {
   own.stop.abort();
   if (document.activeElement === $('search-stop')) $('search').focus();
   $('search-progress').hidden = true;
-  $('search-masked').hidden = !own.skipped;
   showFound();
   const parts = [`${own.found.size ? count(own.found.size, 'key') : 'No keys'} with “${own.text}”.`];
   if (isStopped || failure || own.isCut) parts.push(`The search stopped after ${count(own.searched, 'key')}.`);
   if (failure && !isStopped) parts.push(failure);
-  if (own.skipped) parts.push(`${count(own.skipped, 'masked value was', 'masked values were')} not searched.`);
   showNote(parts.join(' '));
 }
 /**
@@ -82,14 +79,12 @@ const nextTask = () => new Promise(done => {
 /** @param {Search} own @param {{key: string, value: string, encoding: string}} listedEntry */
 function examine(own, listedEntry) {
   const { key } = listedEntry, text = listedEntry.encoding === 'base64' ? '' : listedEntry.value;
-  const isMasked = !!text && looksSecret(key, text), isSkipped = isMasked && !own.hasMasked;
-  const at = isSkipped ? -1 : text.search(own.pattern);
+  const at = text.search(own.pattern);
   own.searched++;
-  if (isSkipped) own.skipped++;
   if (at < 0 && !own.pattern.test(key.slice(own.folder.length))) return;
   const start = Math.max(0, at - excerptLead);
   // Joining makes a copy. A slice would keep the whole value in memory.
-  const excerpt = at < 0 || isMasked ? undefined
+  const excerpt = at < 0 || looksSecret(key, text) ? undefined
     : [start ? '…' : '', ...text.slice(start, at + own.text.length + excerptMax)].join('');
   own.found.set(key, { ...listedEntry, value: undefined, excerpt });
   own.isCut = own.found.size >= listMax;
@@ -116,7 +111,6 @@ function withMatch(text) {
   return [text.slice(0, found.index), make('mark', null, found[0]), text.slice(found.index + found[0].length)];
 }
 $('search-stop').addEventListener('click', () => searching?.stop.abort());
-$('search-masked').addEventListener('click', () => { $('search').focus(); find(true); });
 addEventListener('keydown', event => {
   const isTyping = document.activeElement?.matches('input, textarea, select') || document.querySelector('dialog[open]');
   if (event.key !== '/' || isTyping || event.ctrlKey || event.metaKey || route.view !== 'keys') return;

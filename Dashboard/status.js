@@ -191,6 +191,7 @@ function show() {
   setText($('warning-count'), status.warnings?.length ? String(status.warnings.length) : '');
   if (route.view !== 'tokens') $('token-dialog').close();
   if (route.view !== 'cluster') { $('member-dialog').close(); return; }
+  showSummary();
   showFacts();
   showMembers();
   showMembership();
@@ -214,11 +215,9 @@ function showFacts() {
   const { node, cluster, store, disk } = status;
   setText($('address'), `${node.url}${cluster.id ? ' · cluster ' + cluster.id : ''}`);
   const facts = [
-    ['Term', number(cluster.term)], ['Revision', String(store.revision)], ['Keys', number(store.keys)],
-    ['Store', size(store.bytes)], ['Memory', `${size(store.memoryBytes)} of ${size(store.maxBytes)}`],
-    ['Leases', number(store.leases)], ['Watchers', number(store.watchers)], ['Log', size(disk.logBytes)],
-    ['Snapshot', size(disk.snapshotBytes)], ['Disk free', size(disk.freeBytes)], ['Uptime', duration(node.uptimeSeconds)],
-    ['Format', formatText(cluster.format)],
+    ['Uptime', duration(node.uptimeSeconds)], ['Revision', String(store.revision)], ['Term', number(cluster.term)],
+    ['Format', formatText(cluster.format)], ['Leases', number(store.leases)], ['Watchers', number(store.watchers)],
+    ['Keys and values', size(store.bytes)], ['Log', size(disk.logBytes)], ['Snapshot', size(disk.snapshotBytes)],
   ];
   const box = $('facts');
   facts.forEach(([name, value], place) => {

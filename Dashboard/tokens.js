@@ -55,10 +55,12 @@ function newTokenRow(shown) {
 }
 function rightsOf({ admin, backup, grants }) {
   if (admin) return [['admin']];
-  const texts = grants.filter(({ read, write }) => read || write).map(({ prefix, exact, read, write }) => {
+  const { locks, others } = splitLocks(grants);
+  const texts = others.map(({ prefix, exact, read, write }) => {
     const keys = prefix ? make('code', null, printable(prefix)) : make('strong', null, 'all keys');
     return [`${read && write ? 'read and write' : read ? 'read' : 'write'} ${exact ? 'the key ' : ''}`, keys];
   });
+  for (const name of locks) texts.push([name.endsWith('/') ? 'locks in ' : 'the lock ', make('code', null, printable(name))]);
   if (backup) texts.push(['backup']);
   return texts.length ? texts : [['no keys']];
 }
@@ -71,6 +73,8 @@ function openTokenDialog(existing) {
   for (const id of ['token-grants', 'token-error']) $(id).replaceChildren();
   $('token-admin').checked = $('token-admin').disabled = isClusterOpen();
   $('token-first').hidden = !isClusterOpen();
+  $('token-rights').hidden = isClusterOpen();
+  $('token-more').open = false;
   setText($('token-title'), existing ? `Edit token “${existing.name}”` : 'New token');
   setText($('token-yes'), existing ? 'Save' : 'Create');
   $('token-kept').hidden = !existing;
@@ -79,38 +83,12 @@ function openTokenDialog(existing) {
     $('token-name').value = existing.name;
     $('token-admin').checked = existing.admin;
     $('token-backup').checked = !!existing.backup;
-    for (const grant of existing.grants) if (grant.read || grant.write) addGrantRow(grant);
+    addGrantRows(existing.grants);
+  } else {
+    addGrantRow('folder');
   }
-  showRightsFields();
+  showGrantFields();
   $('token-dialog').showModal();
-}
-/** Also warns about grants that probably cover more than intended, like GrantOptions.swift. */
-function showRightsFields() {
-  $('token-rights').hidden = $('token-admin').checked;
-  const warnings = typedGrants().filter(({ prefix, exact }) => !exact && !prefix.endsWith('/'))
-    .map(({ prefix }) => !prefix ? 'An empty prefix covers all keys.' : prefix.endsWith('*') ? '“*” is not a wildcard.'
-      : `“${prefix}” also covers “${prefix}-other/”. Add a slash for a folder.`);
-  setText($('grant-warning'), [...new Set(warnings)].join(' '));
-}
-function addGrantRow({ prefix, exact, read, write }) {
-  const row = $('grant-row').content.firstElementChild.cloneNode(true);
-  // A text field drops line breaks, which would change the grant.
-  Object.assign(row.querySelector('input'), { defaultValue: prefix, readOnly: /[\r\n]/.test(prefix) });
-  row.querySelector('.tick input').checked = !!exact;
-  row.querySelector('select').value = (read ? 'r' : '') + (write ? 'w' : '');
-  row.querySelector('button').addEventListener('click', () => { row.remove(); showRightsFields(); $('add-grant').focus(); });
-  $('token-grants').append(row);
-  row.querySelector('input').focus();
-  showRightsFields();
-}
-function typedGrants() {
-  return [...$('token-grants').children].map(row => {
-    const rights = row.querySelector('select').value, [field, exact] = row.querySelectorAll('input');
-    return {
-      prefix: field.readOnly ? field.defaultValue : field.value, exact: exact.checked || undefined,
-      read: rights.includes('r'), write: rights.includes('w'),
-    };
-  });
 }
 function typedToken() {
   const admin = $('token-admin').checked, end = $('token-expires').value, grants = typedGrants();
@@ -225,8 +203,6 @@ async function revokeToken(name) {
   readTokens();
 }
 $('new-token').addEventListener('click', () => openTokenDialog(null));
-$('add-grant').addEventListener('click', () => addGrantRow({ prefix: '', read: true }));
-$('token-form').addEventListener('input', showRightsFields);
 $('token-no').addEventListener('click', () => $('token-dialog').close());
 $('token-form').addEventListener('submit', event => {
   event.preventDefault();

@@ -194,7 +194,9 @@ def large_import(page: Page, store: Store) -> None:
 
 def undo(page: Page, control: Locator, result: str) -> None:
     press(control)
-    expect(page.locator("#ask-text")).to_contain_text("No other keys are affected")
+    expect(page.locator("#ask[open]")).to_contain_text("No other keys are affected")
+    # An earlier undo may have left the same result.
+    page.locator("#done").evaluate("it => it.replaceChildren()")
     press(page.locator("#ask-yes"))
     expect(page.locator("#done")).to_contain_text(result)
 
@@ -280,7 +282,8 @@ def folders(page: Page, store: Store, at: str, camera: Camera) -> None:
     undo(page, page.locator("#done button"), "2 restored, 0 deleted")
     expect(page.locator("#change-list li").first).to_contain_text("wrote 2 keys")
     press(page.locator("#change-list li").first.get_by_role("button", name="Revert folder"))
-    expect(page.locator("#ask-more pre")).to_have_text(["\n".join(values)])
+    expect(page.locator("#ask-more bdi")).to_have_text(list(values))
+    expect(page.locator("#ask-more del")).to_have_text(["- 1", "- 2"])
     check(len(store.values(at)) == 3, "a dry run changed keys")
     store.put({f"{at}old/late": ""})
     press(page.locator("#ask-yes"))

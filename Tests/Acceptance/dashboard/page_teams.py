@@ -11,22 +11,22 @@ from page_access import sign_in
 from page_setup import Visitor, check, choose, go
 from page_tokens import with_newest_format
 
-FOLDERS = {"shop-deploy": ["shop/", "flags/", "services/"], "payments-ci": ["payments/", "services/"],
-           "data-jobs": ["data/", "lock/"]}
+FOLDERS = {"shop-deploy": ["shop/", "flags/", "services/"], "payments-deploy": ["payments/", "services/"],
+           "data-jobs": ["data/", "lock/data/", "lock-queue/data/"]}
 CHECKOUT = {"currency": "EUR", "database": "db7.internal", "timeoutMs": 800, "retries": 2, "methods": ["card", "sepa"]}
 WRITES: list[tuple[str, dict[str, Any]]] = [
     ("root", {"maintenance": False, "region": "eu-central"}),
     ("data-jobs", {f"data/checkpoints/orders-{number}": "0" * 900 for number in range(640)}),
     ("data-jobs", {"data/export/schedule": "0 3 * * *", "data/export/source": "db7.internal:5432"}),
-    ("payments-ci", {"payments/prod/limit": 5000, "payments/prod/API_KEY": "example-1"}),
+    ("payments-deploy", {"payments/prod/limit": 5000, "payments/prod/API_KEY": "example-1"}),
     ("shop-deploy", {
         "shop/prod/checkout": CHECKOUT, "shop/prod/db/host": "db7.internal", "shop/prod/db/password": "example",
         "shop/prod/search/replicas": 3, "shop/prod/log-level": "info", "shop/prod/SESSION_SECRET": "example",
         "shop/prod/banner": "Free shipping on orders over €50", "shop/staging/db/host": "db2.internal",
         "flags/new-checkout": False, "flags/dark-mode": True}),
-    ("payments-ci", {"payments/prod/API_KEY": "example-2"}),
+    ("payments-deploy", {"payments/prod/API_KEY": "example-2"}),
     ("data-jobs", {"data/export/schedule": "30 1 * * *"}),
-    ("payments-ci", {"payments/prod/limit": 7500}),
+    ("payments-deploy", {"payments/prod/limit": 7500}),
     ("shop-deploy", {"shop/prod/checkout": CHECKOUT | {"timeoutMs": 1500}}),
 ]
 # The name of the picture, the address, an element, and its text once the view is complete.
@@ -34,9 +34,9 @@ VIEWS = [
     ("first-page", "#/kv", "#list li:last-child .changed", "root"),
     ("folder", "#/kv?prefix=shop/prod/", "#list li:last-child", "shop-deploy"),
     ("search", "#/kv?search=db7", "#list-note", "3 keys"),
-    ("leases", "#/leases", "#lease-list li:has-text('lock/export') h3", "data-jobs"),
+    ("leases", "#/leases", "#lease-list li:has-text('lock/data/export') h3", "data-jobs"),
     ("clients", "#/clients", "#client-list tr:has-text('shop-deploy') [data-label=Watches]", "12"),
-    ("tokens", "#/tokens", "#token-list", "payments-ci"),
+    ("tokens", "#/tokens", "#token-list", "payments-deploy"),
     ("cluster", "#/cluster", "#members", "leader"),
     ("key", "#/kv/shop/prod/checkout", "#byline", "shop-deploy"),
 ]
@@ -52,7 +52,7 @@ def run(visitor: Visitor, rast: pathlib.Path, folder: pathlib.Path) -> None:
         leader = cluster.leader()
         wait_until("the newest format", lambda: with_newest_format(cluster.status(leader)))
         tokens = fill(cluster.ports[leader])
-        for name in ["shop-deploy"] * 12 + ["payments-ci"] * 3:
+        for name in ["shop-deploy"] * 12 + ["payments-deploy"] * 3:
             watches.append(socket.create_connection(("127.0.0.1", cluster.ports[leader])))
             watches[-1].sendall(f"GET /watch?prefix=services/ HTTP/1.1\r\nHost: localhost\r\n"
                                 f"Authorization: Bearer {tokens[name]}\r\n\r\n".encode())
@@ -78,7 +78,8 @@ def fill(port: int) -> dict[str, str]:
         check(status < 300, f"{path}: {content!r}")
         return json.loads(content)
     tokens["root"] = send("", "/cluster/tokens", {"name": "root", "admin": True})["token"]
-    for (name, folders), key in zip(FOLDERS.items(), ["services/shop/web-1", "services/payments/api-1", "lock/export"]):
+    held = ["services/shop/web-1", "services/payments/api-1", "lock/data/export"]
+    for (name, folders), key in zip(FOLDERS.items(), held):
         grants = [{"prefix": prefix, "read": True, "write": True} for prefix in folders]
         tokens[name] = send("root", "/cluster/tokens", {"name": name, "grants": grants})["token"]
         lease = send(name, "/leases", {"ttl": "10m"})["id"]
@@ -104,6 +105,9 @@ def visit_views(visitor: Visitor, page: Page, screen: str) -> None:
         go(page, address)
         expect(page.locator(element)).to_contain_text(text)
         take(name)
+        is_cut = page.evaluate("[...document.querySelectorAll('#list .author')]"
+                               ".some(it => it.scrollWidth > it.clientWidth)")
+        check(not is_cut, f"{name}: the name of an author is cut")
     choose(page, "#move-key")
     take("move")
     page.click("#move-no")
@@ -111,6 +115,13 @@ def visit_views(visitor: Visitor, page: Page, screen: str) -> None:
     page.fill("#value", json.dumps(CHECKOUT, indent=2).replace("800", "800 ms"))
     take("editor")
     go(page, "#/tokens")
-    page.get_by_label("Edit payments-ci").click()
+    page.get_by_label("Edit payments-deploy").click()
     page.click("#add-grant")
     take("grants")
+    page.click("#token-no")
+    page.click("#new-token")
+    take("new-token")
+    go(page, "#/kv")
+    page.locator("#change-list").get_by_role("button", name="Undo…").first.click()
+    expect(page.locator("#ask ins")).to_contain_text("800")
+    take("undo")

@@ -1,4 +1,5 @@
-# Walks the dashboard's main paths, for CI: sign in, edit, search, move and undo. A single node has no elections.
+# Walks the dashboard's main paths, for CI: sign in, edit, search, move, undo, tokens and the cluster's summary.
+# A single node has no elections.
 import json
 import pathlib
 import re
@@ -9,7 +10,7 @@ from lib.cluster import SMALL_FILES, Cluster, Secrets, wait_until
 from page_access import sign_in
 from page_history import MARKUP, Store, open_folder, press, undo
 from page_setup import Visitor, check, choose, go, open_key
-from page_tokens import with_newest_format
+from page_tokens import begin, row, take_secret, with_newest_format
 
 CONFIG = '{"host":"db7","pool":5}'
 VALUES = {"shop/app/config": CONFIG, "shop/app/env": "- name: DB_PASSWORD\n  value: hunter2-db7",
@@ -23,13 +24,15 @@ def run(visitor: Visitor, rast: pathlib.Path, folder: pathlib.Path) -> None:
     try:
         cluster.spawn(1, [rast, "serve", "--listen", f"127.0.0.1:{cluster.ports[1]}", "--data", cluster.data(1)])
         wait_until("a ready node", lambda: cluster.is_ready(1) and with_newest_format(cluster.status(1)), 120)
-        grants = [{"prefix": "shop/", "read": True, "write": True}]
+        grants = [{"prefix": prefix, "read": True, "write": True}
+                  for prefix in ["shop/", "lock/shop/", "lock-queue/shop/"]]
         token = store.post("/cluster/tokens", {"name": "shop-team", "grants": grants})["token"]
         store.post("/txn", {"then": [{"put": {"key": "shop/app/logo", "base64": "/wA=", "contentType": "image/png"}}]})
         store.put(VALUES)
         page = visitor.visit(1, is_open=False, is_patient=True)
         sign_in(page, token)
-        for step in [recent_changes, edit, search, refused_moves, move, keyboard, clients]:
+        for step in [first_page, recent_changes, edit, search, refused_moves, move, keyboard, masks, yaml_colours,
+                     clients, new_token, summary]:
             step(page, store)
             expect(page.locator("img")).to_have_count(0)
             check("hunter2" not in page.content(), f"{step.__name__}: the page shows a secret")
@@ -40,13 +43,27 @@ def run(visitor: Visitor, rast: pathlib.Path, folder: pathlib.Path) -> None:
         cluster.kill()
 
 
+def first_page(page: Page, _: Store) -> None:
+    """The two grants of a lock are no folders of the team."""
+    expect(page.locator("#list .name")).to_have_text(["shop/"])
+    expect(page.locator("#grants")).to_have_text(
+        "Your token may read and write only keys that begin with “shop/”. Its locks: shop/")
+    expect(page.locator("#grants a")).to_have_attribute("href", "#/kv?prefix=lock/shop/")
+    press(page.locator("#new"))
+    expect(page.locator("#name")).to_have_value("shop/")
+    press(page.locator("#discard"))
+
+
 def recent_changes(page: Page, store: Store) -> None:
     latest = page.locator("#change-list > li").first
     expect(latest).to_contain_text("root wrote 3 keys")
     expect(latest.locator(".mask")).to_be_visible()
     store.put({"shop/app/config": CONFIG.replace("5", "50")})
     expect(latest.locator("del, ins")).to_have_text(['- "pool": 5', '+ "pool": 50'])
-    undo(page, latest.get_by_role("button", name="Undo…"), "1 restored, 0 deleted")
+    press(latest.get_by_role("button", name="Undo…"))
+    expect(page.locator("#ask :is(del, ins)")).to_have_text(['- "pool": 50', '+ "pool": 5'])
+    press(page.locator("#ask-yes"))
+    expect(page.locator("#done")).to_contain_text("1 restored, 0 deleted")
     expect(latest.locator(".author")).to_have_text("shop-team")
     check(store.values("shop/")["shop/app/config"] == CONFIG, "a change was not undone")
     store.put({"shop/app/motd": VALUES["shop/app/motd"].replace("Welcome! DB7", "Goodbye! DB7")})
@@ -86,9 +103,8 @@ def search(page: Page, _: Store) -> None:
     expect(page.locator("#list-note")).to_contain_text("stopped after 0 keys")
     page.evaluate("() => { window.fetch = realFetch }")
     page.fill("#search", "db7")
-    expect(page.locator("#list-note")).to_have_text("2 keys with “db7”. 1 masked value was not searched.")
+    expect(page.locator("#list-note")).to_have_text("3 keys with “db7”.")
     expect(page.locator("#list mark")).to_have_text(["db7", "DB7"])
-    press(page.locator("#search-masked"))
     expect(page.locator("[data-key='shop/app/env'] .is-mask")).to_be_visible()
 
 
@@ -149,7 +165,7 @@ def keyboard(page: Page, _: Store) -> None:
     config, env = "[data-key='shop/app/config']", "[data-key='shop/app/env']"
     for key, focused in [
         ("/", "#search"), ("ArrowDown", "[data-key='shop/app/']"), ("Enter", config), ("ArrowDown", env),
-        ("Tab", "#pause-changes"), ("Shift+Tab", env), ("Enter", "#title"), ("Shift+Tab", "#back"), ("Enter", env),
+        ("Tab", "#grants a"), ("Shift+Tab", env), ("Enter", "#title"), ("Shift+Tab", "#back"), ("Enter", env),
         ("End", "[data-key='shop/app/motd']"), ("Enter", "#title"), ("Tab", "#value"),
         ("Tab", "#type"), ("Tab", "#save"),
     ]:
@@ -158,6 +174,37 @@ def keyboard(page: Page, _: Store) -> None:
     page.keyboard.press("Enter")
     expect(page.locator("#outcome")).to_contain_text("Saved at revision")
     expect(page.locator("#save")).to_be_focused()
+
+
+def masks(page: Page, store: Store) -> None:
+    """Harmless labels get no mask, but they uncover no secret that looks like them or stands beside them."""
+    plain = {"nginx.conf": "location / {\n  proxy_pass http://web;\n}", "token_ttl_seconds": "900",
+             "login.json": '{"tokenTTL":"15m","passwordRequired":true}', "limits": "TOKEN_TTL=900\nWORKERS=4"}
+    secret = {"a": "PROXY_PASS=hunter2;", "b": "proxy_pass: hunter2;", "c": "proxy_pass http://u:hunter2@web;",
+              "d": "TOKEN_TTL=900\nTOKEN=hunter2", "e": "token_ttl=1 hunter2", "f": "password=123456",
+              "pin_password": "123456", "token_ttl": "hunter2", "token_message": "123456"}
+    store.put({f"shop/masks/{name}": value for name, value in (plain | secret).items()})
+    open_folder(page, "shop/masks/")
+    for names, kind in [(plain, ".is-value"), (secret, ".is-mask")]:
+        for name in names:
+            link = page.locator(f"[data-key='shop/masks/{name}']")
+            link.scroll_into_view_if_needed()
+            expect(link.locator(kind)).to_be_visible()
+    press(page.locator("#change-list > li").first.get_by_role("button", name="Undo…"))
+    expect(page.locator("#ask .changed-key .mask")).to_have_count(5)
+    expect(page.locator("#ask .named > pre")).to_contain_text("shop/masks/token_ttl_seconds")
+    press(page.locator("#ask-no"))
+
+
+def yaml_colours(page: Page, store: Store) -> None:
+    lines = ["# Shop", "db:", "  url: http://db7/#a  # primary", "  pool: 5", "hosts:", "  - name: 'a # b'",
+             "    motd: |", "      no: name", "", "    tls: true", f"  - {MARKUP}"]
+    store.put({"shop/app.yaml": "\n".join(lines)})
+    open_key(page, "shop/app.yaml")
+    expect(page.locator("#code .j-name")).to_have_text(["db", "url", "pool", "hosts", "name", "motd", "tls"])
+    expect(page.locator("#code .j-word")).to_have_text(["5", "true"])
+    expect(page.locator("#code .quiet")).to_have_text(["# Shop", "# primary"])
+    check(page.locator("#code-lines > div").all_text_contents() == lines, "the colours have changed the text")
 
 
 def clients(page: Page, store: Store) -> None:
@@ -173,3 +220,48 @@ def clients(page: Page, store: Store) -> None:
     press(page.locator("#to-clients"))
     expect(page.locator("#client-list td")).to_have_text("90 3 1 170 1,200 2 3 1 0 0".split())
     expect(page.locator("#client-list tr:has(.waiting) .author")).to_have_text([MARKUP])
+
+
+def new_token(page: Page, store: Store) -> None:
+    """The dialog asks for a folder first. It gives a lock the grants of `rast token create --lock`."""
+    press(page.locator("#to-tokens"))
+    expect(row(page, "shop-team").locator("li")).to_have_text(["read and write shop/", "locks in shop/"])
+    begin(page, "ci")
+    press(page.locator("#token-yes"))
+    expect(page.locator("#token-grants input")).to_be_focused()
+    page.keyboard.type("ci/")
+    for name in ["deploy", "ci/"]:
+        press(page.locator("#add-grant"))
+        page.keyboard.type(name)
+        page.locator("#token-grants .kind").last.select_option("lock")
+    press(page.locator("#token-yes"))
+    take_secret(page)
+    secrets = store.cluster.secrets
+    assert secrets
+    file = secrets.folder / "ci.json"
+    secrets.run("token", "create", "ci", "--grant=ci/:r", "--lock=deploy", "--lock=ci/", "--file", file)
+    wanted = json.loads(file.read_text())["tokens"][0]["grants"]
+    press(row(page, "ci").get_by_role("button", name="Edit"))
+    expect(page.locator("#token-grants li")).to_have_count(3)
+    press(page.locator("#token-yes"))
+    expect(page.locator("#done")).to_contain_text("Updated token “ci”")
+    listed = json.loads(store.cluster.ask(1, "/cluster/tokens", timeout=90))["tokens"]
+    grants = next(each["grants"] for each in listed if each["name"] == "ci")
+    check(grants == wanted, f"the page has granted {grants}, and the command {wanted}")
+
+
+def summary(page: Page, store: Store) -> None:
+    press(page.locator("#to-cluster"))
+    expect(page.locator("#summary strong")).to_have_text(
+        ["Healthy", "<1% full", re.compile("iB free"), re.compile(r"^[\d,]+ days left"), "None known"])
+    store.cluster.ask(1, "/backup", timeout=90)
+    expect(page.locator("#summary-backup p")).to_have_text("Sent by node 1.")
+    state = store.cluster.status(1)
+    state["store"] |= {"memoryBytes": 97, "maxBytes": 100, "full": True}
+    state["warnings"] = [{"code": "certificate_expires", "member": 2, "message": "It expires."}]
+    page.route("**/status", lambda route: route.fulfill(json=state))
+    expect(page.locator("#summary [data-kind=bad] strong")).to_have_text("97% full")
+    expect(page.locator("#summary-certificates[data-kind=warn]")).to_contain_text("See the warning about node 2.")
+    page.route("**/metrics", lambda route: route.fulfill(body="rast_certificate_expiry_timestamp_seconds 1\n"))
+    expect(page.locator("#summary-certificates strong")).to_have_text("Expired")
+    expect(page.locator("#summary-backup strong")).to_have_text("Unknown")

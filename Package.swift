@@ -106,11 +106,25 @@ let package = Package(
                 .product(name: "DequeModule", package: "swift-collections"),
             ], settings: deterministic),
         target(
+            "RastLoop",
+            [
+                "RastFrontend", "RastService", "RastAPI", "RastHTTP", "RastJSON", "RastCollections",
+                "RastReplica", "RastWire", "RastKeyValue", "RaftCore",
+                .product(name: "DequeModule", package: "swift-collections"),
+            ], settings: deterministic),
+        target(
+            "RastLocalNode",
+            [
+                "RastLoop", "RastFrontend", "RastService", "RastAPI", "RastAccess", "RastHTTP", "RastJSON",
+                "RastCollections", "RastReplica", "RastJournal", "RastSnapshot", "RastWire", "RastKeyValue",
+                "RaftCore", "CRastNghttp2",
+            ], settings: deterministic + [unchecked]),
+        target(
             "RastSimulation",
             [
                 "RastReplica", "RastSnapshot", "RastJournal", "RastWire", "RastAPI", "RastHTTP", "RaftCore",
                 "RastKeyValue", "RastJSON", "RastService", "RastCollections", "RastFrontend", "RastAccess",
-                "CRastNghttp2",
+                "RastLoop", "RastLocalNode",
                 .product(name: "HeapModule", package: "swift-collections"),
             ],
             settings: deterministic + [unchecked]),
@@ -119,37 +133,43 @@ let package = Package(
         .systemLibrary(name: "CRastOpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
         target("RastTLS", ["CRastOpenSSL"]),
         target("RastSystem", ["CRastLinux", "RastCollections", "RastTLS"]),
-        target("RastStartup", ["RaftCore", "RastJSON", "RastSystem", "RastSnapshot", "RastTLS"]),
+        target("RastProgramSupport", ["RaftCore", "RastJSON", "RastSystem", "RastSnapshot", "RastTLS"]),
         target(
             "RastStorage",
             [
-                "RastStartup", "RastService", "RastJournal", "RastSnapshot", "RastWire", "RastKeyValue",
+                "RastProgramSupport", "RastService", "RastJournal", "RastSnapshot", "RastWire",
+                "RastKeyValue",
                 "RaftCore", "RastSystem", "RastCollections", "CRastLinux",
                 .product(name: "Logging", package: "swift-log"),
             ]),
         target(
             "RastServer",
             [
-                "RastStorage", "RastStartup",
+                "RastStorage", "RastProgramSupport",
                 "RastAPI", "RastHTTP", "RastJSON", "RastSystem", "RastJournal", "RastReplica",
                 "RastService", "RastSnapshot", "RastWire", "RaftCore",
-                "RastKeyValue", "RastAccess", "RastFrontend", "RastCollections", "RastTLS", "CRastAssets",
+                "RastKeyValue", "RastAccess", "RastFrontend", "RastLoop", "RastCollections", "RastTLS",
+                "CRastAssets",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "DequeModule", package: "swift-collections"),
             ]),
         target(
             "RastNode",
             [
-                "RastServer", "RastStartup", "RastSystem", "RaftCore",
+                "RastServer", "RastProgramSupport", "RastSystem", "RaftCore",
                 .product(name: "Logging", package: "swift-log"),
             ]),
-        target("RastBlockingClient", ["RastHTTP", "RastJSON", "RastSystem", "RastTLS"]),
+        target("RastClientCore", ["RastHTTP", "RastJSON"]),
+        target("RastBlockingClient", ["RastClientCore", "RastHTTP", "RastJSON", "RastSystem", "RastTLS"]),
         .systemLibrary(name: "CRastYAML", pkgConfig: "yaml-0.1", providers: [.apt(["libyaml-dev"])]),
-        target("RastImportExport", ["RastBlockingClient", "RastJSON", "RastSystem", "CRastYAML"]),
+        target(
+            "RastImportExport",
+            ["RastBlockingClient", "RastClientCore", "RastJSON", "RastSystem", "CRastYAML"]),
         target(
             "RastLoad",
             [
-                "RaftCore", "RastBlockingClient", "RastHTTP", "RastCollections", "RastSystem", "RastTLS",
+                "RaftCore", "RastBlockingClient", "RastClientCore", "RastHTTP", "RastCollections",
+                "RastSystem", "RastTLS",
                 .product(name: "DequeModule", package: "swift-collections"),
             ]),
         // Embedded files.
@@ -157,17 +177,16 @@ let package = Package(
         target(
             "RastCommands",
             [
-                "RastStartup", "RastBlockingClient", "RastImportExport", "RastLoad", "RastSnapshot",
-                "RastSystem",
+                "RastProgramSupport", "RastBlockingClient", "RastImportExport", "RastLoad", "RastSnapshot",
+                "RastSystem", "RastClientCore",
                 "RastWire", "RastJSON", "RastKeyValue", "RaftCore", "RastAccess", "RastTLS", "CRastLinux",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ], settings: common + [unoptimised]),
         .executableTarget(
             name: "rast",
             dependencies: [
-                "RastServer", "RastStorage", "RastCommands", "RastStartup", "RastBlockingClient",
-                "RastSnapshot",
-                "RastJournal",
+                "RastServer", "RastStorage", "RastCommands", "RastProgramSupport", "RastBlockingClient",
+                "RastClientCore", "RastSnapshot", "RastJournal",
                 "RastSystem", "RastWire", "RastService", "RastJSON", "RastKeyValue", "RaftCore",
                 "CRastLinux", .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "Logging", package: "swift-log"),
@@ -204,7 +223,8 @@ let package = Package(
         tests(
             "Frontend",
             [
-                "RastFrontend", "RastSimulation", "RastService", "RastAPI", "RastAccess", "RastHTTP",
+                "RastFrontend", "RastLoop", "RastLocalNode", "RastService", "RastAPI", "RastAccess",
+                "RastHTTP",
                 "RastCollections",
                 "RastWire", "RastKeyValue", "RastReplica", "RastSnapshot", "RaftCore", "TestSupport",
             ],
@@ -214,13 +234,13 @@ let package = Package(
         tests("EtcdAPI", ["RastEtcdAPI", "RastAPI", "RastKeyValue"]),
         tests("System", ["RastSystem", "RastCollections", "CRastLinux", "TestSupport"]),
         tests("TLS", ["RastTLS"]),
-        tests("BlockingClient", ["RastBlockingClient", "RastTLS", "RaftCore"]),
+        tests("BlockingClient", ["RastBlockingClient", "RastClientCore", "RastTLS", "RaftCore"]),
         tests("Load", ["RastLoad", "RaftCore", "TestSupport"]),
         tests("ImportExport", ["RastImportExport", "TestSupport"]),
         tests(
             "Server",
             [
-                "RastServer", "RastStorage", "RastStartup",
+                "RastServer", "RastStorage", "RastProgramSupport",
                 "RastAPI", "RastHTTP", "RastJSON", "RastSystem", "RastJournal", "RastReplica",
                 "RastService", "RastSnapshot", "RastWire", "RaftCore",
                 "RastKeyValue", "RastAccess", "RastTLS", "CRastZlib", "CRastYAML", "ClusterSupport",
@@ -249,7 +269,7 @@ let package = Package(
             dependencies: [
                 "RastEtcdAPI", "RastAPI", "RaftCore", "RastHTTP", "RastJSON", "RastJournal", "RastKeyValue",
                 "RastReplica", "RastSnapshot", "RastWire", "RastAccess", "RastService", "RastFrontend",
-                "RastSimulation", "RastImportExport",
+                "RastLocalNode", "RastImportExport",
             ],
             path: "Fuzz/Targets", swiftSettings: common),
         .testTarget(name: "FuzzTests", dependencies: ["FuzzTargets", "TestSupport"], swiftSettings: common),
@@ -260,7 +280,7 @@ let package = Package(
             dependencies: [
                 "RastAPI", "CCallgrind", "RaftCore", "RastHTTP", "RastJSON", "RastJournal", "RastKeyValue",
                 "RastSystem", "RastReplica", "RastWire", "RastCollections", "RastService", "RastFrontend",
-                "RastSimulation",
+                "RastLocalNode",
             ],
             path: "Benchmarks/parts/InstructionLoads", swiftSettings: common),
     ]
@@ -274,7 +294,7 @@ if Context.environment["RAST_SERVER_ONLY", default: ""].isEmpty {
         target(
             "RastClient",
             [
-                "RastBlockingClient", "RastTLS",
+                "RastBlockingClient", "RastClientCore", "RastTLS",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),

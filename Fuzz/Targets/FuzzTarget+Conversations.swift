@@ -1,7 +1,7 @@
 // Whole conversations with a node: requests on two connections, through frontend, APIs and service.
 import RaftCore
 import RastFrontend
-import RastSimulation
+import RastLocalNode
 
 extension FuzzTarget {
     /// The parts between bytes 0xFF go to the two connections in turn. The second one is read slowly.

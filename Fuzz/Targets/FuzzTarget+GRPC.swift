@@ -2,7 +2,7 @@
 import RastAPI
 import RastEtcdAPI
 import RastKeyValue
-import RastSimulation
+import RastLocalNode
 
 extension FuzzTarget {
     /// Takes requests, each as a letter for the call from `A` on, a byte for the length, and the message.

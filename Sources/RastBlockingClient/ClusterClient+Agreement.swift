@@ -1,4 +1,5 @@
 // Asks the nodes for their cluster before a request, so that a client never uses two clusters.
+public import RastClientCore
 
 extension ClusterClient {
     /// Fails if the endpoints that respond belong to different clusters.

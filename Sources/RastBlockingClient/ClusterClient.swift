@@ -1,4 +1,5 @@
 // Sends requests to a cluster: finds the leader, follows redirects, and retries where that is safe.
+public import RastClientCore
 internal import RastHTTP
 
 /// A client of one cluster, which retries until a timeout.

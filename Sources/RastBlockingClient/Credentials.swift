@@ -1,5 +1,6 @@
 // The token and certificates of a client, which follow changes of their files.
 internal import Glibc
+public import RastClientCore
 internal import RastJSON
 internal import RastSystem
 public import RastTLS
@@ -20,7 +21,7 @@ public enum TokenSource: Sendable {
 ///
 /// A watch or a lock can outlive its token and certificate, so changed files are read again. While a file is
 /// missing or invalid, its previous content stays in use.
-public final class Credentials: Sendable {
+public final class Credentials: ClientAuthentication {
     private let tokenFile: String?
     private let files: (ca: String?, certificate: String?, key: String?)
     private let currentToken: Mutex<[UInt8]?>
@@ -61,9 +62,9 @@ public final class Credentials: Sendable {
         tls = Mutex((context, versions))
     }
 
-    package var hasToken: Bool { currentToken.withLock { $0 != nil } }
+    public var hasToken: Bool { currentToken.withLock { $0 != nil } }
     var hasCA: Bool { files.ca != nil }
-    package var hasCertificate: Bool { files.certificate != nil }
+    public var hasCertificate: Bool { files.certificate != nil }
 
     /// The value of the Authorization field; nil without a token.
     public func authorization() -> [UInt8]? {
@@ -127,4 +128,9 @@ public final class Credentials: Sendable {
                 "\(source): \(problem); it must contain only the token that `rast token create` printed"
         )
     }
+}
+
+extension Endpoint {
+    /// The token and the certificates for this node.
+    public var credentials: Credentials { authentication as? Credentials ?? .anonymous }
 }

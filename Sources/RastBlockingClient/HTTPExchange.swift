@@ -1,5 +1,6 @@
 // One HTTP request to one endpoint, as a state machine driven by poll(2) (RFC 9112 §9).
 internal import Glibc
+internal import RastClientCore
 internal import RastHTTP
 internal import RastSystem
 internal import RastTLS

@@ -1,4 +1,5 @@
 // Resolves the name of an endpoint on a thread of its own, because getaddrinfo(3) blocks.
+package import RastClientCore
 internal import RastSystem
 internal import Synchronization
 

@@ -1,4 +1,5 @@
 // A JSON text from a file: without its byte order mark, and with line and column for errors (RFC 8259 §8.1).
+internal import RastClientCore
 internal import RastJSON
 
 /// A JSON text, and the name of the file that it comes from.

@@ -1,4 +1,5 @@
 // Reads the keys of a range with long polls.
+internal import RastClientCore
 
 /// A node has refused to list the keys, or has sent no list.
 package struct KeyReadFailure: Error, CustomStringConvertible {

@@ -1,4 +1,5 @@
 // The keys that a command gets, all of one revision.
+internal import RastClientCore
 internal import RastJSON
 
 /// A key with its value, as a command gets it.

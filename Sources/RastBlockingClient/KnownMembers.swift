@@ -1,4 +1,5 @@
 // Remembers the members of a cluster, so that a long-running command outlasts the nodes that it was given.
+public import RastClientCore
 
 /// The endpoints that the user has named, and the members that their cluster has reported.
 public struct KnownMembers: Sendable {

@@ -1,4 +1,5 @@
 // A watch that reconnects: it resumes after the last event, at any node (http-api.md §3).
+public import RastClientCore
 internal import RastJSON
 
 /// A change of a key, or a current key.

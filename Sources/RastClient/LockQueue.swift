@@ -1,5 +1,6 @@
 // Acquires and holds a key in order of arrival, with the same keys as `rast lock`.
 internal import RastBlockingClient
+internal import RastClientCore
 internal import Synchronization
 
 /// The queue of one lock or election.

@@ -2,6 +2,7 @@
 public import NIOCore
 internal import NIOPosix
 internal import RastBlockingClient
+internal import RastClientCore
 
 /// A client of one cluster. Create one, and share it between all tasks. It needs no shutdown.
 ///

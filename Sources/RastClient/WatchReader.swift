@@ -2,7 +2,7 @@
 internal import FoundationEssentials
 internal import NIOCore
 internal import NIOHTTP1
-internal import RastBlockingClient
+internal import RastClientCore
 
 /// The state of one iteration. Its methods run off the caller's actor, because snapshots can be large.
 actor WatchReader {

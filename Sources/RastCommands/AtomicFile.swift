@@ -1,7 +1,7 @@
 // Writes a file atomically: under a temporary name first, then sync and rename.
 internal import CRastLinux
 internal import Glibc
-internal import RastStartup
+internal import RastProgramSupport
 internal import RastSystem
 
 /// A file with a temporary name until it is complete and on disk. A process writes only one at a time.

@@ -3,9 +3,10 @@ package import ArgumentParser
 internal import Glibc
 internal import RaftCore
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
 internal import RastKeyValue
-package import RastStartup
+package import RastProgramSupport
 internal import RastSystem
 
 /// The node that commands use unless they are given others.

@@ -2,8 +2,9 @@
 internal import ArgumentParser
 internal import Glibc
 package import RastBlockingClient
+package import RastClientCore
 package import RastLoad
-package import RastStartup
+package import RastProgramSupport
 internal import RastSystem
 internal import RastTLS
 

@@ -1,6 +1,6 @@
 // Adapts the words of the command line for the parser: their order, negative numbers, and names of commands.
 internal import Glibc
-package import RastStartup
+package import RastProgramSupport
 
 /// The words of a command line, as the parser gets them.
 package enum CommandLineWords {

@@ -126,26 +126,29 @@ public struct Frontend: ~Copyable {
 
     // Beside the service ----------------------------------------------------------------------------------
 
+    /// The time of day, in milliseconds.
+    package var wallClock: UInt64 { calls.clocks.wallClockMilliseconds }
+
     /// Requests count from their arrival, which may be later than the beginning of the iteration.
-    mutating func advanceClocks(of service: inout Service) {
+    package mutating func advanceClocks(of service: inout Service) {
         calls.readClock()
-        service.advance(to: Instant(nanoseconds: now), wallClock: calls.clocks.wallClockMilliseconds)
+        service.advance(to: Instant(nanoseconds: now), wallClock: wallClock)
     }
 
     /// Takes the replies that need no decision, and reads the further requests of their connections.
-    mutating func takeEarlyReplies(of service: inout Service) {
+    package mutating func takeEarlyReplies(of service: inout Service) {
         take(&service.replies[0], service.state)
         continueAnswered()
     }
 
-    mutating func describeConnections(to service: inout Service) {
+    package mutating func describeConnections(to service: inout Service) {
         requestEvents(of: &service)
         if Swift.exchange(&calls.isReceivingLog, with: false) { service.replica.noteReplicationProgress() }
         service.replica.gauges.connections = (calls.identity.group.connections, calls.connectionsMax)
     }
 
     /// Sends the responses to everything that the service has decided in this iteration.
-    mutating func respond(after service: inout Service) {
+    package mutating func respond(after service: inout Service) {
         if service.pins.update(to: service.replica.store) { limitPins(of: &service) }
         take(&service.replies[0], service.state)
         continueHeld()

@@ -1,5 +1,5 @@
 // The time constants of connections, calls and watches.
-internal import RaftCore
+package import RaftCore
 
 /// The times that no flag changes. ``FrontendSettings`` has the others.
 enum FrontendTimes {
@@ -87,30 +87,9 @@ enum FrontendTimes {
     static let healthReview = Interval.milliseconds(500)
     /// A stream with `hasleader` outlasts this time without a leader, or 3 election timeouts.
     static let leaderlessMin = Interval.milliseconds(3_000)
-
-    // Shutdown --------------------------------------------------------------------------------------------
-
-    /// Long polls and locks get this time to end.
-    static let shutdownWaits = Interval.milliseconds(1_000)
-    /// Meanwhile, a follower waits this long for its leader's revision.
-    static let shutdownCatchUp = Interval.milliseconds(500)
-    /// Then requests in flight get this time.
-    static let shutdownDrain = Interval.milliseconds(5_000)
-    /// Streams end at least this long before that limit, so that their last events arrive.
-    static let shutdownStreams = Interval.milliseconds(2_500)
-    /// The journal gets at least this time to close.
-    static let shutdownJournal = Interval.milliseconds(1_000)
-    /// The connection that was accepted last gets this time to send its request.
-    static let firstRequest = Interval.milliseconds(100)
-    /// A second signal in this time is ignored: `timeout` signals a process, and then its group.
-    static let repeatedSignal = Interval.milliseconds(1_000)
-    /// A stopping node checks this often whether its threads are done.
-    static let shutdownCheck = Interval.milliseconds(5)
-    /// A node logs why it waits to stop only after this time. A permit takes two rounds of announcements.
-    static let quietStopWait = Interval.milliseconds(1_500)
 }
 
 extension Interval {
     /// The frontend keeps readings of the monotonic clock as nanoseconds.
-    static func + (moment: UInt64, interval: Interval) -> UInt64 { moment + interval.nanoseconds }
+    package static func + (moment: UInt64, interval: Interval) -> UInt64 { moment + interval.nanoseconds }
 }

@@ -1,6 +1,7 @@
 // Finds the leader on a separate thread, so that the load continues meanwhile.
 internal import Glibc
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastSystem
 internal import Synchronization
 

@@ -1,5 +1,6 @@
 // Errors that prevent a load run, with advice for the user.
 public import RastBlockingClient
+public import RastClientCore
 internal import RastSystem
 
 /// Why a load run could not start or finish.

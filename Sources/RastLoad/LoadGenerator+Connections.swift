@@ -1,5 +1,6 @@
 // Opens, writes to and closes connections, and follows the leader.
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastCollections
 internal import RastSystem
 internal import RastTLS

@@ -1,6 +1,7 @@
 // Reads and counts responses, handles errors, checks timeouts, and publishes progress.
 internal import DequeModule
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastCollections
 internal import RastSystem
 internal import RastTLS

@@ -2,6 +2,7 @@
 internal import DequeModule
 internal import RaftCore
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastCollections
 internal import RastSystem
 internal import Synchronization

@@ -1,5 +1,5 @@
 // The parameters of a load run, and their limits.
-internal import RastBlockingClient
+internal import RastClientCore
 
 /// The parameters of a load run.
 public struct LoadPlan: Sendable {

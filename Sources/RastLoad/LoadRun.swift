@@ -1,6 +1,7 @@
 // A load run: finds the leader, writes the keys, and starts the threads.
 internal import Glibc
-public import RastBlockingClient
+internal import RastBlockingClient
+public import RastClientCore
 internal import RastSystem
 internal import Synchronization
 

@@ -2,6 +2,7 @@
 internal import Glibc
 internal import RaftCore
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastHTTP
 
 /// A read or write request to one node, for any key.

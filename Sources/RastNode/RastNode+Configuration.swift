@@ -1,8 +1,8 @@
 // The settings of an embedded node, and their translation to those of the server.
 public import Logging
 internal import RaftCore
+internal import RastProgramSupport
 internal import RastServer
-internal import RastStartup
 internal import RastSystem
 
 extension RastNode {

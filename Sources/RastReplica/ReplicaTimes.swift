@@ -45,10 +45,10 @@ public enum ReplicaTimes {
     /// do not return. A stopping node waits this long for a leader.
     static let absence = Interval.milliseconds(30_000)
 
-    // Troubles --------------------------------------------------------------------------------------------
+    // Warnings --------------------------------------------------------------------------------------------
 
     /// A measured warning appears after this time. Its end is logged after this time without it.
-    public static let lastingTrouble = Interval.milliseconds(5_000)
+    public static let lastingWarning = Interval.milliseconds(5_000)
     /// While a disk seems slow, an idle leader appends an empty entry this often, to measure it.
     static let syncProbe = Interval.milliseconds(1_000)
     /// Slow syncs no longer count after this time without another one.

@@ -11,7 +11,7 @@ struct FaultRow {
     let alarm: Alarm?
 
     var condition: NodeCondition? { NodeCondition(rawValue: reason.rawValue) }
-    var warning: Trouble.Code? { reason == .stalled ? .writesStalled : .init(rawValue: reason.rawValue) }
+    var warning: NodeWarning.Code? { reason == .stalled ? .writesStalled : .init(rawValue: reason.rawValue) }
 
     init(_ reason: NoLeaderReason, _ scope: FaultScope, check: String, alarm: Alarm? = nil) {
         (self.reason, self.scope, self.check, self.alarm) = (reason, scope, check, alarm)

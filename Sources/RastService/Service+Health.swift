@@ -8,19 +8,19 @@ internal import RastWire
 struct HealthRecord {
     var nextReview = Instant(nanoseconds: 0)
     /// Since when the node has had an obstacle or no vote.
-    fileprivate var troubledSince: Instant?
+    fileprivate var unhealthySince: Instant?
     /// Since when it has had an obstacle, until it has applied an entry of its leader's term.
     fileprivate var obstructedSince: Instant?
     fileprivate var wasLagging = false
     /// Whether it has applied such an entry since its start. It does not know how long it was down.
     fileprivate var hasCaughtUp = false
 
-    /// Shorter trouble is a part of each start and election.
+    /// A shorter fault is a part of each start and election.
     fileprivate static let graceTime = Interval.milliseconds(2_000)
 }
 
 extension Service {
-    /// Reviews the troubles. Returns the reason why streams and waits end, if they do.
+    /// Reviews the warnings. Returns the reason why streams and waits end, if they do.
     mutating func reviewHealth() -> Unavailability? {
         let obstacle = replica.obstacle
         if obstacle != nil {
@@ -30,12 +30,12 @@ extension Service {
         }
         if now >= health.nextReview {
             health.nextReview = now + .milliseconds(250)
-            let isTroubled = obstacle != nil || replica.raft.votingStatus != .healthy
+            let isUnhealthy = obstacle != nil || replica.raft.votingStatus != .healthy
             // Each node is behind for a moment when it finds its first leader.
-            if obstacle == .behind, !health.wasLagging { health.troubledSince = nil }
+            if obstacle == .behind, !health.wasLagging { health.unhealthySince = nil }
             health.wasLagging = obstacle == .behind || obstacle == .stalled
-            health.troubledSince = isTroubled ? health.troubledSince ?? now : nil
-            reviewTroubles()
+            health.unhealthySince = isUnhealthy ? health.unhealthySince ?? now : nil
+            reviewWarnings()
         }
         switch obstacle {
         case nil, .closing: return nil
@@ -47,8 +47,8 @@ extension Service {
     }
 
     /// A stall is only reported when it has lasted, and an old disk is certain.
-    var isBrieflyTroubled: Bool {
-        guard let since = health.troubledSince, now - since < HealthRecord.graceTime else { return false }
+    var isBrieflyUnhealthy: Bool {
+        guard let since = health.unhealthySince, now - since < HealthRecord.graceTime else { return false }
         let isCertain = replica.obstacle == .otherCluster && replica.applied > .zero
         return !isCertain && replica.obstacle != .stalled && replica.obstacle != .outdatedDisk
     }
@@ -65,8 +65,8 @@ extension Service {
         func add(_ name: String, isOK: Bool, _ detail: String, alarm: Alarm? = nil) {
             checks.append(Readiness.Check(name, isOK: isOK, detail: detail, alarm: alarm))
         }
-        func problem(_ codes: Trouble.Code?...) -> String? {
-            replica.problems.first { codes.contains($0.code) }?.text
+        func problem(_ codes: NodeWarning.Code?...) -> String? {
+            replica.ownWarnings.first { codes.contains($0.code) }?.text
         }
         add("leader", isOK: found.leader == nil, found.leader?.row.reason.rawValue ?? "")
         var behind = found.backlog.map { "\($0) committed entries are not applied yet" } ?? problem(.behind)
@@ -82,7 +82,7 @@ extension Service {
         }
         if let row = found.data?.row {
             let cause = found.data == .lostData ? problem(.notAdmitted, .majorityLost) : problem(row.warning)
-            add(row.check, isOK: false, cause ?? conditionTrouble?.text ?? "", alarm: row.alarm)
+            add(row.check, isOK: false, cause ?? conditionWarning?.text ?? "", alarm: row.alarm)
         } else if view.diskSpace != .plenty {
             add(
                 "disk", isOK: true, "it is full, and writes get 507. \(DiskSpaceRecord.advice)",

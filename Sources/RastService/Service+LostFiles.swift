@@ -15,10 +15,10 @@ extension Service {
         journal.isOpen && replica.mayScrub && (scrubber.isCheckingPresence || scrubber.hasLostFiles)
     }
 
-    var lostFilesTrouble: Trouble? {
+    var lostFilesWarning: NodeWarning? {
         guard hasLostFiles else { return nil }
         let (fact, hasFailed) = ("Files of node \(node) were deleted.", journal.failure != nil)
-        let code: Trouble.Code = hasFailed ? .diskFailed : .corrupted
+        let code: NodeWarning.Code = hasFailed ? .diskFailed : .corrupted
         let step = hasFailed ? "It cannot recreate them." : "It is recreating them from memory."
         let isAlone = replica.raft.membership.all == [node]
         let backup =
@@ -26,7 +26,7 @@ extension Service {
             ? "The only copy of the data is in its memory: take a backup before you stop it."
             : "Unless a majority is healthy, take a backup from this node before you stop it."
         let restart = isAlone ? " Then restore that backup." : " Then start it with an empty data directory."
-        return Trouble(
+        return NodeWarning(
             code, node, fact, "\(step) \(backup)\(hasFailed ? restart : "")",
             command: "rast backup FILE --consistency local" + (isAlone ? "" : " --endpoints URL"))
     }

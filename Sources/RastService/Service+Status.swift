@@ -49,7 +49,7 @@ extension Service {
                 .init(id: $0.id.rawValue, reason: $0.cause.rawValue)
             })
         status.access = access
-        status.warnings = troubles.map(\.warning)
+        status.warnings = warnings.map(\.forStatus)
         return status
     }
 
@@ -115,7 +115,7 @@ extension Service {
                 .init(id: member.id.rawValue, isVoter: member.isVoter, isHealthy: isHealthy, lag: lag))
         }
         metrics.access = access
-        metrics.warnings = troubles.map(\.warning)
+        metrics.warnings = warnings.map(\.forStatus)
         metrics.clusterID = view.cluster?.description
         metrics.term = view.term.rawValue
         metrics.isLeader = view.role == .leader

@@ -46,7 +46,7 @@ public struct Service: ~Copyable {
     var undos = UndoQueue()
     var transfer: RequestedTransfer?
     var health = HealthRecord()
-    var troubleRecord = TroubleRecord()
+    var warningRecord = WarningRecord()
     var diskSpace: DiskSpaceRecord
     var forwards = PendingForwards()
     var receivedForwards = ReceivedForwards()

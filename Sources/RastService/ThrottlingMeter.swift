@@ -18,16 +18,16 @@ struct ThrottlingMeter {
     private static let warningPercent: UInt64 = 50
 
     mutating func observe(_ periods: QuotaPeriods, at now: Instant) {
-        if let last, now - last.at < ReplicaTimes.lastingTrouble { return }
+        if let last, now - last.at < ReplicaTimes.lastingWarning { return }
         let before = last?.periods ?? periods
         (last, percent) = ((periods, now), 0)
         guard periods.elapsed > before.elapsed, periods.throttled >= before.throttled else { return }
         percent = min(100, (periods.throttled - before.throttled) &* 100 / (periods.elapsed - before.elapsed))
     }
 
-    func trouble(of node: NodeID) -> Trouble? {
+    func warning(of node: NodeID) -> NodeWarning? {
         guard percent >= Self.warningPercent else { return nil }
-        return Trouble(
+        return NodeWarning(
             .cpuThrottled, node,
             "Node \(node) hits its CPU limit in \(percent)% of scheduling periods, which delays requests.",
             "Raise or remove the limit of its container or unit, or find the busiest client.",

@@ -1,6 +1,7 @@
 // The trace of a run: one line for each event, and a hash of all lines.
 internal import RaftCore
 internal import RastJSON
+internal import RastLocalNode
 
 /// The trace of a run. Only the last lines are kept.
 struct Trace {

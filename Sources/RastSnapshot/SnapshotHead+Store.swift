@@ -18,8 +18,8 @@ extension SnapshotHead {
             quotas: UInt64(store.quotas.all.count),
             history: HistorySummary(
                 events: UInt64(store.history.count), after: store.history.floor.rawValue,
-                eventsMax: UInt64(store.settings.historyEvents),
-                bytesMax: UInt64(store.settings.historyBytes),
+                eventsMax: UInt64(store.historyLimits.historyEvents),
+                bytesMax: UInt64(store.historyLimits.historyBytes),
                 previousAfter: store.history.previousFloor?.rawValue,
                 compacted: store.history.lastCompaction?.rawValue))
     }

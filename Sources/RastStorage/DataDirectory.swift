@@ -2,7 +2,7 @@
 internal import Glibc
 public import Logging
 internal import RastJournal
-public import RastStartup
+public import RastProgramSupport
 internal import RastSystem
 internal import Synchronization
 

@@ -2,9 +2,9 @@
 package import Logging
 package import RaftCore
 package import RastJournal
+internal import RastProgramSupport
 package import RastService
 internal import RastSnapshot
-internal import RastStartup
 internal import RastWire
 
 extension RecoveredNode {

@@ -4,9 +4,9 @@ internal import Glibc
 public import RaftCore
 internal import RastJournal
 public import RastKeyValue
+public import RastProgramSupport
 internal import RastService
 internal import RastSnapshot
-public import RastStartup
 internal import RastSystem
 public import RastWire
 

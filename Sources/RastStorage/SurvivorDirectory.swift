@@ -3,8 +3,8 @@ internal import Glibc
 public import RaftCore
 internal import RastJournal
 public import RastKeyValue
+public import RastProgramSupport
 public import RastService
-public import RastStartup
 internal import RastSystem
 public import RastWire
 

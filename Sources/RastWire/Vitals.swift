@@ -1,4 +1,4 @@
-// The measurements that a member reports, from which every node derives the troubles of all (rule 46).
+// The measurements that a member reports, from which every node derives the warnings of all (rule 46).
 public import RaftCore
 internal import RastJSON
 

@@ -2,7 +2,7 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RastCommands
-internal import RastStartup
+internal import RastProgramSupport
 
 @main
 struct Rast: ParsableCommand {

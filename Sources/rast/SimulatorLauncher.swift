@@ -1,7 +1,7 @@
 // `rast simulate`: starts the program `rast-simulate`, so that the server contains no simulator.
 internal import ArgumentParser
 internal import Glibc
-internal import RastStartup
+internal import RastProgramSupport
 internal import RastSystem
 
 /// The entry in the list of commands. The options and their help belong to the other program.

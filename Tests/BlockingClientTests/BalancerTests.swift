@@ -1,5 +1,6 @@
 // One address with many nodes, slow clusters, full leaders and path prefixes (cli.md).
 import RastBlockingClient
+import RastClientCore
 import Testing
 
 @Suite("Balancers and slow nodes")

@@ -1,5 +1,6 @@
 // Streamed response bodies: chunks, retries, idle timeout and cancellation (http-api.md §8).
 import RastBlockingClient
+import RastClientCore
 import Testing
 
 /// Collects chunks, and cancels the transfer at a limit.

@@ -1,5 +1,6 @@
 // Clients use the nodes of one cluster only: the rule, the blocking client, and the view of `rast status`.
 import RastBlockingClient
+import RastClientCore
 import Testing
 
 @Suite("Endpoints of different clusters")

@@ -1,6 +1,7 @@
 // Redirects, retries and deadlines of requests to a cluster (http-api.md §5).
 import Glibc
 import RastBlockingClient
+import RastClientCore
 import Testing
 
 @Suite("Cluster client")

@@ -1,6 +1,7 @@
 // Tokens and https in requests: files, redirects, and failures that are not retried.
 import Foundation
 import RastBlockingClient
+import RastClientCore
 import RastTLS
 import Testing
 

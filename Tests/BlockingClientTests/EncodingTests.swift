@@ -1,5 +1,5 @@
 // Percent-encoded keys, endpoint URLs, and escaped text for terminals.
-import RastBlockingClient
+import RastClientCore
 import Testing
 
 @Suite("Keys, URLs and text")

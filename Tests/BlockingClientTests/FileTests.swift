@@ -1,5 +1,6 @@
 // Files that the command line reads: positions of JSON errors, and media types by name.
 import RastBlockingClient
+import RastClientCore
 import Testing
 
 @Suite("Files")

@@ -1,5 +1,6 @@
 // HTTP exchanges: framing, chunks, interim responses, `Expect: 100-continue` (RFC 9112, RFC 9110 §10.1.1).
 import RastBlockingClient
+import RastClientCore
 import Testing
 
 @Suite("HTTP exchanges")

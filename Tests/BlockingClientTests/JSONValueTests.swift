@@ -1,6 +1,7 @@
 // JSON trees, and the cluster status that is built from them.
 import Glibc
 import RastBlockingClient
+import RastClientCore
 import Testing
 
 @Suite("JSON values")

@@ -1,5 +1,6 @@
 // A watch resumes after lost connections, and ends only on a final error.
 import RastBlockingClient
+import RastClientCore
 import Testing
 
 @Suite("Reconnecting watch")

@@ -1,5 +1,5 @@
 // The one rule by which both clients repeat requests.
-import RastBlockingClient
+import RastClientCore
 import Testing
 
 @Suite("retry decisions")

@@ -1,6 +1,6 @@
 // Properties of the retry plan, against random nodes on a simulated clock.
 import RaftCore
-import RastBlockingClient
+import RastClientCore
 import Testing
 
 private let millisecond: UInt64 = 1_000_000

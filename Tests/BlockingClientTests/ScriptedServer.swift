@@ -1,6 +1,7 @@
 // A test server with scripted responses: one thread, on a free loopback port.
 import Glibc
 import RastBlockingClient
+import RastClientCore
 import RastTLS
 import Synchronization
 

@@ -1,6 +1,7 @@
 // Fixtures of several suites: scripted servers, requests and clients.
 import Glibc
 import RastBlockingClient
+import RastClientCore
 
 /// Runs `body` with a server that follows a script.
 func withServer<R>(_ script: ScriptedServer.Reply..., body: (ScriptedServer) throws -> R) throws -> R {

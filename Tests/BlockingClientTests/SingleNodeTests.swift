@@ -1,6 +1,7 @@
 // A client that reaches only one node: the others' names or addresses belong to another network.
 import Glibc
 import RastBlockingClient
+import RastClientCore
 import Testing
 
 @Suite("A single reachable node")

@@ -1,5 +1,6 @@
 // A watch whose nodes turn out to be another cluster, or to have lost its place, starts again.
 import RastBlockingClient
+import RastClientCore
 import Testing
 
 @Suite("Watches that start again")

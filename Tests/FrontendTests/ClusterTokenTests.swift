@@ -3,9 +3,9 @@ import RaftCore
 import RastAccess
 import RastFrontend
 import RastKeyValue
+import RastLocalNode
 import RastReplica
 import RastService
-import RastSimulation
 import Testing
 
 @Suite("Tokens in the cluster")

@@ -2,8 +2,8 @@
 import RaftCore
 import RastCollections
 import RastKeyValue
+import RastLocalNode
 import RastService
-import RastSimulation
 import RastWire
 import Testing
 

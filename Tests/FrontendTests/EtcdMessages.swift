@@ -1,5 +1,5 @@
 // The fields of etcd's messages by name. The numbers are those of rpc.proto, kv.proto and v3lock.proto.
-import RastSimulation
+import RastLocalNode
 
 extension ProtobufMessage.Value {
     static func text(_ text: String) -> Self { .bytes(Array(text.utf8)) }

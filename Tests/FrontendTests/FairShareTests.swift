@@ -3,9 +3,10 @@ import RaftCore
 import RastCollections
 import RastFrontend
 import RastKeyValue
+import RastLocalNode
+import RastLoop
 import RastReplica
 import RastService
-import RastSimulation
 import RastWire
 import Testing
 

@@ -1,9 +1,10 @@
 // A follower learns the outcome of a forwarded request without its leader's response (rule 18).
 import RaftCore
 import RastFrontend
+import RastLocalNode
+import RastLoop
 import RastReplica
 import RastService
-import RastSimulation
 import RastWire
 import Testing
 

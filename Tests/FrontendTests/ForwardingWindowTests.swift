@@ -1,9 +1,9 @@
 // How many forwarded requests of one connection a leader executes at a time.
 import RaftCore
 import RastKeyValue
+import RastLocalNode
 import RastReplica
 import RastService
-import RastSimulation
 import RastWire
 import Testing
 

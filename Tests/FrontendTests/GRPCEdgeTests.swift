@@ -1,7 +1,7 @@
 // gRPC at nodes that cannot serve, and with unusual clients.
 import RaftCore
 import RastFrontend
-import RastSimulation
+import RastLocalNode
 import Testing
 
 @Suite("Edges of gRPC")

@@ -1,8 +1,9 @@
 // Calls, statuses and duplex streams of etcd's API over gRPC, without processes.
 import RaftCore
 import RastFrontend
+import RastLocalNode
+import RastLoop
 import RastService
-import RastSimulation
 import Testing
 
 @Suite("gRPC")

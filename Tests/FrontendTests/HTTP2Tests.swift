@@ -2,7 +2,8 @@
 import RaftCore
 import RastFrontend
 import RastKeyValue
-import RastSimulation
+import RastLocalNode
+import RastLoop
 import TestSupport
 import Testing
 

@@ -1,8 +1,8 @@
 // Commands of the newest format stay out of the log while one member holds the format before it.
 import RaftCore
+import RastLocalNode
 import RastReplica
 import RastService
-import RastSimulation
 import Testing
 
 @Suite("A held format")

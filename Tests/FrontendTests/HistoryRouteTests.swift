@@ -1,7 +1,7 @@
 // Versions, reads at a time, reverts and purges on a node in memory.
 import RaftCore
 import RastFrontend
-import RastSimulation
+import RastLocalNode
 import Testing
 
 @Suite("History and undo")

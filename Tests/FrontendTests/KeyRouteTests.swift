@@ -1,5 +1,5 @@
 // Keys and routes: statuses, revisions and conditions (http-api.md §2, §5).
-import RastSimulation
+import RastLocalNode
 import TestSupport
 import Testing
 

@@ -3,9 +3,9 @@ import Foundation
 import RaftCore
 import RastFrontend
 import RastKeyValue
+import RastLocalNode
 import RastReplica
 import RastService
-import RastSimulation
 import Testing
 
 @Suite("The store below Kubernetes")

@@ -1,7 +1,7 @@
 // Clients of a node that has not joined its cluster yet, or has lost its quorum (rules 36, 42).
 import RaftCore
+import RastLocalNode
 import RastService
-import RastSimulation
 import Testing
 
 @Suite("Without a leader")

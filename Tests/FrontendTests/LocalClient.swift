@@ -1,5 +1,5 @@
 // A client of a node in memory.
-import RastSimulation
+import RastLocalNode
 import Testing
 
 /// One connection to a ``LocalNode``.

@@ -1,5 +1,5 @@
 // A client of a node in memory that speaks HTTP/2.
-import RastSimulation
+import RastLocalNode
 import Testing
 
 /// One connection to a ``LocalNode``.

@@ -1,6 +1,6 @@
 // Long polls of keys and lists: answered after a change, or when the time is over (http-api.md §2).
 import RaftCore
-import RastSimulation
+import RastLocalNode
 import TestSupport
 import Testing
 

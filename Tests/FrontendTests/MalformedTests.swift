@@ -1,6 +1,6 @@
 // Every malformed request in `malformed.requests`, sent to a node, followed by a valid request.
 import Foundation
-import RastSimulation
+import RastLocalNode
 import TestSupport
 import Testing
 

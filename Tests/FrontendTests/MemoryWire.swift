@@ -1,6 +1,6 @@
 // Connects a `TestClient` to a node in memory, so that a test reads as it would with a socket.
 import RaftCore
-import RastSimulation
+import RastLocalNode
 import TestSupport
 import Testing
 

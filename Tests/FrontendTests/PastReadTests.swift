@@ -1,5 +1,5 @@
 // Past revisions, previous values, counts and counters in rast's own API.
-import RastSimulation
+import RastLocalNode
 import TestSupport
 import Testing
 

@@ -1,7 +1,7 @@
 // Requests that a node receives after a pause within an iteration (rule 17).
 import RaftCore
+import RastLocalNode
 import RastService
-import RastSimulation
 import Testing
 
 @Suite("A pause within an iteration")

@@ -1,9 +1,10 @@
 // Connections to a peer end when it is silent or another node responds, and not while a request advances.
 import RaftCore
 import RastFrontend
+import RastLocalNode
+import RastLoop
 import RastReplica
 import RastService
-import RastSimulation
 import RastWire
 import Testing
 

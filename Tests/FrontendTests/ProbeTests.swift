@@ -2,9 +2,9 @@
 import RaftCore
 import RastFrontend
 import RastKeyValue
+import RastLocalNode
 import RastReplica
 import RastService
-import RastSimulation
 import Testing
 
 @Suite("Probes and alarms")
@@ -24,7 +24,7 @@ struct ProbeTests {
             var usage = DiskUsage()
             usage.quotaPeriods = QuotaPeriods(elapsed: elapsed, throttled: throttled)
             node.service.take(.usage(usage))
-            let codes = node.service.troubles.map(\.code)
+            let codes = node.service.warnings.map(\.code)
             #expect(codes == (warns ? [.cpuThrottled] : []))
             node.wait(for: .milliseconds(5_000))
         }

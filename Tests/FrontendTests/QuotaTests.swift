@@ -1,9 +1,9 @@
 // Quotas on nodes in memory: their routes, and every way in which keys can grow.
 import RaftCore
 import RastKeyValue
+import RastLocalNode
 import RastReplica
 import RastService
-import RastSimulation
 import RastSnapshot
 import Testing
 

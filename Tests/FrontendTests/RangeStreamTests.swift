@@ -1,5 +1,5 @@
 // etcd's ranges as streams of messages.
-import RastSimulation
+import RastLocalNode
 import Testing
 
 @Suite("Range streams")

@@ -1,9 +1,10 @@
 // A leader that stops stays for the election of its successor (rule 43).
 import RaftCore
 import RastFrontend
+import RastLocalNode
+import RastLoop
 import RastReplica
 import RastService
-import RastSimulation
 import Testing
 
 @Suite struct ShutdownTests {

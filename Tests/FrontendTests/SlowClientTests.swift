@@ -1,7 +1,7 @@
 // Clients that send slowly or not at all: which of them run into a timeout.
 import RaftCore
 import RastFrontend
-import RastSimulation
+import RastLocalNode
 import TestSupport
 import Testing
 

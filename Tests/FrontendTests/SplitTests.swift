@@ -1,5 +1,5 @@
 // Valid requests, split in two at every byte: a node answers them in the same way.
-import RastSimulation
+import RastLocalNode
 import TestSupport
 import Testing
 

@@ -1,9 +1,10 @@
 // A failed announcement ends the other connections to that peer, unless they show that they work.
 import RaftCore
 import RastFrontend
+import RastLocalNode
+import RastLoop
 import RastReplica
 import RastService
-import RastSimulation
 import RastWire
 import Testing
 

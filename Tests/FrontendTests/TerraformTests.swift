@@ -1,7 +1,7 @@
 // Terraform's `http` backend on a node in memory: states, locks and grants.
 import RaftCore
 import RastFrontend
-import RastSimulation
+import RastLocalNode
 import Testing
 
 @Suite("Terraform's backend")

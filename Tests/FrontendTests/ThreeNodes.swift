@@ -1,9 +1,9 @@
 // Three nodes in memory, for tests of a node that is behind its leader.
 import RaftCore
 import RastFrontend
+import RastLocalNode
 import RastReplica
 import RastService
-import RastSimulation
 import RastWire
 
 /// Delivers the messages of consensus, but no forwarded requests.

@@ -2,9 +2,9 @@
 import RaftCore
 import RastFrontend
 import RastKeyValue
+import RastLocalNode
 import RastReplica
 import RastService
-import RastSimulation
 import RastSnapshot
 import RastWire
 import Testing

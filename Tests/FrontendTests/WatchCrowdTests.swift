@@ -1,7 +1,7 @@
 // A crowd of watchers delays only its own keys, and its waiting events stay within the memory limit.
 import RaftCore
 import RastFrontend
-import RastSimulation
+import RastLocalNode
 import Testing
 
 @Suite("Crowds of watchers")

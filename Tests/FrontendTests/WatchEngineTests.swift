@@ -2,8 +2,8 @@
 import RaftCore
 import RastFrontend
 import RastKeyValue
+import RastLocalNode
 import RastService
-import RastSimulation
 import Testing
 
 @Suite("Watch engine")

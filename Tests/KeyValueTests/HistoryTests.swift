@@ -201,7 +201,7 @@ struct HistoryTests {
         #expect(one.hash == other.hash)
         let revision = one.revision
         #expect(one.apply(settingsCommand(events: 7, bytes: 1_000, at: 5)) == .none)
-        #expect(one.settings == Store.HistoryLimits(historyEvents: 7, historyBytes: 1_000))
+        #expect(one.historyLimits == Store.HistoryLimits(historyEvents: 7, historyBytes: 1_000))
         #expect(one.history.count == 7)
         #expect(one.revision == revision)
         #expect(one.clusterTime == ClusterTime(milliseconds: 5))
@@ -217,7 +217,7 @@ struct HistoryTests {
         ] {
             #expect(one.apply(bad) == .malformed, "\(bad)")
         }
-        #expect(one.settings.historyEvents == 7)
+        #expect(one.historyLimits.historyEvents == 7)
         // Higher limits restore nothing.
         _ = one.apply(settingsCommand(events: 100, bytes: 1_000))
         #expect(one.history.count == 7)

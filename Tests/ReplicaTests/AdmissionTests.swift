@@ -232,7 +232,7 @@ struct AdmissionTests {
             net.advance(300)
         }
         #expect(net.members[leader].replica.raft.log.lastIndex == last)
-        #expect(net.members[leader].replica.problems.map(\.code.rawValue) == ["not_admitted"])
+        #expect(net.members[leader].replica.ownWarnings.map(\.code.rawValue) == ["not_admitted"])
         net.members[leader].hello(from: net.members[at].id.rawValue, try Hello(bytes.span))
         #expect(try admitted(50) == .zero)
         net.advance(1_000)

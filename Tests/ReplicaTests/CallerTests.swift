@@ -58,9 +58,9 @@ struct CallerTests {
         var member = Member(1, of: [1], known: false)
         for _ in 0..<3 { call(&member, listing: "http://elsewhere", from: "http://2/$(x)") }
         #expect(member.replica.obstacle == .otherCluster)
-        #expect(member.replica.problems.map(\.command) == ["rast serve --join URL --listen 1 --data DIR"])
+        #expect(member.replica.ownWarnings.map(\.command) == ["rast serve --join URL --listen 1 --data DIR"])
         member.advance(3_600)
-        #expect(member.replica.isReady && member.replica.problems.isEmpty)
+        #expect(member.replica.isReady && member.replica.ownWarnings.isEmpty)
     }
 
     @Test(
@@ -70,7 +70,7 @@ struct CallerTests {
         var member = Member(1, of: peers, in: Self.other)
         member.advance(1_100)
         member.request(by: 2, term: 1, .heartbeat(commit: .zero, round: 1))
-        #expect(member.replica.problems.map(\.code.rawValue) == ["other_cluster"])
+        #expect(member.replica.ownWarnings.map(\.code.rawValue) == ["other_cluster"])
         #expect(member.replica.localReadObstacle == (peers.count == 1 ? .otherCluster : nil))
     }
 
@@ -92,8 +92,8 @@ struct CallerTests {
         member.advance(100)
         member.request(by: 2, term: 1, .heartbeat(commit: .zero, round: 1))
         #expect(member.replica.isReady)
-        #expect(member.replica.problems.map(\.code) == [.otherCluster])
-        #expect(member.replica.problems.first?.step.hasPrefix("Stop the nodes of the old cluster") == true)
+        #expect(member.replica.ownWarnings.map(\.code) == [.otherCluster])
+        #expect(member.replica.ownWarnings.first?.step.hasPrefix("Stop the nodes of the old cluster") == true)
     }
 
     @Test("a forgotten member of an earlier cluster stops no cluster that has written for an hour")
@@ -103,7 +103,7 @@ struct CallerTests {
         var member = Member(1, of: [1, 2, 3], in: Self.other, store: store.finish())
         call(&member, listing: "http://1", from: "http://4")
         #expect(member.replica.localReadObstacle == nil)
-        #expect(member.replica.problems.map(\.code) == [.otherCluster])
+        #expect(member.replica.ownWarnings.map(\.code) == [.otherCluster])
     }
 
     @Test("founders that their former cluster stops are not healthy", arguments: [0, 1])
@@ -136,9 +136,9 @@ struct CallerTests {
         answer.restoredLogEnd = LogIndex(2_000_000_000)
         let response = answer.encoded
         member.replica.receivedResponse(from: NodeID(2), route: .announce, body: response.span)
-        #expect(member.replica.problems.map(\.member) == [NodeID(2)])
+        #expect(member.replica.ownWarnings.map(\.member) == [NodeID(2)])
         member.advance(3_100)
-        #expect(member.replica.problems.isEmpty)
+        #expect(member.replica.ownWarnings.isEmpty)
     }
 
     @Test(
@@ -163,7 +163,7 @@ struct CallerTests {
         // The old cluster has lost its leader again.
         for _ in 0..<5 { call(&member, listing: "http://1") }
         #expect(member.replica.isReady == isRestored)
-        #expect(member.replica.problems.map(\.code.rawValue) == ["other_cluster"])
+        #expect(member.replica.ownWarnings.map(\.code.rawValue) == ["other_cluster"])
     }
 
     @Test("a cluster of one serves while its --join is silent, and stops when that is another cluster")

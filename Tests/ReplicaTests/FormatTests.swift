@@ -90,6 +90,6 @@ struct FormatTests {
         }
         network.advance(4_000)
         #expect(network.members[2].replica.raft.log.lastIndex == .zero)
-        #expect(network.members[0].replica.warnings.first?.code == .memberOutdated)
+        #expect(network.members[0].replica.clusterWarnings.first?.code == .memberOutdated)
     }
 }

@@ -72,9 +72,9 @@ struct HealthTests {
             for peer in [2, 3] as [UInt64] { member.response(by: peer, term: term, .heard(round: 1)) }
             member.advance(100)
         }
-        #expect(member.replica.problems.map(\.code.rawValue) == ["writes_stalled"])
+        #expect(member.replica.ownWarnings.map(\.code.rawValue) == ["writes_stalled"])
         #expect(member.replica.view.members.map(\.isHealthy) == [true, false, false])
-        #expect(member.replica.warnings.count { $0.code == .memberStuck } == 2)
+        #expect(member.replica.clusterWarnings.count { $0.code == .memberStuck } == 2)
         member.acknowledge()
         member.advance(20)
         #expect(member.replica.isReady)

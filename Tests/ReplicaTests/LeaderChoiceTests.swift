@@ -188,7 +188,7 @@ import Testing
         network.advance(2_000)
         let small = network.members[2].replica
         try #require(small.store.count == 0)
-        let warning = try #require(small.warnings.first { $0.code == .storeNearLimit })
+        let warning = try #require(small.clusterWarnings.first { $0.code == .storeNearLimit })
         #expect(warning.member == NodeID(3))
         #expect(warning.step.contains("may run out of memory") && warning.step.contains("--max-store-bytes"))
     }
@@ -208,6 +208,6 @@ import Testing
         let leader = network.members[0].replica
         #expect(network.leader == 0)
         #expect((leader.store.dataMemoryBytes <= 100_000) == (small.count == 2))
-        #expect(leader.warnings.first?.code == (small.count == 2 ? .storeFull : .storeNearLimit))
+        #expect(leader.clusterWarnings.first?.code == (small.count == 2 ? .storeFull : .storeNearLimit))
     }
 }

@@ -64,7 +64,7 @@ struct MemberRequestTests {
         #expect(network.change(.add(four, urls(4), isVoter: false)) == .success(.added(four)))
         #expect(network.change(.add(four, urls(4), isVoter: false)) == .success(.known(four)))
         #expect(network.change(.promote(four), isForced: true) == .failure(.notCaughtUp(four)))
-        #expect(network.members[0].replica.warnings.map(\.code.rawValue) == ["member_not_started"])
+        #expect(network.members[0].replica.clusterWarnings.map(\.code.rawValue) == ["member_not_started"])
         try network.join(4)
         let again = JoinRequest(node: nil, urls: urls(4), isVoter: true)
         #expect(network.change(.join(again)) == .failure(.urlTaken("http://4", by: four)))
@@ -73,9 +73,9 @@ struct MemberRequestTests {
         #expect(network.change(.join(again)) == .success(.known(four)))
         try network.join(4, incarnation: 9_000_000)
         #expect(network.membership.learners == [four] && network.members[3].replica.isReady)
-        #expect(network.members[0].replica.warnings == [])
+        #expect(network.members[0].replica.clusterWarnings == [])
         #expect(network.change(.promote(four)) == .success(.done))
-        #expect(network.members[0].replica.warnings.map(\.code.rawValue) == ["even_voters"])
+        #expect(network.members[0].replica.clusterWarnings.map(\.code.rawValue) == ["even_voters"])
         #expect(network.change(.demote(four)) == .success(.done))
         #expect(network.membership.learners == [four])
     }
@@ -87,7 +87,8 @@ struct MemberRequestTests {
         let refusal = MemberRefusal.quorumAtRisk(voters: [one, three], blockers: [three], isReversible: true)
         #expect(network.change(.remove(two)) == .failure(refusal))
         #expect(network.change(.demote(two)) == .failure(refusal))
-        #expect(network.members[0].replica.warnings.map(\.command) == ["rast members replace 3 --url URL"])
+        #expect(
+            network.members[0].replica.clusterWarnings.map(\.command) == ["rast members replace 3 --url URL"])
         #expect(network.change(.remove(two), isForced: true) == nil)
         network.isDown.remove(2)
         network.advance(4_000)
@@ -260,7 +261,7 @@ struct MemberRequestTests {
         network.members[1].hasQuickDisk = false
         try network.put("a")
         network.advance(11_000)
-        #expect(network.members[0].replica.warnings.map(\.code.rawValue) == ["learner_behind"])
+        #expect(network.members[0].replica.clusterWarnings.map(\.code.rawValue) == ["learner_behind"])
         #expect(network.members[0].replica.store.count == 1)
     }
 

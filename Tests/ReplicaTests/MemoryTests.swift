@@ -158,7 +158,7 @@ struct MemoryTests {
             member.request(
                 by: 1, term: 1, append(after: index - 1, of: term, [(1, 1)], commit: index), lines: one)
             member.advance(10)
-            if member.replica.warnings.contains(where: { $0.code == .storeNearLimit }) {
+            if member.replica.clusterWarnings.contains(where: { $0.code == .storeNearLimit }) {
                 percents.append(member.replica.store.memoryBytes / 100)
             }
         }
@@ -182,7 +182,7 @@ struct MemoryTests {
         var member = Member(1, of: [1, 2, 3], runs: runs, store: store) { $0.storeBytesMax = 1_000 }
         member.elect()
         member.acknowledge()
-        #expect(member.replica.warnings.contains { $0.code == .storeFull })
+        #expect(member.replica.clusterWarnings.contains { $0.code == .storeFull })
         member.put("new", "1", ticket: 1)
         #expect(isStoreFull(member.takeEffects().failure(of: 1)))
         let key = Array("k1".utf8)

@@ -24,8 +24,10 @@ struct PastLimitTests {
         net.advance(200)
         for member in net.members {
             #expect(member.replica.store.versions.summary?.bytesMax == Versions.defaultBytesMax)
-            #expect(member.replica.warnings.map(\.code.rawValue) == ["past_limits_differ"])
-            #expect(member.replica.warnings.last?.message.contains("67108864 on node 2, 0 on node 3") == true)
+            #expect(member.replica.clusterWarnings.map(\.code.rawValue) == ["past_limits_differ"])
+            #expect(
+                member.replica.clusterWarnings.last?.message.contains("67108864 on node 2, 0 on node 3")
+                    == true)
         }
     }
 
@@ -39,7 +41,7 @@ struct PastLimitTests {
         net.advance(1_100)
         let store = net.members[2].replica.store
         #expect(store.versions.bytes + store.history.memoryBytes <= 200_000)
-        let warning = net.members[try #require(net.leader)].replica.warnings.first {
+        let warning = net.members[try #require(net.leader)].replica.clusterWarnings.first {
             $0.code == .pastShortened
         }
         #expect(warning?.member == NodeID(3))
@@ -81,10 +83,10 @@ struct PastLimitTests {
         for _ in 0..<2 {
             measure(10 << 30, seconds: 1)
             measure(0, seconds: 29)
-            #expect(net.members[leader].replica.store.settings == .standard)
+            #expect(net.members[leader].replica.store.historyLimits == .standard)
         }
         measure(0, seconds: 4)
-        #expect(net.members[leader].replica.store.settings.memoryBytes <= 2 << 20)
+        #expect(net.members[leader].replica.store.historyLimits.memoryBytes <= 2 << 20)
     }
 
     @Test("the limits fall for small disks of a majority, not for one follower's, and rise again")
@@ -99,7 +101,7 @@ struct PastLimitTests {
             try net.put("a")
             net.advance(100)
             let store = net.members[leader].replica.store
-            return store.settings.memoryBytes + (store.versions.summary?.bytesMax ?? 0)
+            return store.historyLimits.memoryBytes + (store.versions.summary?.bytesMax ?? 0)
         }
         let standard = Store.HistoryLimits.standard.memoryBytes + Versions.defaultBytesMax
         #expect(try limits(withCapacity: 64 << 20, at: leader + 1) == standard)
@@ -117,16 +119,17 @@ struct PastLimitTests {
         try net.put("a", String(repeating: "x", count: 3 << 20))
         net.advance(2_500)
         for member in net.members {
-            #expect(member.replica.store.settings == .standard)
-            #expect(member.replica.warnings.map(\.code.rawValue) == ["past_exceeds_disk"])
+            #expect(member.replica.store.historyLimits == .standard)
+            #expect(member.replica.clusterWarnings.map(\.code.rawValue) == ["past_exceeds_disk"])
             #expect(
-                member.replica.warnings.last?.message.hasPrefix("The disk of node \(leader + 1) is") == true)
+                member.replica.clusterWarnings.last?.message.hasPrefix("The disk of node \(leader + 1) is")
+                    == true)
         }
         net.isDown = [(leader + 1) % 3]
         net.advance(25_000)
-        #expect(net.members[leader].replica.store.settings == .standard)
+        #expect(net.members[leader].replica.store.historyLimits == .standard)
         net.advance(7_000)
-        #expect(net.members[leader].replica.store.settings.memoryBytes <= 2 << 20)
+        #expect(net.members[leader].replica.store.historyLimits.memoryBytes <= 2 << 20)
     }
 
     @Test("the warning of dropped versions asks for disk space if the disks limit them")
@@ -140,7 +143,7 @@ struct PastLimitTests {
             net.advance(100)
         }
         net.advance(1_500)
-        let news = net.members[leader].replica.warnings.map(\.message)
+        let news = net.members[leader].replica.clusterWarnings.map(\.message)
         #expect(news.contains { $0.hasSuffix("To keep more, free some disk space.") })
     }
 

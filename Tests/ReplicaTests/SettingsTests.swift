@@ -14,7 +14,7 @@ struct SettingsTests {
         net.advance(3_000)
         _ = try #require(net.leader)
         for member in net.members {
-            #expect(member.replica.store.settings == Self.own)
+            #expect(member.replica.store.historyLimits == Self.own)
             // The leader's first entry, and the limits.
             #expect(member.replica.applied == LogIndex(2))
         }
@@ -30,7 +30,7 @@ struct SettingsTests {
         net.advance(3_000)
         _ = try #require(net.leader)
         #expect(net.members.allSatisfy { $0.replica.applied == LogIndex(1) })
-        #expect(net.members.allSatisfy { $0.replica.store.settings == .standard })
+        #expect(net.members.allSatisfy { $0.replica.store.historyLimits == .standard })
     }
 
     @Test("if nodes have different settings, the middle one applies to all, whoever leads")
@@ -40,14 +40,14 @@ struct SettingsTests {
         }
         net.advance(3_000)
         let first = try #require(net.leader)
-        let limits = { (at: Int) in net.members.map { $0.replica.store.settings.historyEvents }[at] }
+        let limits = { (at: Int) in net.members.map { $0.replica.store.historyLimits.historyEvents }[at] }
         #expect((0..<3).map(limits) == [2, 2, 2])
         net.isDown.insert(first)
         net.advance(3_000)
         let second = try #require(net.leader)
         #expect(second != first)
         for at in 0..<3 where at != first {
-            #expect(net.members[at].replica.store.settings.historyEvents == 2)
+            #expect(net.members[at].replica.store.historyLimits.historyEvents == 2)
         }
     }
 }

@@ -1,7 +1,7 @@
 // Clients on different I/O threads see one node: its order, limits, counts and shutdown.
 import Glibc
+import RastProgramSupport
 import RastServer
-import RastStartup
 import RastSystem
 import Testing
 

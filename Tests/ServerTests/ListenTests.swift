@@ -1,8 +1,8 @@
 // Where a node listens, and which addresses it accepts for itself and its peers.
 import RaftCore
 import RastCollections
+import RastProgramSupport
 import RastServer
-import RastStartup
 import RastSystem
 import Testing
 

@@ -3,10 +3,10 @@ import Glibc
 import RaftCore
 import RastJournal
 import RastKeyValue
+import RastProgramSupport
 import RastReplica
 import RastServer
 import RastService
-import RastStartup
 import RastStorage
 import RastWire
 import Synchronization

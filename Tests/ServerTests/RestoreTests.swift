@@ -4,9 +4,9 @@ import Glibc
 import RaftCore
 import RastJournal
 import RastKeyValue
+import RastProgramSupport
 import RastServer
 import RastSnapshot
-import RastStartup
 import RastStorage
 import RastWire
 import Testing

@@ -1,8 +1,8 @@
 // Checks before a node runs: its directory, its flags, and the error messages.
 import Glibc
 import RaftCore
+import RastProgramSupport
 import RastServer
-import RastStartup
 import RastStorage
 import RastSystem
 import Testing

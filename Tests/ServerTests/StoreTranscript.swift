@@ -20,7 +20,7 @@ struct StoreTranscript {
             "revision \(store.revision)", "cluster time \(now)", "\(store.count) keys, \(store.bytes) bytes",
             "\(store.leaseCount) leases, \(store.storedReplyCount) answers",
             "first end \(store.nextExpiry as Any)",
-            "settings \(store.settings)", "entry \(store.appliedIndex), hash \(store.hash)",
+            "settings \(store.historyLimits)", "entry \(store.appliedIndex), hash \(store.hash)",
         ]
         counters +=
             store.tokens?.tokens.map { String(decoding: $0.encoded(as: .stored), as: UTF8.self) } ?? ["open"]

@@ -76,7 +76,7 @@ struct SnapshotEventTests {
             var restored = try decoded(file, chunkBytes: chunkBytes).store
             restored.history.checkInvariants()
             #expect(restored.events() == store.events())
-            #expect(restored.settings == store.settings)
+            #expect(restored.historyLimits == store.historyLimits)
             #expect(restored.history.floor == store.history.floor)
             #expect(encoded(restored) == file)
             restored.put("more", "x")
@@ -147,7 +147,7 @@ struct SnapshotEventTests {
         #expect(decoded.store.rows() == store.rows())
         #expect(decoded.store.history.count == 0)
         #expect(decoded.store.history.floor == store.revision)
-        #expect(decoded.store.settings == store.settings)
+        #expect(decoded.store.historyLimits == store.historyLimits)
         #expect(decoded.head.history.events == 0)
     }
 

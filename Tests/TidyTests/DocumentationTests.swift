@@ -47,7 +47,10 @@ struct DocumentationTests {
     @Test("troubleshooting.md quotes existing log messages")
     func logMessages() throws {
         let files = try PackageFiles.shared.get().sources.filter {
-            ["RastServer", "RastStorage", "RastService", "RastFrontend", "RastReplica", "RastWire"].contains(
+            [
+                "RastServer", "RastStorage", "RastService", "RastFrontend", "RastLoop", "RastReplica",
+                "RastWire",
+            ].contains(
                 $0.target)
         }
         let strings = files.flatMap(\.tokens).filter { $0.kind == .string }.map(\.text)

@@ -1,7 +1,7 @@
 // Runs the operations whose instructions callgrind counts. Started by Benchmarks/instructions.
 import CCallgrind
 import Glibc
-import RastSimulation
+import RastLocalNode
 
 @main
 struct Instructions {

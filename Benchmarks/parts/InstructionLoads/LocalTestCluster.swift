@@ -4,9 +4,9 @@ import RaftCore
 import RastAPI
 import RastFrontend
 import RastHTTP
+import RastLocalNode
 import RastReplica
 import RastService
-import RastSimulation
 import RastWire
 
 /// A cluster of three. Clients send HTTP to the leader's frontend; peers' messages have no HTTP framing.

@@ -301,7 +301,7 @@ extension Request {
         _ field: Range<Int>, in bytes: Span<UInt8>
     ) throws(Refusal) {
         guard action.traits.contains(.keyed) else {
-            if action.isHarmlessToRepeat { return }
+            if action.ignoresIdempotencyKey { return }
             throw .badRequest("Idempotency-Key is only for writes of keys and leases.")
         }
         var key = field

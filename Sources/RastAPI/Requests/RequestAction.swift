@@ -95,8 +95,9 @@ extension RequestAction {
             }
     }
 
-    /// Whether a repetition changes nothing more. Some clients send an idempotency key with every request.
-    var isHarmlessToRepeat: Bool {
+    /// Whether a request that is not `keyed` accepts an idempotency key anyway, and ignores it. Some clients
+    /// send one with every request.
+    var ignoresIdempotencyKey: Bool {
         switch self {
         case .changeTokens, .importKeys, .terraform, .etcd, .peer: false
         case .put, .delete, .transaction, .deleteRange, .grant, .revoke, .changeMembers, .revert: false

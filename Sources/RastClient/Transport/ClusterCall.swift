@@ -3,6 +3,7 @@ internal import FoundationEssentials
 internal import NIOCore
 internal import NIOHTTP1
 internal import RastBlockingClient
+internal import RastClientCore
 
 struct ClusterCall {
     var method: HTTPMethod

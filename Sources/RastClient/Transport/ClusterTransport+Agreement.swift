@@ -1,7 +1,7 @@
 // Asks each node for its cluster before it gets requests, so that a client never uses two clusters.
 internal import FoundationEssentials
 internal import NIOHTTP1
-internal import RastBlockingClient
+internal import RastClientCore
 internal import Synchronization
 
 extension ClusterTransport {

@@ -1,6 +1,7 @@
 // Carries out the steps of a `RetryPlan`, with a child task for each open attempt.
 internal import NIOHTTP1
 internal import RastBlockingClient
+internal import RastClientCore
 
 /// The result of a child task.
 private enum AttemptEvent: Sendable {

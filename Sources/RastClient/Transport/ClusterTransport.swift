@@ -2,7 +2,7 @@
 internal import FoundationEssentials
 internal import NIOCore
 internal import NIOHTTP1
-internal import RastBlockingClient
+internal import RastClientCore
 internal import Synchronization
 
 /// A request whose response has not begun.

@@ -1,6 +1,6 @@
 // Idle connections, and the limit of concurrent requests.
 internal import NIOCore
-internal import RastBlockingClient
+internal import RastClientCore
 internal import Synchronization
 
 final class ConnectionPool: Sendable {

@@ -4,6 +4,7 @@ internal import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
 internal import RastBlockingClient
+internal import RastClientCore
 
 /// A time of the clock that also counts while the machine is suspended, as leases need it.
 typealias CallDeadline = ContinuousClock.Instant

@@ -1,7 +1,8 @@
 // `rast usage --clients`: asks every member for its clients, and prints them with the leases of each token.
 internal import ArgumentParser
 internal import RastBlockingClient
-internal import RastStartup
+internal import RastClientCore
+internal import RastProgramSupport
 
 /// The responses of the members to `/usage/clients`. Both of its requests work at a node's connection limit.
 struct ClientUsageReport {

@@ -1,8 +1,9 @@
 // `rast health`: probes one node, for container health checks.
 internal import ArgumentParser
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
-internal import RastStartup
+internal import RastProgramSupport
 
 struct HealthCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

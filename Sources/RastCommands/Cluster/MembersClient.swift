@@ -1,7 +1,8 @@
 // The requests and the output that the subcommands of `rast members` share.
 internal import ArgumentParser
 internal import RastBlockingClient
-internal import RastStartup
+internal import RastClientCore
+internal import RastProgramSupport
 
 struct MembersOptions: ParsableArguments {
     @Option(help: "text: human-readable; json: the node's response.")

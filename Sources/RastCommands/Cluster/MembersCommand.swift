@@ -3,7 +3,8 @@ internal import ArgumentParser
 internal import Glibc
 internal import RaftCore
 internal import RastBlockingClient
-internal import RastStartup
+internal import RastClientCore
+internal import RastProgramSupport
 internal import RastSystem
 
 struct MembersCommand: ParsableCommand {

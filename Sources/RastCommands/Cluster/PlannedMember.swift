@@ -1,8 +1,9 @@
 // The member that `rast members add` or `replace` describes, and the command that starts it.
 internal import ArgumentParser
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
-internal import RastStartup
+internal import RastProgramSupport
 
 struct NewMemberOptions: ParsableArguments {
     @Option(help: "The URL of the new member (required).")

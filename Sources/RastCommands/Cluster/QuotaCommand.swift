@@ -1,9 +1,10 @@
 // `rast quota`: sets, lists and removes the limits for the memory of prefixes.
 internal import ArgumentParser
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
 internal import RastKeyValue
-internal import RastStartup
+internal import RastProgramSupport
 
 struct QuotaCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -2,8 +2,9 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
-internal import RastStartup
+internal import RastProgramSupport
 
 struct StatusCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

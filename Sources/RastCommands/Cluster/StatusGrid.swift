@@ -1,5 +1,5 @@
 // Lays out the table of `rast status`: colours, column widths, and narrow terminals.
-internal import RastBlockingClient
+internal import RastClientCore
 
 /// A table of text that can become narrower.
 struct StatusGrid {

@@ -1,6 +1,7 @@
 // The text of `rast status`: a summary with the health first, a row for each member, and notes.
 internal import Glibc
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
 
 /// The status of a cluster as lines of text.

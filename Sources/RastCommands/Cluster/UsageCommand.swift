@@ -1,8 +1,9 @@
 // `rast usage`: shows the largest folders, or the clients of each node.
 internal import ArgumentParser
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
-internal import RastStartup
+internal import RastProgramSupport
 
 struct UsageCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

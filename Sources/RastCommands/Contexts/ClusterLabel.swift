@@ -1,6 +1,7 @@
 // Tells the user which cluster a command acts on.
 internal import Glibc
 internal import RastBlockingClient
+internal import RastClientCore
 
 extension ClientOptions {
     /// The options of a suggested command. They select this cluster, whichever variables and context the

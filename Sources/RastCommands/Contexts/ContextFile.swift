@@ -1,8 +1,9 @@
 // The user's named clusters, in `$XDG_CONFIG_HOME/rast/contexts.json` (cli.md).
 internal import Glibc
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
-package import RastStartup
+package import RastProgramSupport
 
 /// A cluster's endpoints, and the files of its credentials. It has no secret itself.
 struct ClusterContext {

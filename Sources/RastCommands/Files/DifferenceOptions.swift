@@ -1,8 +1,8 @@
 // The options that `rast diff` and `rast import --dry-run` share: exit statuses, and masks for secrets.
 internal import ArgumentParser
-internal import RastBlockingClient
+internal import RastClientCore
 internal import RastImportExport
-internal import RastStartup
+internal import RastProgramSupport
 
 struct DifferenceOptions: ParsableArguments {
     @Flag(help: "Exit with 1 if there is a difference, as after an error.")

@@ -1,8 +1,9 @@
 // `rast export`: writes the keys with a prefix as JSON lines, variables, nested settings or files.
 internal import ArgumentParser
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastImportExport
-internal import RastStartup
+internal import RastProgramSupport
 
 struct ExportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -2,10 +2,11 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastImportExport
 internal import RastJSON
 internal import RastKeyValue
-internal import RastStartup
+internal import RastProgramSupport
 
 /// The options and the work of an import from files.
 struct FileImport: ParsableArguments {

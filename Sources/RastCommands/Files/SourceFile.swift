@@ -1,11 +1,11 @@
 // Reads the file of an import in chunks, and keeps only the selected keys of a backup or a dump.
 internal import Glibc
-internal import RastBlockingClient
+internal import RastClientCore
 internal import RastImportExport
 internal import RastJSON
 internal import RastKeyValue
+internal import RastProgramSupport
 internal import RastSnapshot
-internal import RastStartup
 
 final class SourceFile {
     private let name: String

@@ -1,5 +1,6 @@
 // Reads the clock that gives writes their times (history.md).
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastKeyValue
 internal import RastSystem
 

@@ -1,9 +1,10 @@
 // `rast diff`: shows how the values of a folder or a key differ between two states.
 internal import ArgumentParser
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastImportExport
 internal import RastJSON
-internal import RastStartup
+internal import RastProgramSupport
 
 struct DiffCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,7 +1,8 @@
 // `rast history`: shows the versions of a key or the changes of a folder, or purges them.
 internal import ArgumentParser
 internal import RastBlockingClient
-internal import RastStartup
+internal import RastClientCore
+internal import RastProgramSupport
 
 struct HistoryCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,5 +1,6 @@
 // Keeps a command for one key from reporting success when its argument is a folder.
 internal import RastBlockingClient
+internal import RastClientCore
 
 extension KeySelection {
     /// Throws if the key is a folder, also a deleted one. Call it when the command has found nothing to do.

@@ -1,5 +1,6 @@
 // Warns in a dry run if the change of many keys could not be undone.
 internal import RastBlockingClient
+internal import RastClientCore
 
 extension KeySelection {
     /// The result of the dry run of a revert, with its reason.

@@ -1,6 +1,6 @@
 // The keys of `rast history`, `diff` and `revert`, their requests, and command lines that a user can paste.
-internal import RastBlockingClient
-internal import RastStartup
+internal import RastClientCore
+internal import RastProgramSupport
 
 /// One key, or all keys with a prefix.
 enum KeySelection {

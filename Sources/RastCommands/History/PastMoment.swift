@@ -1,9 +1,10 @@
 // The value of --at, --from and --to: a revision, a time, or a duration before now.
 internal import ArgumentParser
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
 internal import RastKeyValue
-internal import RastStartup
+internal import RastProgramSupport
 internal import RastSystem
 
 /// A state of the store. A duration becomes a time at once, so that all pages and retries mean the same one.

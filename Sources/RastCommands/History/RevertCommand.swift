@@ -1,7 +1,8 @@
 // `rast revert`: rolls a key or a folder back to a past revision or time.
 internal import ArgumentParser
 internal import RastBlockingClient
-internal import RastStartup
+internal import RastClientCore
+internal import RastProgramSupport
 
 struct RevertCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,6 +1,6 @@
 // Prints the response to a revert or an undo.
-internal import RastBlockingClient
-internal import RastStartup
+internal import RastClientCore
+internal import RastProgramSupport
 
 struct RevertResult {
     let document: JSONValue

@@ -1,8 +1,9 @@
 // `rast undo`: takes back the changes of some revisions, and no others.
 internal import ArgumentParser
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastKeyValue
-internal import RastStartup
+internal import RastProgramSupport
 
 struct UndoCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,5 +1,6 @@
 // Tries the undo of a change, and prints the command that does it.
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastKeyValue
 
 /// The arguments of `rast undo`.

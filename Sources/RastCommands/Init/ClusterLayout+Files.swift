@@ -1,8 +1,8 @@
 // Writes the folders of `rast init`: one for each node, and one for the admin.
 internal import RastAccess
-internal import RastBlockingClient
+internal import RastClientCore
 internal import RastKeyValue
-internal import RastStartup
+internal import RastProgramSupport
 internal import RastSystem
 internal import RastTLS
 

@@ -1,7 +1,7 @@
 // The checked arguments of `rast init`: the nodes of a new cluster, and the places of their files.
-internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
-internal import RastStartup
+internal import RastProgramSupport
 internal import RastSystem
 internal import RastTLS
 

@@ -1,8 +1,9 @@
 // `rast copy` and `rast move`: copy or rename a key or a folder in one transaction.
 internal import ArgumentParser
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastImportExport
-internal import RastStartup
+internal import RastProgramSupport
 
 struct CopyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,7 +1,8 @@
 // `rast delete`: deletes a key, optionally under a condition, or all keys with a prefix.
 internal import ArgumentParser
 internal import RastBlockingClient
-internal import RastStartup
+internal import RastClientCore
+internal import RastProgramSupport
 
 struct DeleteCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -2,7 +2,8 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
-internal import RastStartup
+internal import RastClientCore
+internal import RastProgramSupport
 internal import RastSystem
 
 struct EditCommand: ParsableCommand {

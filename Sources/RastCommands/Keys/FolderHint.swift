@@ -1,5 +1,6 @@
 // Names the keys that begin with an absent one, because a folder is no key itself.
 internal import RastBlockingClient
+internal import RastClientCore
 
 /// The keys that begin with an absent key, for the error of a command.
 struct FolderHint {

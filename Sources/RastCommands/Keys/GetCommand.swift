@@ -3,7 +3,8 @@ internal import ArgumentParser
 internal import Glibc
 internal import RaftCore
 internal import RastBlockingClient
-internal import RastStartup
+internal import RastClientCore
+internal import RastProgramSupport
 
 struct GetCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

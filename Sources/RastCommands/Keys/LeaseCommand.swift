@@ -1,9 +1,10 @@
 // `rast lease`: lists and revokes leases.
 internal import ArgumentParser
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
 internal import RastKeyValue
-internal import RastStartup
+internal import RastProgramSupport
 
 struct LeaseCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

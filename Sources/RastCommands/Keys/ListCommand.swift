@@ -1,7 +1,8 @@
 // `rast list`: lists keys by prefix.
 internal import ArgumentParser
 internal import RastBlockingClient
-internal import RastStartup
+internal import RastClientCore
+internal import RastProgramSupport
 
 struct ListCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -2,8 +2,9 @@
 internal import ArgumentParser
 internal import RaftCore
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastKeyValue
-internal import RastStartup
+internal import RastProgramSupport
 
 struct PutCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,8 +1,8 @@
 // The value of `rast put`: from the command line, a file, or standard input.
 internal import Glibc
-internal import RastBlockingClient
+internal import RastClientCore
 internal import RastImportExport
-internal import RastStartup
+internal import RastProgramSupport
 
 /// A value, and its media type if the name of its file has one.
 struct PutInput {

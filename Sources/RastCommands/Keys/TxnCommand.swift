@@ -1,7 +1,8 @@
 // `rast txn`: runs a transaction from a file or standard input.
 internal import ArgumentParser
 internal import RastBlockingClient
-internal import RastStartup
+internal import RastClientCore
+internal import RastProgramSupport
 
 struct TxnCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,8 +1,9 @@
 // `rast watch`: prints changes of keys, and reconnects when a connection is lost.
 internal import ArgumentParser
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastKeyValue
-internal import RastStartup
+internal import RastProgramSupport
 
 struct WatchCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -1,5 +1,6 @@
 // Warnings of `rast put` and `rast edit` about a write that is probably a mistake.
 internal import RastBlockingClient
+internal import RastClientCore
 
 /// Warns of a new key such as `shop/`.
 func warnOfFolder(_ key: [UInt8]) {

@@ -1,6 +1,6 @@
 // Runs the command of `rast lock`, and ends it if the lock is lost.
 internal import Glibc
-internal import RastBlockingClient
+internal import RastClientCore
 internal import RastSystem
 
 extension LockHolder {

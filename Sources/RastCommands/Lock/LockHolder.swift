@@ -1,8 +1,9 @@
 // Acquires and keeps a lock with a lease and a queue (http-api.md §4).
 internal import Glibc
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastKeyValue
-internal import RastStartup
+internal import RastProgramSupport
 internal import RastSystem
 
 /// A client that acquires a lock and keeps it alive.

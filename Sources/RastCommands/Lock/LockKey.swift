@@ -1,6 +1,7 @@
 // The key of a held lock: its holder's name, and the time that `rast lock --hold` keeps it.
 internal import Glibc
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastSystem
 
 /// The key `lock/NAME`, after this client has created it.

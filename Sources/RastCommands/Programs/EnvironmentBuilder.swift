@@ -1,6 +1,7 @@
 // Turns keys into the environment variables of `rast exec`, and refuses those that would select code.
 internal import Glibc
 internal import RastBlockingClient
+internal import RastClientCore
 
 /// The environment of a command, with the origin of its variables.
 struct CommandVariables {

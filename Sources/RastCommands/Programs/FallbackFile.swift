@@ -1,7 +1,8 @@
 // The file of `rast exec --fallback`: the last keys that the command has started with (programs.md).
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
-internal import RastStartup
+internal import RastProgramSupport
 
 struct FallbackFile {
     let path: String

@@ -2,7 +2,7 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RaftCore
-internal import RastStartup
+internal import RastProgramSupport
 
 /// A command, and how it ends.
 struct CommandArguments: ParsableArguments {

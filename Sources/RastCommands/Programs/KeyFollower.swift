@@ -1,6 +1,7 @@
 // Follows the keys of one or more ranges in threads, and keeps only their latest state.
 internal import Glibc
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastSystem
 
 /// Threads that read the keys after each change. They outlast any outage.

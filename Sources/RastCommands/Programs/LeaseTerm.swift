@@ -1,7 +1,8 @@
 // The lease of a command that `rast lock` or `rast register` runs: its times, and its creation.
 internal import RaftCore
 internal import RastBlockingClient
-internal import RastStartup
+internal import RastClientCore
+internal import RastProgramSupport
 
 /// The times of a lease, in nanoseconds.
 struct LeaseTerm {

@@ -1,5 +1,6 @@
 // Keeps a long-running command informed of the members, so that it outlasts the nodes that it was given.
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastSystem
 
 struct MemberRefresh {

@@ -1,6 +1,7 @@
 // The record of an instance of `rast exec --one-at-a-time` that tries values, or has failed with them.
 internal import Glibc
 internal import RastBlockingClient
+internal import RastClientCore
 
 /// A start of the command with certain keys.
 struct RestartTrial {

@@ -1,6 +1,7 @@
 // `rast exec --one-at-a-time`: restarts under a lock, and keeps values that have failed from other instances.
 internal import RastBlockingClient
-internal import RastStartup
+internal import RastClientCore
+internal import RastProgramSupport
 internal import RastSystem
 
 /// The turns of one instance.

@@ -1,5 +1,6 @@
 // Decides which changes of the keys restart the command of `rast exec --restart`.
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastSystem
 
 /// A command that follows its keys, except through changes that look like a mistake.

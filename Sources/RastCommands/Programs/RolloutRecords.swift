@@ -1,5 +1,6 @@
 // The two keys in which the instances of `rast exec --one-at-a-time` record their trials (programs.md).
 internal import RastBlockingClient
+internal import RastClientCore
 
 /// The keys lie in the lock's queue, so the grant for the lock covers them. They have no lease, so they
 /// outlast an instance and its machine.

@@ -1,6 +1,6 @@
 // The port that `rast register --wait-for` probes before it publishes the service.
 internal import Glibc
-internal import RastStartup
+internal import RastProgramSupport
 internal import RastSystem
 
 struct ServicePort: Sendable, CustomStringConvertible {

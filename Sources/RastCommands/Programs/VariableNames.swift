@@ -1,5 +1,5 @@
 // Names environment variables after keys, for `rast exec` and `rast export --format env`.
-internal import RastBlockingClient
+internal import RastClientCore
 
 enum VariableNames {
     /// The name for each key: the key without the prefix. The caller checks whether a name is valid.

@@ -1,8 +1,9 @@
 // `rast cert`: creates a CA, certificates for nodes and clients, and the peers' secret.
 internal import ArgumentParser
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
-internal import RastStartup
+internal import RastProgramSupport
 internal import RastTLS
 
 struct CertCommand: ParsableCommand {

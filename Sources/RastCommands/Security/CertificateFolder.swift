@@ -1,7 +1,7 @@
 // A folder with a CA and the certificates that it issued: NAME.pem and NAME-key.pem.
 internal import Glibc
 internal import RastKeyValue
-internal import RastStartup
+internal import RastProgramSupport
 internal import RastSystem
 internal import RastTLS
 

@@ -2,6 +2,7 @@
 internal import Glibc
 internal import RastAccess
 package import RastBlockingClient
+internal import RastClientCore
 internal import RastKeyValue
 internal import RastTLS
 

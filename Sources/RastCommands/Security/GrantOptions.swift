@@ -1,9 +1,9 @@
 // The options that give a token its grants and its expiry, and warnings about their likely mistakes.
 internal import ArgumentParser
-internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
 internal import RastKeyValue
-internal import RastStartup
+internal import RastProgramSupport
 internal import RastSystem
 
 struct GrantOptions: ParsableArguments {

@@ -1,5 +1,5 @@
 // Finds this node's certificate in the folder of `rast serve --certs` (security.md).
-package import RastStartup
+package import RastProgramSupport
 internal import RastTLS
 
 /// A node's certificate with its key, and the CA of its peers.

@@ -1,6 +1,6 @@
 // The file of `rast token create --to`, which never replaces another.
 internal import Glibc
-internal import RastStartup
+internal import RastProgramSupport
 internal import RastSystem
 
 enum SecretFile {

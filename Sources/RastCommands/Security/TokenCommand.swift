@@ -3,9 +3,10 @@ internal import ArgumentParser
 internal import Glibc
 internal import RaftCore
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
 internal import RastKeyValue
-internal import RastStartup
+internal import RastProgramSupport
 internal import RastSystem
 
 struct TokenCommand: ParsableCommand {

@@ -2,7 +2,7 @@
 internal import Glibc
 internal import RastAccess
 internal import RastKeyValue
-internal import RastStartup
+internal import RastProgramSupport
 internal import RastSystem
 internal import RastTLS
 

@@ -1,7 +1,8 @@
 // The requests of `rast token` to a cluster.
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastKeyValue
-internal import RastStartup
+internal import RastProgramSupport
 
 /// Failures are printed, and thrown as exit statuses.
 struct TokensClient {

@@ -1,9 +1,10 @@
 // `rast whoami`: shows the cluster that commands reach, and the rights of the token.
 internal import ArgumentParser
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
 internal import RastKeyValue
-internal import RastStartup
+internal import RastProgramSupport
 
 struct WhoamiCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

@@ -2,8 +2,9 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
+internal import RastClientCore
+internal import RastProgramSupport
 internal import RastSnapshot
-internal import RastStartup
 internal import RastWire
 
 struct BackupCommand: ParsableCommand {

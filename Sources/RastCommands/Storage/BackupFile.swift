@@ -3,8 +3,8 @@ internal import ArgumentParser
 internal import Glibc
 internal import RastJSON
 internal import RastKeyValue
+internal import RastProgramSupport
 package import RastSnapshot
-internal import RastStartup
 package import RastWire
 
 /// A backup that is verified up to its last byte.

@@ -1,8 +1,8 @@
 // A folder of dated backups: the names of its files, and the removal of old ones.
 internal import Glibc
 internal import RastKeyValue
+internal import RastProgramSupport
 internal import RastSnapshot
-internal import RastStartup
 internal import RastSystem
 internal import RastWire
 

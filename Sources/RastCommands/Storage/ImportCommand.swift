@@ -2,9 +2,10 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastImportExport
 internal import RastJSON
-internal import RastStartup
+internal import RastProgramSupport
 
 struct ImportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(

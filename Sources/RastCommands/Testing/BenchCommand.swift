@@ -3,8 +3,9 @@ public import ArgumentParser
 internal import Glibc
 internal import RaftCore
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastLoad
-internal import RastStartup
+internal import RastProgramSupport
 internal import RastSystem
 
 extension LoadPlan.ReadTargets: ExpressibleByArgument {}

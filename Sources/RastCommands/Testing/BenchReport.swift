@@ -1,6 +1,7 @@
 // The output of `rast bench`: its progress line, and its results as a table or as JSON.
 internal import Glibc
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
 internal import RastLoad
 

@@ -3,7 +3,7 @@
 internal import RaftCore
 internal import RastAPI
 internal import RastAccess
-internal import RastCollections
+package import RastCollections
 internal import RastHTTP
 internal import RastJSON
 internal import RastService
@@ -143,5 +143,13 @@ extension Frontend {
             respond(to: origin, response, contentType: "application/http")
         }
         calls.schedule.forwardedResponses.removeAll(keepingCapacity: true)
+    }
+}
+
+extension Frontend {
+    /// Whether further requests can come. A connection that its peer has ended stays until all are answered.
+    package func mayReceive(on ticket: SlotToken) -> Bool {
+        guard let id = peerConnection(ticket), let token = calls[id].connection else { return false }
+        return !connections[token].hasEnded
     }
 }

@@ -12,9 +12,9 @@ struct PeerRequestID {
 }
 
 /// The requests of one peer's connection that are under way.
-struct PeerRequestQueue {
+package struct PeerRequestQueue {
     /// The most requests of one connection. With round trips of 40 ms, that allows 100,000 a second.
-    static let countMax = 4_096
+    package static let countMax = 4_096
     /// Beyond this many requests, a further one is only read while all have less than ``requestBytesMax``.
     private static let largeCountMax = 255
     private static let requestBytesMax = 8 << 20

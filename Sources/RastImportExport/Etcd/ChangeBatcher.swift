@@ -1,5 +1,5 @@
 // Groups changes into transactions that the target accepts.
-internal import RastBlockingClient
+internal import RastClientCore
 
 /// Collects changes, of which the last one of each key is written.
 struct ChangeBatcher {

@@ -1,5 +1,6 @@
 // Calls etcd's JSON API on one cluster, with retries and login.
-public import RastBlockingClient
+internal import RastBlockingClient
+public import RastClientCore
 
 /// How to reach the source or the target of an import.
 public struct ImportCluster: Sendable {

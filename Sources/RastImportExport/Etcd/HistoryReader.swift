@@ -1,5 +1,6 @@
 // Reads a span of etcd's history from a watch.
 internal import RastBlockingClient
+internal import RastClientCore
 
 /// Collects the changes of consecutive revisions, then ends the watch.
 ///

@@ -1,5 +1,5 @@
 // The progress of an import, as stored in the target.
-internal import RastBlockingClient
+internal import RastClientCore
 
 /// How far the target equals the source.
 enum ImportPosition {

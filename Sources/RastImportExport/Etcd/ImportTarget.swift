@@ -1,5 +1,6 @@
 // Writes to the target under the protection of the checkpoint.
 internal import RastBlockingClient
+internal import RastClientCore
 
 /// The target's keys, as long as this process owns the checkpoint.
 ///

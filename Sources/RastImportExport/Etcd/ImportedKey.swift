@@ -1,5 +1,5 @@
 // Keys and numbers in the JSON of etcd's API.
-internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
 
 /// The state that a key has in one cluster, or must get in the other.

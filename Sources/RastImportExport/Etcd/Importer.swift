@@ -1,6 +1,6 @@
 // Copies the keys and leases of etcd into rast, and follows their changes.
 internal import Glibc
-internal import RastBlockingClient
+internal import RastClientCore
 
 /// The progress of an import.
 public enum ImportEvent {

@@ -1,5 +1,6 @@
 // Reads all keys of a cluster in order, page by page.
 internal import RastBlockingClient
+internal import RastClientCore
 
 /// An iterator over the keys from a start key on, without the checkpoint.
 struct KeyPager {

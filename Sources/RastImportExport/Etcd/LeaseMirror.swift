@@ -1,5 +1,5 @@
 // Grants and revokes leases in the target as they begin and end in the source.
-internal import RastBlockingClient
+internal import RastClientCore
 
 /// Copies leases with their ids and TTLs. It never renews a lease of the source.
 final class LeaseMirror {

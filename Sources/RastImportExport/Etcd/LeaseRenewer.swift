@@ -1,5 +1,5 @@
 // Keeps the copied leases alive in the target.
-internal import RastBlockingClient
+internal import RastClientCore
 internal import RastSystem
 internal import Synchronization
 

@@ -1,5 +1,5 @@
 // Scalars without quotes that a YAML reader takes for another type than a string (YAML 1.1 and 1.2).
-internal import RastBlockingClient
+internal import RastClientCore
 
 /// A scalar such as `False`, `~`, `no` or `0755`. Written again without quotes, it means the same to each
 /// reader, although the readers may differ.

@@ -1,5 +1,6 @@
 // Plans the conditional transaction of `rast copy` and `rast move`, like the dashboard's move.js (files.md).
 package import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
 
 /// A copy or move of one key or one folder, as the cluster was at one revision.

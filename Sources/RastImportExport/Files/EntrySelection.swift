@@ -1,5 +1,5 @@
 // Drops the unselected entries of a JSON dump while it is read, so that they take no memory (files.md).
-internal import RastBlockingClient
+internal import RastClientCore
 
 /// A text without the valid entries outside a prefix. Their line ends stay, so that errors keep their lines.
 ///

@@ -1,5 +1,6 @@
 // Reads and writes the entries of a cluster for `rast export` and `rast import`.
 public import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
 
 /// The keys of a cluster. Its methods throw `ClientError` or ``EntryError``.

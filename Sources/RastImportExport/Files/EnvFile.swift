@@ -1,5 +1,5 @@
 // Reads `.env` files (files.md).
-internal import RastBlockingClient
+internal import RastClientCore
 
 /// Takes the lines on which docker compose and python-dotenv agree, and the quoting of a shell.
 struct EnvFile {

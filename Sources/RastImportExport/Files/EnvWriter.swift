@@ -1,5 +1,5 @@
 // Writes `.env` files that a shell, docker compose, python-dotenv and rast read alike (files.md).
-internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
 
 /// Every line is safe to `source`, and exact for a shell and for rast. A value that another reader gets wrong

@@ -1,5 +1,5 @@
 // A key with its value, as `rast export` writes it and `rast import` reads it (files.md).
-internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
 
 /// A key with its value, from a file or from a cluster.

@@ -1,5 +1,5 @@
 // Finds the format of a text from its name and content, and names the formats that rast does not read.
-internal import RastBlockingClient
+internal import RastClientCore
 
 /// Reads a text whose format the user has not named.
 struct FormatGuess {

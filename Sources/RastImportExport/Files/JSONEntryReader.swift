@@ -1,5 +1,6 @@
 // Reads entries from JSON: an export, an object of settings, or a dump of rast, etcd or Consul (files.md).
 internal import RastBlockingClient
+internal import RastClientCore
 
 /// The JSON values of a text. They may span lines, as after `jq .`.
 struct JSONEntryReader {

@@ -1,5 +1,5 @@
 // Recognises saved responses of rast, etcd and Consul, and reads their keys (files.md).
-internal import RastBlockingClient
+internal import RastClientCore
 
 /// A response that someone has saved. Read as settings, it would give keys such as `count` and `header/…`,
 /// and `--prune` would delete the real ones.

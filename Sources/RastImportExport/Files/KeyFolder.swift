@@ -1,6 +1,6 @@
 // Reads a folder's files as keys, and writes keys as files, without leaving the folder (files.md).
 internal import Glibc
-internal import RastBlockingClient
+internal import RastClientCore
 internal import RastSystem
 
 /// A folder whose files are keys. Names are bytes, because neither keys nor files need to be UTF-8.

@@ -1,5 +1,5 @@
 // The content type in which an import records the meaning of a setting, for the export (files.md).
-internal import RastBlockingClient
+internal import RastClientCore
 
 /// The part of a setting that its key and its text do not show: `application/json; slashes=1`.
 struct SettingType: Equatable {

@@ -1,5 +1,5 @@
 // Writes keys as one nested object in JSON or YAML, which the import reads back (files.md).
-internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
 
 /// Keys as nested settings.

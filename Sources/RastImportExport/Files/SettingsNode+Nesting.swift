@@ -1,5 +1,5 @@
 // Builds nested settings from keys, with the types and names that an import has recorded (files.md).
-internal import RastBlockingClient
+internal import RastClientCore
 
 extension SettingsNode {
     /// A key, of whose name a part is left to nest.

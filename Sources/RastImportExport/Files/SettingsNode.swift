@@ -1,5 +1,5 @@
 // Nested settings, as JSON and YAML have them, and their mapping to keys (files.md).
-internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
 
 /// A value in a JSON or YAML document. Nested names form a key: `{"db":{"port":5432}}` is `db/port`.

@@ -1,5 +1,5 @@
 // Decodes a text file as people save it, and passes it to the reader of its format (files.md).
-internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
 
 /// The formats of texts that `rast import` reads.

@@ -1,5 +1,5 @@
 // The differences between two sets of keys, as `diff -u` prints them.
-internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
 
 /// Compares values line by line. Binary values are only named, and control characters are escaped.

@@ -1,6 +1,6 @@
 // Builds settings from the events of libyaml's parser: anchors, merges, tags and their limits (files.md).
 internal import CRastYAML
-internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
 
 /// Reads one of the documents of a YAML file. An alias shares its anchor's node, so a file that exceeds a

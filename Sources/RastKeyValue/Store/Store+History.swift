@@ -28,7 +28,7 @@ extension Store {
         }
     }
 
-    public var settings: HistoryLimits { history.limits }
+    public var historyLimits: HistoryLimits { history.limits }
 
     mutating func apply(_ settings: HistoryLimits, _ at: ClusterTime) -> Reply {
         advance(to: at)

@@ -10,7 +10,7 @@ extension Store {
     public func forNewCluster(at revision: Revision = .empty) -> Store {
         var store = self
         store.revision = max(revision, self.revision)
-        store.history = EventHistory(after: store.revision, limits: settings)
+        store.history = EventHistory(after: store.revision, limits: historyLimits)
         (store.versions, store.writers) = (Versions(), WriterNames())
         store.storedReplies = IdempotencyTable()
         return store

@@ -7,7 +7,7 @@ extension Store {
     public func withoutHistory(at revision: Revision) -> Store {
         var store = self
         store.revision = revision
-        store.history = EventHistory(after: revision, limits: settings)
+        store.history = EventHistory(after: revision, limits: historyLimits)
         if history.previousFloor != nil { store.history.previousFloor = revision }
         store.versions = Versions()
         store.versions.isPerFolder = versions.isPerFolder

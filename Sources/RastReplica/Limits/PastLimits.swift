@@ -8,7 +8,7 @@ internal import RastWire
 public struct PastLimits: Sendable {
     public private(set) var versionBytes: Int
     public private(set) var history: Store.HistoryLimits
-    fileprivate(set) var warnings: [Trouble] = []
+    fileprivate(set) var warnings: [NodeWarning] = []
     var nextReview = Instant(nanoseconds: 0)
     /// The limits of the history before they are fitted to the disks.
     fileprivate private(set) var configuredHistory: Store.HistoryLimits
@@ -120,7 +120,7 @@ extension Replica {
     private var majorityHistory: Store.HistoryLimits {
         typealias Limits = Store.HistoryLimits
         // A new cluster has no events to lose, so it need not wait for the reports.
-        let present = store.revision == .empty ? settings.store : store.settings
+        let present = store.revision == .empty ? settings.store : store.historyLimits
         return Limits(
             historyEvents: majorityLimit(
                 \.historyEvents, present: present.historyEvents, in: Limits.historyEventsRange),
@@ -188,7 +188,7 @@ extension Replica {
     mutating func proposePastLimitsIfDue() {
         // A higher budget of versions can wait for the next write, whose clock carries it.
         let hasTooManyVersions = store.versions.bytes > past.versionBytes && wallClock != nil
-        guard store.settings != past.history || hasTooManyVersions, applied >= leading.limitsEntry,
+        guard store.historyLimits != past.history || hasTooManyVersions, applied >= leading.limitsEntry,
             mayProposeUpkeep, raft.log.term(at: applied) == raft.term,
             !raft.lacksDiskSpace || hasTooManyVersions
                 || store.history.memoryBytes > past.history.memoryBytes,
@@ -201,7 +201,7 @@ extension Replica {
 
     // Warnings ----------------------------------------------------------------------------------------------
 
-    private var differentLimitsWarning: Trouble? {
+    private var differentLimitsWarning: NodeWarning? {
         let reports = raft.membership.all.sorted().compactMap { id in pastReport(of: id).map { (id, $0) } }
         let flags: [(String, (PastReport) -> Int)] = [
             ("--versions-bytes", { $0.versionBytes }), ("--history-events", { $0.historyEvents }),
@@ -212,7 +212,7 @@ extension Replica {
             return "\(flag) is " + reports.map { "\(number($1)) on node \($0)" }.joined(separator: ", ")
         }
         guard !differences.isEmpty else { return nil }
-        return Trouble(
+        return NodeWarning(
             .pastLimitsDiffer, nil,
             "The members have different limits for versions and history: "
                 + differences.joined(separator: "; ")
@@ -220,7 +220,7 @@ extension Replica {
     }
 
     /// Only once the lowered limits are about to matter.
-    private func shortenedWarning(from versions: Int, to space: Int, shortOfMemory: NodeID?) -> Trouble? {
+    private func shortenedWarning(from versions: Int, to space: Int, shortOfMemory: NodeID?) -> NodeWarning? {
         let (events, limits) = (store.history, past.history)
         guard raft.role == .leader,
             past.versionBytes < versions && store.versions.bytes > past.versionBytes / 2
@@ -228,7 +228,7 @@ extension Replica {
                     && (events.count > limits.historyEvents / 2 || events.bytes > limits.historyBytes / 2)
         else { return nil }
         if let id = shortOfMemory {
-            return Trouble(
+            return NodeWarning(
                 .pastShortened, id,
                 "Node \(id) has too little memory for versions and history, so all members keep less.",
                 "Add memory to it, or set --versions-bytes \(past.versionBytes) "
@@ -236,7 +236,7 @@ extension Replica {
                     + "on all members.")
         }
         let small = raft.membership.voters.sorted().filter { pastReport(of: $0)?.diskBytes ?? .max <= space }
-        return Trouble(
+        return NodeWarning(
             .pastShortened, nil,
             "The disks are too small for versions and history: they are limited to "
                 + "\(readable(bytes: past.versionBytes)) and \(readable(bytes: limits.memoryBytes)), "
@@ -246,24 +246,24 @@ extension Replica {
     }
 
     /// The members whose disks have too little space for the past that the majority keeps.
-    private func smallDiskWarnings(beside space: Int) -> [Trouble] {
+    private func smallDiskWarnings(beside space: Int) -> [NodeWarning] {
         let kept = store.versions.bytes + store.history.memoryBytes
         return raft.membership.all.sorted().compactMap { id in
             guard let own = pastReport(of: id)?.diskBytes, own < space / 4 * 3,
                 max(own, PastLimits.spaceBytesMin) < kept
             else { return nil }
-            return Trouble(
+            return NodeWarning(
                 .pastExceedsDisk, id,
                 "The disk of node \(id) is too small for versions and history: it may fill up.",
                 "Free some space, or lower --versions-bytes and --history-bytes on all members.")
         }
     }
 
-    private func displacedWarning(remedy: String) -> Trouble? {
+    private func displacedWarning(remedy: String) -> NodeWarning? {
         guard let at = past.displaced.at, now - at < ReplicaTimes.droppedVersionsWarning,
             let bytesMax = store.versions.summary?.bytesMax, bytesMax > 0 || settings.versionBytesMax > 0
         else { return nil }
-        return Trouble(
+        return NodeWarning(
             .versionsDropped, nil,
             "Old versions were dropped in the last 10 minutes: they exceed their limit of "
                 + "\(readable(bytes: bytesMax)).", "To keep more, \(remedy).")

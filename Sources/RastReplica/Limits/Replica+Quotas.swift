@@ -17,7 +17,7 @@ extension Replica {
         storeLimit.quotas = QuotaLedger()
     }
 
-    var quotaWarnings: [Trouble] {
+    var quotaWarnings: [NodeWarning] {
         let near = store.quotaUses().filter { $0.usedBytes * 100 > $0.quota.bytes * Self.quotaWarningPercent }
         guard !near.isEmpty else { return [] }
         var parts = near.prefix(Self.namedQuotasMax).map {
@@ -26,7 +26,7 @@ extension Replica {
         if near.count > parts.count { parts.append("and \(near.count - parts.count) more") }
         let fact = "Quotas are over \(Self.quotaWarningPercent)% full: \(parts.joined(separator: ", "))."
         return [
-            Trouble(
+            NodeWarning(
                 .quotaNearLimit, nil, fact, "Delete keys under these prefixes, or raise the quota.",
                 command: "rast quota list")
         ]

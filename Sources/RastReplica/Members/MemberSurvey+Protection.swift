@@ -53,7 +53,7 @@ extension MemberSurvey {
     }
 
     /// The warnings about members whose protection is known.
-    func protectionWarnings(about members: Membership) -> [Trouble] {
+    func protectionWarnings(about members: Membership) -> [NodeWarning] {
         let reports = members.all.compactMap { id in
             (id == raft.id ? own : contacts[id]?.report)?.protection.map { (id: id, report: $0) }
         }
@@ -63,7 +63,7 @@ extension MemberSurvey {
         for (id, report) in reports where report.isFileRefused {
             let text =
                 "Member \(id) failed to reload its tokens file, and keeps the old tokens."
-            warnings.append(Trouble(.tokensReloadFailed, id, text, "See its log."))
+            warnings.append(NodeWarning(.tokensReloadFailed, id, text, "See its log."))
         }
         let files = reports.filter { !$0.report.fileHash.isEmpty }
         guard files.contains(where: { $0.report.fileHash != files[0].report.fileHash }) else {
@@ -74,10 +74,10 @@ extension MemberSurvey {
         }
         let text = "The members' tokens files differ: \(hashes.joined(separator: ", "))."
         let step = "Copy the same file to all members, or import it."
-        return warnings + [Trouble(.tokensDiffer, nil, text, step, command: "rast token import FILE")]
+        return warnings + [NodeWarning(.tokensDiffer, nil, text, step, command: "rast token import FILE")]
     }
 
-    private func lack(of id: NodeID, _ options: Protection, beside all: [Protection]) -> Trouble? {
+    private func lack(of id: NodeID, _ options: Protection, beside all: [Protection]) -> NodeWarning? {
         let parts: [(text: String, fix: String, has: (Protection) -> Bool)] = [
             ("tokens", "add --tokens", { hasClusterTokens || $0.contains(.tokensFile) }),
             (
@@ -96,7 +96,7 @@ extension MemberSurvey {
             lacks.append(("peer authentication", "remove --insecure-peers"))
         }
         if lacks.isEmpty { return nil }
-        return Trouble(
+        return NodeWarning(
             .lessProtected, id,
             "Member \(id) is less protected than the rest of the cluster: "
                 + "it has no \(lacks.map(\.0).joined(separator: ", no ")).",

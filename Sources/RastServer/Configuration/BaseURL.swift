@@ -1,5 +1,5 @@
 // The URL of a node.
-public import RastStartup
+public import RastProgramSupport
 public import RastSystem
 
 /// The URL of a node: `http://host:port` or `https://host:port`, without a path.

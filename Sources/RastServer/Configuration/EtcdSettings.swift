@@ -1,7 +1,7 @@
 // The ports and the version of etcd's API.
 internal import RastAPI
 internal import RastFrontend
-public import RastStartup
+public import RastProgramSupport
 public import RastSystem
 
 /// Where a node serves etcd's API.

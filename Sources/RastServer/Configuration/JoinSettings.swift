@@ -1,9 +1,9 @@
 // The flags with which a node joins a cluster, its own URLs, and those that new members may have (cli.md).
 internal import RaftCore
 internal import RastAPI
+internal import RastProgramSupport
 internal import RastReplica
 internal import RastService
-internal import RastStartup
 internal import RastSystem
 internal import RastWire
 

@@ -2,8 +2,8 @@
 internal import Glibc
 internal import RaftCore
 internal import RastKeyValue
+package import RastProgramSupport
 internal import RastReplica
-package import RastStartup
 internal import RastSystem
 
 extension NodeConfiguration {

@@ -1,9 +1,9 @@
 // The settings that each deterministic part of a node gets from its configuration.
 internal import RaftCore
 internal import RastFrontend
+internal import RastProgramSupport
 internal import RastReplica
 internal import RastService
-internal import RastStartup
 internal import RastSystem
 internal import RastWire
 

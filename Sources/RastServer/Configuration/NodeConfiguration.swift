@@ -5,8 +5,8 @@ internal import RastFrontend
 internal import RastJSON
 internal import RastJournal
 public import RastKeyValue
+public import RastProgramSupport
 internal import RastReplica
-public import RastStartup
 public import RastSystem
 internal import RastWire
 

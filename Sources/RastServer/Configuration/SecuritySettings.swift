@@ -1,7 +1,7 @@
 // The flags for TLS, tokens and the proofs of peers, and the checks between them (http-api.md §9, §11).
 internal import RaftCore
 internal import RastAccess
-internal import RastStartup
+internal import RastProgramSupport
 public import RastSystem
 internal import RastTLS
 

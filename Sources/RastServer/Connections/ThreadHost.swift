@@ -4,9 +4,9 @@ internal import Logging
 internal import RastAPI
 internal import RastAccess
 internal import RastFrontend
+internal import RastProgramSupport
 internal import RastService
 internal import RastSnapshot
-internal import RastStartup
 internal import RastStorage
 internal import RastSystem
 internal import RastTLS

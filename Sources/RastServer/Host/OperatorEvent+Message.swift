@@ -17,7 +17,7 @@ extension OperatorEvent {
             .storeBelowLimit,
             .lostData:
             .notice
-        // The list of troubles has the warning and the advice.
+        // The list of warnings has the warning and the advice.
         case .storeFull, .noStateMajority, .members(.removed): .notice
         case .handsOver(let handover): handover.reason == .priority ? .notice : .warning
         case .refusedPeer, .divergedPeer, .readmitsRolledBack:

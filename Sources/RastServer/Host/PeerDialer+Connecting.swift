@@ -3,6 +3,7 @@ internal import Logging
 internal import RaftCore
 internal import RastCollections
 internal import RastFrontend
+internal import RastLoop
 internal import RastService
 internal import RastSystem
 

@@ -3,8 +3,9 @@ internal import Logging
 internal import RaftCore
 internal import RastCollections
 internal import RastFrontend
+internal import RastLoop
+internal import RastProgramSupport
 internal import RastReplica
-internal import RastStartup
 internal import RastSystem
 
 /// Makes the connections that ``PeerExchanges`` asks for. Both use the same places and links.

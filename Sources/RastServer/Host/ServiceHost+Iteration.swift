@@ -6,6 +6,7 @@ internal import RastCollections
 internal import RastFrontend
 internal import RastJournal
 internal import RastKeyValue
+internal import RastLoop
 internal import RastReplica
 internal import RastService
 internal import RastStorage

@@ -3,6 +3,7 @@ internal import Logging
 internal import RaftCore
 internal import RastFrontend
 internal import RastKeyValue
+internal import RastLoop
 internal import RastReplica
 internal import RastService
 internal import RastSystem

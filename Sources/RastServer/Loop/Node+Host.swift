@@ -1,5 +1,6 @@
 // Connects the iteration of the node's core to the threads, the sockets and the meters of the server.
 internal import RastFrontend
+internal import RastLoop
 internal import RastService
 internal import RastStorage
 

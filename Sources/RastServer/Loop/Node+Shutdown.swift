@@ -1,6 +1,7 @@
 // Carries out a shutdown: passes its phases to the I/O threads, and closes the listener.
 internal import Logging
 internal import RastFrontend
+internal import RastLoop
 internal import RastService
 internal import RastStorage
 internal import RastSystem

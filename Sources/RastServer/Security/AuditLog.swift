@@ -3,7 +3,7 @@ internal import Glibc
 internal import Logging
 internal import RastAccess
 internal import RastKeyValue
-internal import RastStartup
+internal import RastProgramSupport
 internal import RastSystem
 
 /// Appends lines to a file. A slow or full disk does not stop the event loop: lines wait in memory, and those

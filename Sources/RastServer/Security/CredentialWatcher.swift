@@ -1,7 +1,7 @@
 // Reads certificates, secrets and tokens again when their files change, and after SIGHUP.
 internal import Logging
+internal import RastProgramSupport
 internal import RastService
-internal import RastStartup
 internal import RastSystem
 internal import RastTLS
 internal import RastWire

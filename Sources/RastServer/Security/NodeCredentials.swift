@@ -3,8 +3,8 @@ internal import RaftCore
 internal import RastAccess
 internal import RastFrontend
 internal import RastKeyValue
+internal import RastProgramSupport
 internal import RastReplica
-internal import RastStartup
 internal import RastSystem
 internal import RastTLS
 internal import RastWire

@@ -4,8 +4,8 @@ internal import Logging
 internal import RaftCore
 internal import RastFrontend
 internal import RastHTTP
+internal import RastProgramSupport
 internal import RastService
-internal import RastStartup
 internal import RastSystem
 internal import RastWire
 

@@ -1,7 +1,7 @@
 // SIGHUP: the configuration is read again, and a running node takes over the settings that it can change.
 internal import Glibc
 internal import Logging
-public import RastStartup
+public import RastProgramSupport
 internal import RastSystem
 internal import Synchronization
 

@@ -3,6 +3,7 @@ internal import Glibc
 package import Logging
 internal import RastFrontend
 internal import RastJournal
+internal import RastLoop
 internal import RastService
 internal import RastStorage
 internal import RastSystem

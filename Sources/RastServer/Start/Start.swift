@@ -7,9 +7,10 @@ internal import RastFrontend
 internal import RastHTTP
 internal import RastJournal
 internal import RastKeyValue
+internal import RastLoop
+internal import RastProgramSupport
 internal import RastReplica
 internal import RastService
-internal import RastStartup
 internal import RastStorage
 internal import RastSystem
 internal import RastWire

@@ -1,6 +1,7 @@
 // The limits of versions and history must follow a majority of the voters, whichever one leads (rule 40).
 internal import RaftCore
 internal import RastKeyValue
+internal import RastLocalNode
 internal import RastReplica
 internal import RastWire
 
@@ -143,6 +144,6 @@ struct ObservedPastLimits {
             versionBytes: leader.replica.past.versionBytes, history: leader.replica.past.history)
         stored = PastLimitValues(
             versionBytes: leader.replica.store.versions.summary?.bytesMax ?? 0,
-            history: leader.replica.store.settings)
+            history: leader.replica.store.historyLimits)
     }
 }

@@ -2,6 +2,7 @@
 internal import RaftCore
 internal import RastJournal
 internal import RastKeyValue
+internal import RastLocalNode
 internal import RastReplica
 internal import RastWire
 

@@ -207,16 +207,16 @@ final class CoreCheck {
 
     /// The nodes of the core are ready, and blame none of them for the others' faults.
     private func checkReports() throws(Violation) {
-        let blames: [Trouble.Code] = [
+        let blames: [NodeWarning.Code] = [
             .writesStalled, .memberDown, .memberStuck, .behind, .leaderUnreachable, .slowDisk, .diskFull,
         ]
         for node in core {
             guard let process = node.process, process.replica.isReady else {
                 throw violation("node \(node.id) is not ready")
             }
-            for trouble in process.service.troubles
-            where isInCore(trouble.member) && blames.contains(trouble.code) {
-                throw violation("node \(node.id) warns: \(trouble.fact)")
+            for warning in process.service.warnings
+            where isInCore(warning.member) && blames.contains(warning.code) {
+                throw violation("node \(node.id) warns: \(warning.fact)")
             }
         }
     }

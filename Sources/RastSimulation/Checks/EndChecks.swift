@@ -3,6 +3,7 @@ internal import RaftCore
 internal import RastFrontend
 internal import RastJournal
 internal import RastKeyValue
+internal import RastLoop
 internal import RastReplica
 internal import RastService
 

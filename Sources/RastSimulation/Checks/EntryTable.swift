@@ -1,5 +1,6 @@
 // All entries that any node ever had, and the committed ones among them.
 internal import RaftCore
+internal import RastLocalNode
 internal import RastWire
 
 /// One entry of a node's log. `chain` is a hash of its line and all lines before it.

@@ -1,5 +1,6 @@
 // A client that asks for little must be served promptly, while another one fills the links.
 internal import RaftCore
+internal import RastLocalNode
 internal import RastService
 
 /// Slows the links of a serving cluster, and lets a greedy client keep 3 s of their bandwidth waiting.

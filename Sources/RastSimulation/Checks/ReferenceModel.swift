@@ -1,6 +1,7 @@
 // The reference model: the store and events that follow from the committed log, to check nodes and clients.
 internal import RaftCore
 internal import RastKeyValue
+internal import RastLocalNode
 internal import RastWire
 
 /// The reference model: a store that applies the committed entries, and the changes of keys that follow from

@@ -1,5 +1,6 @@
 // Checks that an undo changes only the keys of its revisions, and refuses only with a cause (rule 40).
 internal import RastKeyValue
+internal import RastLocalNode
 
 extension VersionModel {
     /// The last revisions of format 7 that have changed these keys, oldest first. They change no others.

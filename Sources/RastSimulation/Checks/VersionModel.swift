@@ -1,6 +1,7 @@
 // Every state of the history workload's keys, to check versions, past reads and reverts (rule 40).
 internal import RaftCore
 internal import RastKeyValue
+internal import RastLocalNode
 
 /// All changes of a few keys, and the time of each revision. It uses neither kept versions nor events.
 struct VersionModel {

@@ -3,6 +3,7 @@
 internal import RaftCore
 internal import RastAPI
 internal import RastFrontend
+internal import RastLocalNode
 internal import RastService
 
 /// The connection to one node.

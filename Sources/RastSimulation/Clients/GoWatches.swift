@@ -1,6 +1,7 @@
 // The watches of a client for Go. They give up exactly where Go's do, which must have a cause (rule 42).
 internal import RastFrontend
 internal import RastKeyValue
+internal import RastLocalNode
 internal import RastReplica
 internal import RastService
 

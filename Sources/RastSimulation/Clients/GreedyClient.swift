@@ -1,4 +1,5 @@
 // A client that writes more than the cluster admits, so that its writes wait before the log.
+internal import RastLocalNode
 
 /// The condition of each write fails. So the log carries the value, but the store stays small.
 final class GreedyClient {

@@ -1,5 +1,6 @@
 // A paged list of the list workload, and the expected body of each page.
 internal import RastKeyValue
+internal import RastLocalNode
 
 /// The state of a paged list. Each page may come from another node.
 struct ListTraversal {

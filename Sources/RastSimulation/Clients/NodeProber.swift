@@ -1,4 +1,5 @@
 // A client that writes and reads at one node, to see whether that node serves.
+internal import RastLocalNode
 
 /// Its keys begin with `~`, so they are not in the history of calls.
 final class NodeProber {

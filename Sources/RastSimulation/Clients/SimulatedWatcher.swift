@@ -1,6 +1,7 @@
 // A client that watches keys, and the events that it receives.
 internal import RaftCore
 internal import RastKeyValue
+internal import RastLocalNode
 internal import RastWire
 
 /// A client that watches keys, and reconnects after each lost connection.

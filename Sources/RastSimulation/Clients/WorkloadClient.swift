@@ -1,6 +1,7 @@
 // Workload clients: each uses leases, transfers money, pages through lists, or reads from one node.
 internal import RaftCore
 internal import RastKeyValue
+internal import RastLocalNode
 
 /// A client that sends one request after the other, and repeats each until it has a reply.
 ///

@@ -1,6 +1,7 @@
 // Leases under contention: clients that compete for the same ids as leases expire.
 internal import RaftCore
 internal import RastKeyValue
+internal import RastLocalNode
 internal import RastReplica
 
 extension Workloads {

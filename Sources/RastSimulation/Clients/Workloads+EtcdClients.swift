@@ -2,6 +2,7 @@
 internal import RaftCore
 internal import RastJSON
 internal import RastKeyValue
+internal import RastLocalNode
 
 /// A client that takes its steps in order, on one connection, and begins again after any failure.
 final class EtcdClient {

@@ -1,6 +1,7 @@
 // The history workload: lists of versions, reads of the past, reverts, undos and purges (rule 40).
 internal import RaftCore
 internal import RastKeyValue
+internal import RastLocalNode
 
 /// A point in the past, and its text in a request.
 struct NamedPoint {

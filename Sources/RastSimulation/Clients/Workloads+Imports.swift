@@ -1,6 +1,7 @@
 // The import workload: keys arrive with the revisions of another store (rule 41).
 internal import RaftCore
 internal import RastKeyValue
+internal import RastLocalNode
 
 /// The import of one key, from a store that is a little ahead.
 struct SimulatedImport {

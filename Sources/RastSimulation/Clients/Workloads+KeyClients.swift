@@ -3,6 +3,7 @@ internal import RaftCore
 internal import RastAPI
 internal import RastCollections
 internal import RastKeyValue
+internal import RastLocalNode
 internal import RastReplica
 internal import RastService
 internal import RastWire

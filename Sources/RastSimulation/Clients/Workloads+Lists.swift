@@ -1,6 +1,7 @@
 // The list workload: puts, range deletes and paged lists, and checks of their results.
 internal import RaftCore
 internal import RastKeyValue
+internal import RastLocalNode
 internal import RastReplica
 
 extension Workloads {

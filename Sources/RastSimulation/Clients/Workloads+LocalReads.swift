@@ -1,6 +1,7 @@
 // Checks of reads from one node's own state.
 internal import RaftCore
 internal import RastKeyValue
+internal import RastLocalNode
 internal import RastReplica
 
 extension Workloads {

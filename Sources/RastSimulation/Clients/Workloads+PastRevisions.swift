@@ -1,6 +1,7 @@
 // Requests of format 3 on the accounts: counters, previous values, past revisions and compaction.
 internal import RaftCore
 internal import RastKeyValue
+internal import RastLocalNode
 
 extension Workloads {
     /// A key that is not UTF-8, as etcd's clients may write.

@@ -1,6 +1,7 @@
 // The quota workload: clients fill nested folders in every way, while their quotas change (rule 34).
 internal import RaftCore
 internal import RastKeyValue
+internal import RastLocalNode
 
 /// A change of a quota, or a write below one.
 struct QuotaWorkloadRequest {

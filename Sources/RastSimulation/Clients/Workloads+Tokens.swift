@@ -1,6 +1,7 @@
 // An admin creates and revokes tokens, while their holders use them on any node (rule 38).
 internal import RaftCore
 internal import RastKeyValue
+internal import RastLocalNode
 internal import RastService
 
 /// The admin, or a holder of one of its tokens. Each sends one request after the other.

@@ -2,6 +2,7 @@
 // snapshots (rule 24).
 internal import RaftCore
 internal import RastKeyValue
+internal import RastLocalNode
 internal import RastReplica
 
 extension Workloads {

@@ -1,6 +1,7 @@
 // Workload clients over HTTP: their requests for leases, transactions, lists and local reads, and the checks.
 internal import RaftCore
 internal import RastKeyValue
+internal import RastLocalNode
 
 /// All clients of a run.
 final class Workloads: RequestOwner {

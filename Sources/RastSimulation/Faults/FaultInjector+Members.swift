@@ -1,6 +1,7 @@
 // An operator who adds, removes, replaces and moves members at random, beside all other faults.
 internal import RaftCore
 internal import RastCollections
+internal import RastLocalNode
 internal import RastReplica
 internal import RastService
 internal import RastWire

@@ -1,5 +1,6 @@
 // A TCP connection of a client or a node to a machine.
 internal import RaftCore
+internal import RastLocalNode
 
 /// Bytes stay in their sender's pipe until they are through the link, as unacknowledged ones do in a kernel.
 final class SimulatedConnection {

@@ -5,6 +5,7 @@ internal import RastCollections
 internal import RastFrontend
 internal import RastHTTP
 internal import RastKeyValue
+internal import RastLocalNode
 internal import RastService
 
 /// The end of a request, as its client sees it.

@@ -1,6 +1,8 @@
 // Carries the bytes of connections, which may be slow, split, retransmitted or lost for good.
 internal import RaftCore
 internal import RastFrontend
+internal import RastLocalNode
+internal import RastLoop
 internal import RastReplica
 internal import RastWire
 

@@ -3,6 +3,8 @@ internal import RaftCore
 internal import RastAPI
 internal import RastCollections
 internal import RastFrontend
+internal import RastLocalNode
+internal import RastLoop
 internal import RastReplica
 internal import RastService
 internal import RastWire
@@ -234,11 +236,5 @@ extension SimulatedNetwork {
             try checkers.checkHeard(envelope.message, by: node)
             try checkers.checkMatch(node, of: nodes[row.to], after: envelope.message)
         }
-    }
-}
-
-extension PeerCall {
-    init(_ route: PeerRoute) {
-        self = Self.allCases.first { PeerRoute($0) == route } ?? .propose
     }
 }

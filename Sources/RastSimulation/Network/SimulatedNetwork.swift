@@ -1,4 +1,5 @@
 // The network of a run: the names of the machines, and the faults of the paths between them.
+internal import RastLoop
 internal import RastReplica
 internal import RastWire
 

@@ -1,5 +1,6 @@
 // On slow disks and long links, a request waits only for the fastest majority (rules 15, 17, 26, 32).
 internal import RaftCore
+internal import RastLocalNode
 internal import RastReplica
 internal import RastService
 

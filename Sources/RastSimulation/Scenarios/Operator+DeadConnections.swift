@@ -1,6 +1,8 @@
 // Connections die without being closed, and must not fail requests after the repair (rule 16).
 internal import RaftCore
 internal import RastFrontend
+internal import RastLocalNode
+internal import RastLoop
 internal import RastReplica
 
 extension Operator {

@@ -1,5 +1,6 @@
 // Nodes that wait for the quorum before they stop, and that join and leave by themselves (rule 47).
 internal import RaftCore
+internal import RastLocalNode
 internal import RastReplica
 internal import RastWire
 

@@ -1,5 +1,6 @@
 // Each node names an incident within 15 s, gives no harmful advice, and notices the cure (rule 46).
 internal import RaftCore
+internal import RastLocalNode
 internal import RastReplica
 internal import RastService
 
@@ -17,31 +18,31 @@ extension Operator {
             return
         }
         let proxyErrors = exchange(&network.proxyErrors, with: 0)
-        // After a partition, a link needs a lost attempt and a back-off. That could become a trouble too.
+        // After a partition, a link needs a lost attempt and a back-off. That could become a warning too.
         expect("the links have recovered") { [self] _ in world.now > network.changedAt + 3_000 * millisecond }
-        expectNoTrouble()
+        expectNoWarning()
         then { [self] in
             world.counts.count(fault)
             world.line(leader, "--- incident: \(fault)")
             stage(checker.leader ?? leader)
-            expectNoTrouble()
+            expectNoWarning()
         }
         then { [self] in (network.proxyErrors, network.distance, network.remote) = (proxyErrors, 0, nil) }
         heal()
     }
 
-    private func troubles(at machine: Machine) -> [Trouble] {
-        machine.process?.service.troubles.filter { $0.severity != .notice } ?? []
+    private func warnings(at machine: Machine) -> [NodeWarning] {
+        machine.process?.service.warnings.filter { $0.severity != .notice } ?? []
     }
 
-    private func expectNoTrouble() {
-        expect("no node reports a trouble") { [self] _ in members.allSatisfy { troubles(at: $0).isEmpty } }
+    private func expectNoWarning() {
+        expect("no node reports a warning") { [self] _ in members.allSatisfy { warnings(at: $0).isEmpty } }
     }
 
     /// All machines run meanwhile, so no node may advise to replace or remove one.
-    private func expectAllName(_ code: Trouble.Code, of subject: Machine?) {
+    private func expectAllName(_ code: NodeWarning.Code, of subject: Machine?) {
         expect("each node reports \(code.rawValue)") { [self] began in
-            let lists = members.map(troubles)
+            let lists = members.map(warnings)
             let harmful = lists.joined().first { $0.command?.hasPrefix("rast members") == true }
             if let harmful, world.now - began > 6_000 * millisecond {
                 world.fail("advice: \(harmful.message)")
@@ -61,7 +62,7 @@ extension Operator {
         checker.pausesWrites = true
         expectAllName(.slowDisk, of: slow)
         then { slow.syncTime = 0 }
-        expectNoTrouble()
+        expectNoWarning()
         then { [checker] in checker.pausesWrites = false }
     }
 
@@ -69,7 +70,7 @@ extension Operator {
         (network.remote, network.distance) = (leader, 10 * millisecond + 5 * world.latency)
         expectAllName(.farLeader, of: leader)
         then { [self] in
-            let command = troubles(at: leader).first { $0.code == .farLeader }?.command
+            let command = warnings(at: leader).first { $0.code == .farLeader }?.command
             let successor = command?.split(separator: " ").last.flatMap { UInt64($0) }
             leader.iterate { $0.replica.transferLeadership(to: successor.map { NodeID($0) }) }
         }
@@ -99,7 +100,7 @@ extension Operator {
         // The leader must not take an empty node for a replaced disk while it still has a majority.
         expect("the leader steps down") { _ in leader.process?.leads != true }
         expect("the survivor reports the lost quorum") { [self] _ in
-            troubles(at: leader).contains { $0.code == .noLeader && $0.fact.contains("quorum is lost") }
+            warnings(at: leader).contains { $0.code == .noLeader && $0.fact.contains("quorum is lost") }
         }
         then {
             for machine in lost {

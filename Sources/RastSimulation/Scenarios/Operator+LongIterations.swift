@@ -1,6 +1,7 @@
 // A request counts from its arrival (rule 17), and a long entry causes no election (rule 48).
 internal import RaftCore
 internal import RastKeyValue
+internal import RastLocalNode
 internal import RastReplica
 
 extension Operator {

@@ -3,6 +3,8 @@ internal import RaftCore
 internal import RastFrontend
 internal import RastHTTP
 internal import RastJSON
+internal import RastLocalNode
+internal import RastLoop
 internal import RastReplica
 internal import RastService
 

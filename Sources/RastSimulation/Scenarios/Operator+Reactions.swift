@@ -1,6 +1,7 @@
 // A healthy cluster reacts within a few message delays, and keeps a leader that works (rules 32, 44).
 internal import RaftCore
 internal import RastKeyValue
+internal import RastLocalNode
 internal import RastReplica
 internal import RastService
 

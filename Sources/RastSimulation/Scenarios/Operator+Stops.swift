@@ -1,5 +1,6 @@
 // A graceful stop under load, and what clients may expect of it (rule 43).
 internal import RaftCore
+internal import RastLocalNode
 internal import RastService
 
 extension Operator {

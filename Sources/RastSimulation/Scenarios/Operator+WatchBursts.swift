@@ -1,6 +1,7 @@
 // Many watches on one stream: they share a linearizable read, and get their events at once (rules 24, 42).
 internal import RaftCore
 internal import RastFrontend
+internal import RastLocalNode
 internal import RastReplica
 internal import RastService
 

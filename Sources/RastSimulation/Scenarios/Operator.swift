@@ -1,5 +1,6 @@
 // An operator who sets a cluster up, makes mistakes one after the other, and follows the manual after each.
 internal import RaftCore
+internal import RastLocalNode
 internal import RastReplica
 internal import RastWire
 

@@ -1,6 +1,7 @@
 // The commands that an operator gives on a machine.
 internal import RaftCore
 internal import RastFrontend
+internal import RastLoop
 
 extension Machine {
     private var world: SimulatedWorld { processes.world }

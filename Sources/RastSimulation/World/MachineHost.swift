@@ -1,6 +1,7 @@
 // Gives the core of a node the simulated disk and network, and runs the checks within its iteration.
 internal import RaftCore
 internal import RastFrontend
+internal import RastLoop
 internal import RastReplica
 internal import RastService
 

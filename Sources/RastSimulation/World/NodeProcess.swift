@@ -3,6 +3,8 @@ internal import RaftCore
 internal import RastCollections
 internal import RastFrontend
 internal import RastKeyValue
+internal import RastLocalNode
+internal import RastLoop
 internal import RastReplica
 internal import RastService
 internal import RastWire

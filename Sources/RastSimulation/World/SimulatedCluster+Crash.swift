@@ -2,6 +2,7 @@
 internal import RaftCore
 internal import RastFrontend
 internal import RastJournal
+internal import RastLoop
 internal import RastReplica
 internal import RastWire
 

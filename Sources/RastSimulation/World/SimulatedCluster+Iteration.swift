@@ -2,6 +2,8 @@
 internal import RaftCore
 internal import RastFrontend
 internal import RastKeyValue
+internal import RastLocalNode
+internal import RastLoop
 internal import RastReplica
 internal import RastService
 

@@ -4,17 +4,10 @@ internal import RastAPI
 internal import RastCollections
 internal import RastFrontend
 internal import RastKeyValue
+internal import RastLocalNode
 internal import RastReplica
 internal import RastService
 internal import RastWire
-
-/// The senders of requests that have no connection. Their tickets have slots that no connection gets.
-enum TicketOwner: UInt32 {
-    case admin = 0xFF_FF00
-    case peer
-
-    func ticket(_ number: Int) -> SlotToken { SlotToken(slot: rawValue, generation: UInt32(number)) }
-}
 
 extension SimulatedCluster {
     /// Executes a request with a timeout of 0.3 to 3 s.

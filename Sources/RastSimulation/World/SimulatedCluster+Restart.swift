@@ -4,6 +4,7 @@ internal import RastAPI
 internal import RastFrontend
 internal import RastJournal
 internal import RastKeyValue
+internal import RastLocalNode
 internal import RastReplica
 internal import RastService
 internal import RastSnapshot

@@ -2,9 +2,10 @@
 internal import ArgumentParser
 internal import Glibc
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastCommands
+internal import RastProgramSupport
 internal import RastServer
-internal import RastStartup
 internal import RastSystem
 
 struct DevCommand: ParsableCommand {

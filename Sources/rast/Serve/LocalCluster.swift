@@ -2,9 +2,10 @@
 internal import Glibc
 internal import RaftCore
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastCommands
+internal import RastProgramSupport
 internal import RastServer
-internal import RastStartup
 internal import RastSystem
 
 /// Nodes on the loopback interface. Each is a process of this program.

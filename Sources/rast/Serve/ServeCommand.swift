@@ -6,8 +6,8 @@ internal import Logging
 internal import RaftCore
 internal import RastCommands
 internal import RastJSON
+internal import RastProgramSupport
 internal import RastServer
-internal import RastStartup
 internal import RastSystem
 
 struct ServeCommand: ParsableCommand {

@@ -1,8 +1,8 @@
 // The options of `rast serve` for etcd's API.
 internal import ArgumentParser
 internal import RastCommands
+internal import RastProgramSupport
 internal import RastServer
-internal import RastStartup
 
 struct ServeEtcdOptions: ParsableArguments {
     @Option(help: .value("yes|no", "Whether --listen serves etcd's v3 API, in JSON and gRPC."))

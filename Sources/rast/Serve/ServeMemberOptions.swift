@@ -3,8 +3,8 @@ internal import ArgumentParser
 internal import RaftCore
 internal import RastCommands
 internal import RastJSON
+internal import RastProgramSupport
 internal import RastServer
-internal import RastStartup
 internal import RastWire
 
 struct ServeMemberOptions: ParsableArguments {

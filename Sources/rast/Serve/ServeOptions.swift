@@ -1,9 +1,10 @@
 // Adds options of `rast serve` from the environment and from a file to the command line.
 internal import ArgumentParser
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastCommands
+internal import RastProgramSupport
 internal import RastServer
-internal import RastStartup
 internal import RastSystem
 
 /// The options of `serve` that the environment and `--config FILE` can set.

@@ -2,8 +2,8 @@
 internal import ArgumentParser
 internal import RastCommands
 internal import RastJSON
+internal import RastProgramSupport
 internal import RastServer
-internal import RastStartup
 internal import RastSystem
 
 struct ServeSecurityOptions: ParsableArguments {

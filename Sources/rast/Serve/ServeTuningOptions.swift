@@ -4,8 +4,8 @@ internal import RaftCore
 internal import RastCommands
 internal import RastJSON
 internal import RastKeyValue
+internal import RastProgramSupport
 internal import RastServer
-internal import RastStartup
 
 struct ServeTuningOptions: ParsableArguments {
     @Option(help: .time("The interval between a leader's heartbeats."))

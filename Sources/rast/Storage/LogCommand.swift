@@ -4,8 +4,8 @@ internal import Glibc
 internal import RaftCore
 internal import RastCommands
 internal import RastJournal
+internal import RastProgramSupport
 internal import RastServer
-internal import RastStartup
 internal import RastStorage
 internal import RastSystem
 internal import RastWire

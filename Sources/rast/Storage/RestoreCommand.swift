@@ -4,10 +4,10 @@ internal import RaftCore
 internal import RastCommands
 internal import RastJSON
 internal import RastKeyValue
+internal import RastProgramSupport
 internal import RastServer
 internal import RastService
 internal import RastSnapshot
-internal import RastStartup
 internal import RastStorage
 internal import RastSystem
 internal import RastWire

@@ -53,7 +53,7 @@ struct SnapshotFile {
         var store = Restoration(
             revision: decoded.store.revision, clusterTime: decoded.store.clusterTime,
             appliedIndex: decoded.store.appliedIndex, hash: decoded.store.hash ^ 1,
-            settings: decoded.store.settings)
+            settings: decoded.store.historyLimits)
         let wrong = Array("wrong".utf8)
         var isThere = false
         decoded.store.forEach(in: .all) { record in

@@ -1,0 +1,30 @@
+// The parts of a node's status that call for action: warnings, and the format of the cluster.
+public import RastClientCore
+
+extension ClusterView {
+    /// The leader's warnings, or else another member's, and those of each node about itself.
+    public var warnings: [ClusterWarning] {
+        var warnings = mostInformed?.warnings ?? []
+        for status in rows.compactMap(\.status) {
+            // A copy of the leader may call only the followers.
+            for own in status.warnings where own.member == status.id || own.code == "duplicate_node" {
+                // A node knows more about itself than it reports to others.
+                let same = warnings.firstIndex { $0.code == own.code && $0.member == own.member }
+                if let same { warnings[same] = own } else { warnings.append(own) }
+            }
+        }
+        // The leader takes a node that it ignores for a silent one.
+        let ignored = warnings.filter { ["outdated_disk", "other_cluster"].contains($0.code) }.map(\.member)
+        return warnings.filter { $0.code != "member_down" || !ignored.contains($0.member) }
+    }
+
+    /// Nil if only nodes of 0.1.0 responded. A corrupted node may have lost its record of the format.
+    public var format: FormatSummary? { mostInformed?.condition == "damaged" ? nil : mostInformed?.format }
+
+    /// During an upgrade, the leader may be too old to report formats and warnings.
+    private var mostInformed: NodeStatus? {
+        if leader?.format != nil { return leader }
+        return rows.compactMap(\.status).filter { $0.format != nil && $0.role != "removed" }
+            .max { $0.commitIndex < $1.commitIndex }
+    }
+}

@@ -7,14 +7,39 @@ public import RastKeyValue
 internal import RastReplica
 public import RastService
 
-/// Reads requests, and sends responses, lists and events. The main thread and each I/O thread have one.
+/// Turns the bytes of connections into requests to the service, and the replies into responses and streams.
+/// The main thread and each I/O thread have one.
 ///
-/// It connects the connections with their calls, and the calls with their APIs. It knows neither the replica
-/// nor the journal. Its owner passes ``requests`` to the service, and the replies back.
+/// One thread serves thousands of connections, with HTTP/1.1, HTTP/2 and gRPC, and with two APIs. It must
+/// never wait for one client, and on the main thread it must leave time for Raft. Limits, timeouts and access
+/// checks must be the same for every protocol. So the frontend has three layers:
+///
+/// - A *connection* parses and frames the bytes of one protocol.
+/// - A *call* is one request, from its head to the end of its response, whatever the protocol. The
+///   ``CallTable`` has all calls, with their deadlines and memory, and explains how they proceed.
+/// - An *API*, ``RestAPI`` or ``EtcdAPI``, gives a call its meaning. It sees no connection.
+///
+/// No call blocks the thread. A call that needs the store appends to ``requests``, with its id as the
+/// *ticket*, and waits. The event loop passes these requests to the service. Each reply has the ticket, which
+/// finds the call again, unless that has ended. The frontend reaches sockets, clocks and threads only through
+/// protocols such as ``FrontendHost``, so the simulator runs it unchanged.
+///
+/// An *iteration* is one pass of the event loop. The frontend continues the calls that earlier iterations
+/// have deferred, reads the ready connections, takes the replies, sends the responses, and serves watchers.
+/// Its ``TimeBudget`` limits the reading of clients' requests to 10 ms. Peers are exempt from that limit.
+///
+/// For example, 50 connections each have a `PUT` ready. One iteration reads and checks all of them, and the
+/// service gets 50 requests at once. A few milliseconds later, another iteration takes the replies. It writes
+/// each response into the buffer of its call, and ``flush()`` sends each with one system call.
+///
+/// Only the methods under "Beside the service" take the service itself, so they run on the main thread. They
+/// read the replica's store and new events, and tell the replica about connections, watchers and arriving
+/// appends. The frontend of an I/O thread gets copies of that state from the main thread.
 public struct Frontend: ~Copyable {
     var connections = SlotMap<HTTP1Connection>()
     var calls: CallTable
-    /// The calls of connections without a share, oldest first. Some may be closed.
+    /// The calls of connections that arrived when 7/8 of the limit were taken, oldest first. Some may be
+    /// closed. See ``Call/Sender/isReserved``.
     var reserved: [CallID] = []
     /// The frontend that got the last connection.
     var lastFrontend = 0
@@ -31,7 +56,8 @@ public struct Frontend: ~Copyable {
     var newPeers: [SlotToken] = []
     /// The reasons to leave this node that connections of HTTP/2 have announced.
     var announced = (isLeaving: false, refusesClients: false)
-    /// The connections of HTTP/2 that came before the node had joined its cluster have got its settings.
+    /// Until the node has joined its cluster, it withholds the SETTINGS frame of HTTP/2, so that gRPC clients
+    /// use other nodes. This is true once it has sent that frame on the connections that were waiting.
     var hasUnmuted = false
 
     public init(
@@ -98,7 +124,8 @@ public struct Frontend: ~Copyable {
     /// Whether there are more events to find though no write comes. That may need the history.
     public var hasHistoryWork: Bool { calls.watches.hasWork(calls.service) }
 
-    /// The number of turns that subscribers have had. Each stands for new events of its keys.
+    /// How often the ``LiveFeed`` has scheduled a subscriber to take new events. Tests check by it that a
+    /// write causes no work for the watchers of other keys.
     public var turnCount: Int { calls.watches.feed.turnCount }
 
     /// The memory of the backlogs that subscribers do not share.

@@ -132,8 +132,10 @@ public struct Replica: Sendable {
 
     // Time and iterations -----------------------------------------------------------------------------------
 
-    /// Advances the time, which must come from one monotonic clock. Called at least every 10 ms, and at the
-    /// start of each iteration.
+    /// Advances the time, which must come from one monotonic clock. Called at the start of each iteration.
+    /// The service asks for one every 10 ms while requests wait, and otherwise at least every 50 ms and twice
+    /// in a heartbeat interval. After a gap of over two such intervals, the replica assumes that its process
+    /// was paused (rule 31).
     public mutating func tick(_ now: Instant) {
         if now > freshness.tickedAt + settings.heartbeat + settings.heartbeat {
             freshness.distrustedUntil = now + settings.electionTimeout

@@ -47,7 +47,8 @@ extension Service {
         guard let throttled = warningRecord.throttling.warning(of: node) else {
             return own + replica.clusterWarnings
         }
-        // Its own pauses look like a long way to the peers.
+        // CPU throttling pauses this node, which inflates the round trips that it measures to its peers.
+        // So `far_leader` would be a wrong diagnosis for it.
         return own + [throttled]
             + replica.clusterWarnings.filter { $0.code != .farLeader || $0.member != node }
     }

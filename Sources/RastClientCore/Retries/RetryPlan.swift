@@ -127,7 +127,8 @@ package struct RetryPlan<Answer> {
         var attempt = attempt
         attemptCount += 1
         (attempt.id, attempt.activeAt, attempt.wasSent, attempt.isSilent) = (attemptCount, now, false, false)
-        // The target of a redirect leaves time to forward the request instead.
+        // The target of a redirect may be unreachable from here. It gets at most a third of the time left
+        // to connect, so that the redirecting follower can still be asked to forward the request.
         attempt.checkNanoseconds = checkNanoseconds(oneIn: attempt.redirect == nil ? 2 : 3, at: now)
         open.append(attempt)
         return .send(attempt)

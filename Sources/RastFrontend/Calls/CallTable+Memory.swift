@@ -24,7 +24,28 @@ struct CallMemory {
     var requestBytes: Int { inputBytes + parsedBytes }
 }
 
-/// The memory that connections hold beyond small buffers.
+/// The memory that connections hold beyond small buffers (rule 49).
+///
+/// Clients decide how large their requests are, and how slowly they read. So all frontends add the memory of
+/// their calls to one sum, which `--max-connection-memory` limits. Buffers up to 16 KiB do not count, or up
+/// to 1 KiB for a stream of HTTP/2. Small requests always proceed. A step *reserves* larger amounts before it
+/// takes them. If the sum would exceed the limit, the table *evicts*: it first closes watches whose clients
+/// have read nothing for 0.1 s, and then other calls that have been stuck for 2 s. If that is not enough, a
+/// request is refused with `429`. A stream is *starved* instead: it waits until there is memory for its next
+/// part.
+///
+/// Eviction cannot free the memory of a *lasting* request, which waits for changes and so is never slow. So
+/// lasting requests together get at most a quarter of the limit, and other long-lived uses have such parts
+/// too. The word *share* has three uses here:
+///
+/// - ``CallTable/shares`` has those parts of the limit, a ``MemoryBudget``.
+/// - A ``FrontendShare`` is one frontend's contribution to the sums of all.
+/// - A client's share is the amount that `FairShare` lets it take from the last eighth of a limit. A *claim*
+///   records that amount until it is released.
+///
+/// For example, the limit is 256 MiB, and 255 clients have each read nothing for 3 s, with 1 MiB still
+/// unsent. A further call needs 2 MiB. The table closes the slowest calls until 222 MiB are left. That frees
+/// an eighth of the limit more than needed, so that the next call need not search again.
 struct ConnectionMemory {
     private let identity: FrontendIdentity
     var pool: BufferPool

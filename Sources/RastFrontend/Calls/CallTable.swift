@@ -10,8 +10,32 @@ internal import Synchronization
 
 /// The calls of one frontend, and everything that their steps need. It knows no API.
 ///
-/// No call is removed during a step: a closed one ignores what is done with it, until ``remove(_:)``. The
-/// three owners are classes, because an API that they call may call them again.
+/// A request may wait many times: for its body, the service, a leader, memory, events, or a client that reads
+/// slowly. Meanwhile its client can leave, its token can end, and its deadline can pass. No thread or task
+/// waits for it. Instead, each request is a state machine, a ``Call``, whose ``CallPhase`` says what it waits
+/// for. A *step* is the code that runs from one wait to the next. An API's step gets a ``CallContext``, and
+/// leaves the call answered or waiting. An API that needs state between steps keeps it in a *handler*. A step
+/// writes its output into the call's *sink*, a buffer that is usually sent at the end of the iteration.
+///
+/// Each wait has a component that ends it, and continues the call:
+///
+/// - The service ends a wait by its reply.
+/// - The ``Schedule`` has the timers, and the *runnable* calls, which only wait for the next iteration.
+/// - Three *owners* have the longer waits. The ``WatchHub`` has the calls that wait for events. The
+///   ``LeaderForwarder`` *holds* those that wait for a leader. The ``ResponseScheduler`` *postpones* large
+///   responses until their *turn* has come. The owners are classes, because an API that they call may call
+///   them again.
+///
+/// A step may close any call, for example a slow one whose memory it needs (``ConnectionMemory``). But no
+/// call is removed during a step. A closed call loses its buffers at once, and ignores whatever is done with
+/// it, until ``remove(_:)``. So a step need not check that its call still exists. Code that has kept an id
+/// since an earlier step must check ``isOpen(_:)``.
+///
+/// For example, a client sends a `PUT` with 100 bytes to the leader. ``begin(_:)`` checks the route and the
+/// token as soon as the head is complete, and the call is *receiving*. With the body, the API's first step
+/// passes the write to the service, and the call is *waiting*. The reply comes within the timeout of 5 s. The
+/// second step writes the response into the sink, and the call is *idle*. It serves the connection's next
+/// request, or is closed after 75 s without one.
 struct CallTable: ~Copyable {
     var calls = SlotMap<Call>()
     let watches = WatchHub()

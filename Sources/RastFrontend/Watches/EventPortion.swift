@@ -79,7 +79,13 @@ final class MatchedEvent {
     }
 }
 
-/// Events that a subscriber gets in one piece. Subscribers with the same backlog share a small portion.
+/// The first events of a backlog, which are encoded together, and written to a call as one part of its
+/// stream.
+///
+/// The API's ``EventGrouping`` decides how many events a portion has. An event of 64 KiB or more makes a
+/// *large* portion, and so does a revision of that size that must stay together. Another thread encodes a
+/// large portion, and all calls send the same bytes. The loop encodes a *small* one itself, and reuses it for
+/// subscribers with the same backlog.
 final class EventPortion {
     let events: ArraySlice<MatchedEvent>
     /// Whether the subscriber has no further event in the last one's revision.

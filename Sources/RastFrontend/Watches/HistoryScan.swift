@@ -1,8 +1,17 @@
 // Finds the past events of all subscribers that are behind, in one pass over the history (rule 24).
 internal import RastKeyValue
 
-/// Walks from the oldest cursor towards the served revision. Each subscriber joins when the walk reaches its
-/// cursor, and leaves when its backlog is full. So ten thousand watches that resume cost one walk.
+/// Fills the backlogs of the subscribers that are behind. ``WatchHub`` defines the terms.
+///
+/// When a node restarts, thousands of watches resume at other nodes, each from its own revision. A search of
+/// the history for each would visit the same events thousands of times. So they share one *walk*, or pass,
+/// from the oldest cursor to the revision that the ``LiveFeed`` has served. A subscriber joins when the walk
+/// reaches its cursor. It leaves at the end, or when its backlog has 48 KiB. In that case it sends the
+/// backlog, and is queued for the next walk. A walk takes as many iterations of the loop as its effort
+/// requires.
+///
+/// For example, two watches resume after the revisions 100 and 150, and the feed has served 200. The walk
+/// visits 101 to 150 for the first watch, and 151 to 200 once for both. Then both are live.
 struct HistoryScan {
     private let memory: EventMemory
     /// The subscribers of the next pass, and those that join this one later, with the oldest cursor last.

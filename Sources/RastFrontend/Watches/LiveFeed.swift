@@ -4,10 +4,29 @@ internal import RaftCore
 internal import RastCollections
 internal import RastKeyValue
 
-/// Passes new events to their topics, and gives the subscribers of each topic their turns, in rounds.
+/// Passes new events to their topics, and decides the order in which live subscribers get them. ``WatchHub``
+/// defines the terms.
 ///
-/// The feed never waits for a topic, and small rounds come before those of crowds. So a crowd delays only
-/// its own keys.
+/// Sending one event to 1,000 subscribers takes milliseconds. Sent in the order of their revisions, such
+/// events would delay the watchers of all other keys, and the writes too. So the feed separates two steps.
+/// *Matching* appends each event to the topics that contain its key, and never waits for a topic. ``served``
+/// is the revision through which matching is complete; its events may still be unsent.
+///
+/// Sending proceeds for each topic by itself. In a *turn*, one subscriber moves all events that its topic has
+/// ready to its backlog, and writes them to its call. A *round* gives each live subscriber of a topic one
+/// turn. A topic has about 256 KiB of events ready. Later revisions are *deferred* until a round has ended.
+/// For each subscriber, a round costs the bytes of its events plus 4 KiB. It is *small* up to a cost of
+/// 64 KiB, and otherwise *crowded*.
+///
+/// A *slice* is the time that one iteration of the loop spends on turns: 0.5 ms, or as long as the iteration
+/// has taken so far. Small rounds go first, but crowded ones get at least half of the slice. So many watchers
+/// of one key delay only that key. Pauses between the slices limit the turns to 1/5 of the loop's time. They
+/// get up to 1/2 if the planned turns would otherwise not end within 12 ms.
+///
+/// For example, 1,000 clients watch `config/`, and 2 watch `jobs/`. A transaction writes a small value below
+/// each prefix. The round of `config/` costs about 4 MiB, and that of `jobs/` about 8 KiB. So both watchers
+/// of `jobs/` get their event first. If a turn takes 5 µs, the other round needs about ten slices, and the
+/// loop serves requests between them.
 struct LiveFeed {
     /// One turn for each live subscriber of a topic.
     private struct Round {

@@ -3,8 +3,37 @@ internal import DequeModule
 internal import RastKeyValue
 internal import RastService
 
-/// Owns the calls that wait for changes. It finds their events, and decides when their streams begin and end.
-/// An API only spells the messages.
+/// Delivers the store's events to watches, long polls, locks and elections, and decides when their streams
+/// begin and end. An API only encodes the messages.
+///
+/// One write can concern thousands of clients, and some of them read slowly or not at all. Each client must
+/// get its events in order and without a gap, or learn that it has missed some. Yet sending must not delay
+/// writes, and unsent events must not exhaust the memory. So the hub keeps events only for clients that keep
+/// up. For any other client it keeps a position, and reads the events again from the store's history.
+///
+/// A *waiter* is a call that waits for changes. It has one *subscription*, also called a subscriber, for each
+/// key or range that it watches. Subscriptions to the same range share a *topic*. The *backlog* of a
+/// subscription has the events that were found for it, and are not yet written to its call. Its *cursor* is
+/// the position after which the search for further events continues.
+///
+/// A backlog is filled in one of two ways:
+///
+/// - A *live* subscription gets events from the ``LiveFeed``, which has them as the store applies them. So no
+///   purge, compaction or large revision can make it miss one. The feed defines *round*, *turn* and *slice*.
+/// - A subscription that is *behind* gets them from the ``HistoryScan``, and becomes live when it reaches the
+///   feed. It is *overtaken* if the history has dropped events after its cursor. It then continues only if
+///   the store's kept versions prove that none of them was for its keys.
+///
+/// The hub writes a backlog to its call in *portions*: runs of events that are encoded and sent together. A
+/// subscription is *stalled* while it waits to continue, usually because its call takes no further portion.
+/// It delays no other call. Searches for events count their *effort*, which is about the number of events or
+/// keys that they visit. At a fixed effort, they leave the rest to the next iteration of the loop.
+///
+/// For example, 1,000 clients watch `config/`, so 1,000 subscriptions share one topic. A write's event is
+/// added to that topic once, encoded once for each format, and written to each call. Now one client stops
+/// reading. Its socket fills, and with 64 KiB unsent in its call, its subscription stalls. After 256 KiB of
+/// further events, the subscription falls behind. After 1 s, it also drops its backlog, and moves its cursor
+/// back to the last event that was written. When the client reads again, the scan continues from there.
 final class WatchHub {
     var index = TopicIndex()
     var feed = LiveFeed()
@@ -24,8 +53,9 @@ final class WatchHub {
     var backlogTime = FrontendTimes.watchBacklog
     /// The waiters with unflushed events of the present slice.
     var unflushed: [Waiter] = []
-    /// The last small portion, whose slice keeps its whole backlog alive. The next subscriber mostly needs
-    /// the same.
+    /// The small portion that was encoded last, and the backlog that it came from. The next subscriber of the
+    /// topic usually has the same backlog, and reuses the bytes. The portion's `ArraySlice` retains all
+    /// events of that backlog, so the object identifiers in the key cannot be reused by other events.
     var lastPortion: EventPortion?
     var lastBacklog: BacklogKey?
     var health = StreamHealth()

@@ -2,6 +2,14 @@
 
 /// The latest events in order, from the revision after ``floor`` to the last.
 ///
+/// Applying an entry appends its events, and trims the oldest ones, a whole revision at a time. Each event
+/// keeps the record that it has replaced, so a past state follows from reversing the later events. The
+/// history is replicated state, and snapshots contain it. So a watcher can resume at any member, and all
+/// members agree on whether a transaction with a past read fails.
+///
+/// Only the index by key, ``runs``, can differ between members: each builds it when it has time. A
+/// transaction in the log therefore never uses it. It reverses the later events, up to a fixed limit of work.
+///
 /// Copies share memory. Events are in chunks that never change once they are full, so a write after a copy
 /// duplicates at most the open chunk. Trimming moves an offset. A chunk is released when all its events are
 /// trimmed; it is small, so little memory is held beyond the limits.

@@ -6,6 +6,11 @@ extension Store {
 
     /// The position at which a watcher can continue, although the history does not reach its cursor.
     ///
+    /// For example, a watch of `config/` pauses at revision 100, and a million writes to `sessions/` then
+    /// replace the whole history. The keys below `config/` and their kept versions show no change after 100,
+    /// and no gap covers them. So the watch has missed nothing. This proof fails across an import, and for a
+    /// range of over 10,000 keys.
+    ///
     /// - Parameters:
     ///   - range: the watched keys.
     ///   - cursor: a position before the floor of the history.

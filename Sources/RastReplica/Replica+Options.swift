@@ -68,6 +68,7 @@ extension Replica {
         public var snapshotEntries = UInt64(defaultSnapshotEntries)
         /// Whether that limit is only a minimum, and grows with the snapshot.
         public var growsSnapshotBytes = false
+        /// The same for the entries. They then count by the work of their replay (decision 26).
         public var growsSnapshotEntries = false
         public var snapshotRetryTime = ReplicaTimes.snapshotRetry
         public var repairRetryTime = ReplicaTimes.repairRetry

@@ -1,4 +1,4 @@
-// Work on the store that changes no result: indexing its history, and moving its records together.
+// Work that changes no result: indexing the history, moving records together, and emptying the log cache.
 internal import RaftCore
 public import RastKeyValue
 
@@ -12,6 +12,9 @@ struct StoreUpkeep: Sendable {
     fileprivate var isIndexing = false
     fileprivate var relocation: Relocation?
     fileprivate(set) var isRelocating = false
+    fileprivate(set) var nextCacheReview = Instant(nanoseconds: 0)
+    /// The applied index at the last review of the log cache.
+    fileprivate var appliedAtCacheReview = LogIndex.zero
 
     /// These move about 2,000 records.
     private static let relocationSteps = 8
@@ -47,6 +50,21 @@ extension Replica {
 
     /// Drops the cached entries that are durable and applied. Peers get them from the disk.
     public mutating func releaseLogCache() { cache.release(keepingAfter: min(raft.durable, applied)) }
+
+    /// The bytes of the entries in the log cache.
+    public var logCacheBytes: Int { cache.bytes }
+
+    /// Drops the cached entries that were applied before the last review, unless an answering peer lacks
+    /// them. So a node holds a burst of writes twice only for seconds, also if slower writes follow it.
+    mutating func dropOldCachedEntries() {
+        var last = min(upkeep.appliedAtCacheReview, raft.durable)
+        for peer in raft.leadership?.peers ?? [] where now < peer.lastHeard + ReplicaTimes.cacheReview {
+            last = min(last, peer.match)
+        }
+        cache.trim(to: 0, keepingAfter: last)
+        upkeep.appliedAtCacheReview = applied
+        upkeep.nextCacheReview = now + ReplicaTimes.cacheReview
+    }
 
     /// Begins to move the store's records to new allocations. Until the result of ``takeRelocatedStore()`` is
     /// freed, there are two copies.

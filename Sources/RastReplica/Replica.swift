@@ -89,6 +89,9 @@ public struct Replica: Sendable {
         verifier = StateVerifier(checkpoints: recovered.replay.checkpoints)
         snapshot = recovered.snapshot
         nextSnapshot.logBytes = recovered.replay.bytes
+        // The last process may have ended between a snapshot and the removal of the log that it covers.
+        let hasCoveredLog = recovered.base.index < recovered.snapshot?.id.index ?? .zero
+        nextSnapshot.allowsCompaction = hasCoveredLog && !recovered.isCorrupted
         applied = recovered.commit
         cache = LogCache(recovered.tail)
         let log = LogShape(base: recovered.base, runs: recovered.runs)
@@ -166,6 +169,7 @@ public struct Replica: Sendable {
             reviewDiskSpace()
             if self.now >= past.nextReview { reviewPastLimits() }
             maintainStoreLimit()
+            if self.now >= upkeep.nextCacheReview { dropOldCachedEntries() }
         } else if isStarted, isFounding {
             // The election timeout passes while the node listens for callers.
             step(.tick(now: self.now))

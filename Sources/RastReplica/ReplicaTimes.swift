@@ -77,6 +77,8 @@ public enum ReplicaTimes {
 
     /// Beside writes, the history is indexed this often, which takes about 1 % of the time.
     static let indexingPause = Interval.milliseconds(100)
+    /// An entry that no peer needs leaves the log cache after one to two of these periods.
+    static let cacheReview = Interval.milliseconds(2_000)
     /// A lease that cannot expire yet is checked again after this time.
     static let leaseRetry = Interval.milliseconds(10)
     /// The shares of tokens in the stored responses are counted in periods of this length.

@@ -96,6 +96,25 @@ struct LogTests {
         }
     }
 
+    @Test(
+        "after seconds, the cache keeps only the entries that an answering peer lacks",
+        arguments: [true, false])
+    func oldEntries(isThirdAnswering: Bool) {
+        var member = leader(entries: 40)
+        let bytes = member.replica.logCacheBytes
+        let term = member.replica.raft.term.rawValue
+        for number in 0..<50 {
+            member.advance(100)
+            // Slow writes must not keep the earlier ones.
+            if number % 20 == 0 { member.put("heartbeat", "1", ticket: 100 + UInt64(number)) }
+            member.acknowledge()
+            if isThirdAnswering { member.response(by: 3, term: term, .appended(match: LogIndex(20))) }
+        }
+        #expect(member.replica.raft.role == .leader)
+        let percent = 100 * member.replica.logCacheBytes / bytes
+        #expect((isThirdAnswering ? 50..<60 : 0..<5).contains(percent))
+    }
+
     /// Whether the cache has removed the first of 200 small entries, which are proposed in groups.
     private func isTrimmed(entriesAtOnce: Int) -> Bool {
         var member = leader(entries: 0) { $0.cacheBytesMax = 65_000 }

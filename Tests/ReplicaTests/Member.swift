@@ -22,8 +22,8 @@ struct Member {
     init(
         _ id: UInt64, of peers: [UInt64], known: Bool = true, in other: ClusterID? = nil,
         term: Term = Term(1), runs: [Message.Run] = [], store: Store = Store(), replay: Replay? = nil,
-        snapshot: StoredSnapshot? = nil, isCorrupted: Bool = false, hasLostData: Bool = false,
-        incarnation: UInt64 = 1, tail: [EntryBlock] = [],
+        snapshot: StoredSnapshot? = nil, base: EntryID? = nil, isCorrupted: Bool = false,
+        hasLostData: Bool = false, incarnation: UInt64 = 1, tail: [EntryBlock] = [],
         change: (inout Replica.Options) -> Void = { _ in }
     ) {
         self.id = NodeID(id)
@@ -35,7 +35,7 @@ struct Member {
         let recovered = Replica.RecoveredState(
             incarnation: Incarnation(incarnation), cluster: known ? other ?? cluster : nil,
             hardState: known ? HardState(term: term, vote: nil, count: 1) : nil, snapshot: snapshot,
-            base: snapshot?.id ?? .zero, runs: runs, commit: LogIndex(store.appliedIndex), tail: tail,
+            base: base ?? snapshot?.id ?? .zero, runs: runs, commit: LogIndex(store.appliedIndex), tail: tail,
             replay: replay ?? Replay(store, checkpointsEvery: settings.checkpointInterval),
             isCorrupted: isCorrupted,
             hasLostData: hasLostData)

@@ -48,7 +48,7 @@ struct SnapshotIntervalTests {
     @Test("by default, the log grows to 1.5 times the snapshot, with its padding")
     func grows() {
         #expect(writes(node(), overhead: 4_000) == 37)
-        #expect(writes(node(), overhead: 0) == 150_000 / 128, "the entries limit the time of a start")
+        #expect(writes(node(), overhead: 0) == 100_000 / 256, "the entries limit the time of a start")
     }
 
     @Test("the interval follows a snapshot that is larger than the store, as with binary values")
@@ -56,7 +56,47 @@ struct SnapshotIntervalTests {
         var member = node()
         member.replica.nextSnapshot.replaceLast()
         #expect(member.completeSnapshot(bytes: 140_000) != nil)
-        #expect(writes(member, overhead: 0) == 210_000 / 128)
+        #expect(writes(member, overhead: 0) == 140_000 / 256)
+    }
+
+    @Test("entries that change many keys cause a snapshot sooner, and count only until it")
+    func work() {
+        var member = node()
+        for _ in 0..<2 {
+            for number in 0..<100 { member.put("k/\(number)", "1", ticket: 2) }
+            member.replica.delete(
+                KeyRange(prefix: Array("k/".utf8)), for: Ticket(3), until: member.later(1_000))
+            #expect(member.completeSnapshot() == nil)
+            let writes = (1...400).first { _ in
+                member.put("a", "1", ticket: 2)
+                return member.completeSnapshot(bytes: 100_000) != nil
+            }
+            #expect(writes == 100_000 / 256 - 101 - 2 * 100)
+        }
+    }
+
+    @Test("the work of a replay causes the next snapshot only after twice the duration of the last one")
+    func timeShare() throws {
+        var member = node()
+        for _ in 0..<800 { member.put("a", "1", ticket: 2) }
+        member.advance(1_000)
+        try #require(member.completeSnapshot(bytes: 100_000) != nil)
+        member.advance(1_900)
+        #expect(member.completeSnapshot() == nil)
+        member.advance(200)
+        #expect(member.completeSnapshot() != nil, "it needs no further write")
+    }
+
+    @Test("a start removes the log that its snapshot covers", arguments: [false, true])
+    func coveredLog(isCovered: Bool) throws {
+        let stopped = node().replica
+        let snapshot = try #require(stopped.snapshot)
+        let runs = [Message.Run(term: snapshot.id.term, count: snapshot.id.index.rawValue)]
+        var member = Member(
+            1, of: [1], term: snapshot.id.term, runs: isCovered ? runs : [], store: stopped.store,
+            snapshot: snapshot, base: isCovered ? .zero : snapshot.id)
+        member.elect()
+        #expect(member.effects.compactions == (isCovered ? [snapshot.id] : []))
     }
 
     @Test("a limit that is given stays as it is")

@@ -179,6 +179,7 @@ extension Replica {
         store = opened.store
         verifier = StateVerifier(checkpoints: StateHashCheckpoints(every: settings.checkpointInterval))
         applied = id.index
+        nextSnapshot.coveredEffort = store.effort
         nextSnapshot.logBytes = 0
         nextSnapshot.overheadBytes = 0
         clusterClock.follow(store.clusterTime, at: now, leads: false)

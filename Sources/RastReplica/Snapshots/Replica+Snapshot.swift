@@ -28,6 +28,8 @@ struct SnapshotInProgress: Sendable {
     let bytes: Int
     /// The same for ``SnapshotSchedule/overheadBytes``.
     let overheadBytes: Int
+    /// ``Store/effort`` of its state.
+    let effort: Int
     let began: Instant
     /// Whether it replaces a snapshot of a diverged state.
     let isOfRepairedState: Bool
@@ -42,6 +44,10 @@ public struct SnapshotSchedule: Sendable {
     var logBytes = 0
     /// The further disk space that the log has taken since then, mostly for padding.
     public var overheadBytes = 0
+    /// ``Store/effort`` at the last snapshot's entry. A store from a snapshot's file begins with 0.
+    var coveredEffort = 0
+    /// The work of a replay causes no snapshot before this time.
+    fileprivate var workPauseEnd = Instant(nanoseconds: 0)
     /// The end of the pause after a failed snapshot.
     var notBefore = Instant(nanoseconds: 0)
     /// A snapshot is needed even though the log is short.
@@ -86,6 +92,8 @@ public struct SnapshotSchedule: Sendable {
         inProgress = nil
         // Snapshots take at most half of the time of a node with a full disk.
         pausedUntil = now + (now - taken.began) + ReplicaTimes.fullDiskSnapshotPause
+        // Beside writes, a snapshot gets a quarter of a core. With this pause, that is a twelfth on average.
+        workPauseEnd = now + (now - taken.began) + (now - taken.began)
         return taken
     }
 
@@ -116,20 +124,26 @@ extension Replica {
     /// Whether the log since the last snapshot is worth a new one (decision 26).
     @inline(never)
     private var isLogLong: Bool {
-        let (bytes, entries) = (nextSnapshot.diskBytes, applied - (snapshot?.id.index ?? .zero))
+        let bytes = nextSnapshot.diskBytes
+        let entries = applied - (snapshot?.id.index ?? .zero)
         let isLong = bytes >= settings.snapshotBytes || entries >= settings.snapshotEntries
         if disk.isSpaceShort { return isLong || bytes >= max(Self.shortSpaceLogBytes, nextSnapshotBytes) }
-        guard isLong else { return false }
         // After large deletes, the next snapshot is smaller than the last one. Base64 or the escapes of JSON
         // seldom double the size of the data.
-        let grown = min(Int(snapshot?.bytes ?? 0), 2 * store.memoryBytes) / 2 * 3
-        let grownEntries = UInt64(grown / Self.smallEntryBytes)
-        return bytes >= max(settings.snapshotBytes, settings.growsSnapshotBytes ? grown : 0)
-            || entries >= max(settings.snapshotEntries, settings.growsSnapshotEntries ? grownEntries : 0)
+        let stateBytes = min(Int(snapshot?.bytes ?? 0), 2 * store.memoryBytes)
+        let grownBytes = settings.growsSnapshotBytes ? stateBytes / 2 * 3 : 0
+        if bytes >= max(settings.snapshotBytes, grownBytes) { return true }
+        guard settings.growsSnapshotEntries else { return entries >= settings.snapshotEntries }
+        let work = entries + Self.workPerEffort * UInt64(max(0, store.effort - nextSnapshot.coveredEffort))
+        let workMax = max(settings.snapshotEntries, UInt64(stateBytes / Self.snapshotBytesPerWork))
+        return work >= workMax && now >= nextSnapshot.workPauseEnd
     }
 
-    /// The size of an entry with a short key and value. It limits the entries that a start replays.
-    private static let smallEntryBytes = 128
+    /// The work of a replay is counted in entries. A further changed key or a step of eviction counts more,
+    /// because it mostly waits for memory.
+    private static let workPerEffort: UInt64 = 2
+    /// A start loads this many bytes of a snapshot in about the time of one unit of work.
+    private static let snapshotBytesPerWork = 256
     /// The least log for which a disk that is short of space gets an early snapshot: a segment.
     private static let shortSpaceLogBytes = 64 << 20
 
@@ -175,7 +189,7 @@ extension Replica {
         nextSnapshot.lastStateBytes = stateBytes
         nextSnapshot.inProgress = SnapshotInProgress(
             id: metadata.last, configuration: metadata.configuration, bytes: nextSnapshot.logBytes,
-            overheadBytes: nextSnapshot.overheadBytes, began: now,
+            overheadBytes: nextSnapshot.overheadBytes, effort: store.effort, began: now,
             isOfRepairedState: stateIntegrity == .repaired)
         nextSnapshot.isForced = false
         effects.append(.takeSnapshot(metadata, store))
@@ -192,6 +206,8 @@ extension Replica {
             nextSnapshot.replace(&snapshot, by: stored)
             nextSnapshot.overheadBytes = max(0, nextSnapshot.overheadBytes - taken.overheadBytes)
             nextSnapshot.logBytes = max(0, nextSnapshot.logBytes - taken.bytes)
+            // A received snapshot may have replaced the store meanwhile.
+            nextSnapshot.coveredEffort = min(taken.effort, store.effort)
             effects.append(.report(.snapshotTaken(id, bytes: bytes)))
         }
         if let snapshot { for ticket in taken.tickets { effects.append(.snapshotted(ticket, snapshot)) } }

@@ -1,4 +1,4 @@
-// Returns memory to the kernel after the store has shrunk.
+// Returns memory to the kernel after the store or the log cache has shrunk.
 internal import RastAPI
 internal import RastKeyValue
 internal import RastReplica
@@ -16,6 +16,8 @@ struct MemoryReclaimer {
         /// A thread occupies the gaps between the records, and reports 0.
         case fillingGaps(Locked<Int?>)
         case relocating
+        /// A thread releases the pages of the log cache. No relocation follows.
+        case releasingCache(Locked<Int?>)
     }
 
     /// The replay of the log may have built and deleted many keys.
@@ -23,6 +25,8 @@ struct MemoryReclaimer {
     private var nextCheck: UInt64 = 0
     /// The largest memory of the store, and of its history, since the last shrinking.
     private var peak = (store: 0, history: 0)
+    /// The largest size of the log cache since its pages were last released.
+    private var cachePeak = 0
     private var relocations = Self.relocationsMax
     /// Held during a relocation. Another thread makes and frees it.
     private let gapFiller = Locked<MallocHeap.GapFiller?>(nil)
@@ -34,6 +38,7 @@ struct MemoryReclaimer {
     /// These margins keep a small store or history from causing a release after each delete.
     private static let storeMarginBytes = 1 << 20
     private static let historyMarginBytes = 8 << 20
+    private static let cacheMarginBytes = 2 << 20
     /// The resident memory of a node without keys, with its buffers.
     private static let programBytes = 18 << 20
     /// `malloc_trim` takes some milliseconds for this much free resident memory.
@@ -49,14 +54,23 @@ struct MemoryReclaimer {
         // Events and versions share records.
         let history = max(replica.store.history.memoryBytes, replica.store.versions.bytes)
         peak = (max(peak.store, store), max(peak.history, history))
+        cachePeak = max(cachePeak, replica.logCacheBytes)
         switch phase {
         case .idle:
             let hasLostAQuarter = store + Self.storeMarginBytes < peak.store / 4 * 3
             let hasLostHalfItsHistory = history + Self.historyMarginBytes < peak.history / 2
             let hasShrunk = hasLostAQuarter || hasLostHalfItsHistory
-            guard hasShrunk || now >= retryAt else { return }
+            guard hasShrunk || now >= retryAt else {
+                // Steady writes empty only half of the cache at a time, and reuse its memory.
+                guard replica.logCacheBytes + Self.cacheMarginBytes < cachePeak / 4 else { return }
+                cachePeak = 0
+                phase = release(Locked(nil), needed: store + history).map { .releasingCache($0) } ?? .idle
+                return
+            }
             if hasShrunk { relocations = 0 }
             phase = .shrinking(to: .max)
+        case .releasingCache(let result):
+            if result.withLock({ $0 != nil }) { phase = .idle }
         case .shrinking(let before):
             guard store >= before - before / 64, !replica.hasSecondStore else {
                 nextCheck = now + Self.second / 2
@@ -65,7 +79,7 @@ struct MemoryReclaimer {
             }
             peak = (store, history)
             replica.releaseLogCache()
-            release(Locked(nil), needed: store + history)
+            phase = release(Locked(nil), needed: store + history).map { .releasing($0) } ?? .idle
         case .releasing(let result):
             guard let resident = result.withLock({ $0 }) else { return }
             // The history shares records with the store, so the larger one is a lower bound.
@@ -91,7 +105,7 @@ struct MemoryReclaimer {
             let garbage = Locked(replica.takeRelocatedStore())
             guard garbage.withLock({ $0 != nil }) else { return }
             replica.releaseLogCache()
-            release(garbage, needed: store + history)
+            phase = release(garbage, needed: store + history).map { .releasing($0) } ?? .idle
         }
     }
 
@@ -106,9 +120,10 @@ struct MemoryReclaimer {
         phase = result.map { .fillingGaps($0) } ?? .idle
     }
 
-    private mutating func release(_ garbage: Locked<Store?>, needed: Int) {
+    /// Returns the place of the resident bytes afterwards, or nil if no thread can start.
+    private func release(_ garbage: Locked<Store?>, needed: Int) -> Locked<Int?>? {
         let gapFiller = gapFiller
-        let result = Self.inBackground {
+        return Self.inBackground {
             garbage.withLock { $0 = nil }
             gapFiller.withLock { $0 = nil }
             let hasAddresses = Self.hasAddresses(for: 0)
@@ -118,7 +133,6 @@ struct MemoryReclaimer {
             }
             return Self.residentBytes
         }
-        phase = result.map { .releasing($0) } ?? .idle
     }
 
     /// Returns the place of the result, or nil if no thread can start. The memory then stays.

@@ -326,6 +326,8 @@ paths:
         - $ref: '#/components/parameters/After'
         - $ref: '#/components/parameters/At'
         - $ref: '#/components/parameters/History'
+        - { name: expiring, in: query, description: 'With `history`: `expiring=no` leaves out the writes that give a key a TTL or lease, and the removals of such keys.', schema: { type: boolean, default: true } }
+        - { name: earliest, in: query, description: 'With `history`: `earliest=no` leaves out the field `earliest`, for which the node reads all keys that were updated since that state.', schema: { type: boolean, default: true } }
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
         - name: If-None-Match

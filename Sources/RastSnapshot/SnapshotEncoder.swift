@@ -162,8 +162,8 @@ public struct SnapshotEncoder: Sendable {
             for mark in store.versions.vanishedMarks {
                 chunk.append { SnapshotRow.append("{\"vanished\":", mark, to: &$0) }
             }
-            for mark in store.versions.gapMarks {
-                chunk.append { SnapshotRow.append("{\"gap\":", mark, to: &$0) }
+            for gap in store.versions.gapRecords {
+                chunk.append { SnapshotRow.append("{\"gap\":", gap, to: &$0) }
             }
             appendSizes(to: &chunk)
         }

@@ -37,6 +37,17 @@ extension CLI {
             #expect(lines(output) == lines(shown.joined(separator: "\n")))
         }
 
+        @Test("only the table on a terminal leaves out expiring keys, and says so")
+        func expiring() throws {
+            let shell = try session()
+            try shell.run("rast put app/color blue && rast put app/web-1 10.0.0.1 --ttl 10m")
+            let table = try shell.run("SHELL=/bin/sh script -qec 'rast history --all' /dev/null </dev/null")
+            #expect(table.contains("app/color"))
+            #expect(!table.contains("app/web-1"))
+            #expect(table.contains("keys with a TTL or lease are left out"))
+            #expect(try shell.run("rast history --all").contains("app/web-1"))
+        }
+
         @Test(
             "the printed undo can be pasted, whatever the prefix, and has the options but no secret",
             arguments: ["-x/", "a'\u{301}; touch bad #", "\\e[2J\\n\\\\'$(touch bad)"])

@@ -35,6 +35,23 @@ struct HistoryRouteTests {
         #expect(try node.ask("GET /kv/app/a", as: admin).text == "2")
     }
 
+    @Test("a list of changes leaves out expiring keys and the earliest states only on request")
+    func leftOut() throws {
+        func changes(_ query: String) throws -> String {
+            try node.ask("GET /kv?prefix=app/&history&limit=2\(query)", as: admin).text
+        }
+        func revisions(_ query: String) throws -> [Substring] {
+            try changes("&earliest=no" + query).matches(of: /"revision":(\d+)/).map(\.1)
+        }
+        #expect(try revisions("") == ["7", "6"])
+        #expect(try revisions("&expiring=no") == ["7", "5"])
+        #expect(try changes("&expiring=no").contains(#"],"earliest":{"revert":"#))
+        #expect(try changes("&earliest=no").hasSuffix(#""keys":["app/t"]}]}"# + "\n"))
+        for target in ["/kv?expiring=no", "/kv?history&expiring=maybe", "/kv/app/a?history&expiring=no"] {
+            #expect(try node.ask("GET \(target)", as: admin).status == 400)
+        }
+    }
+
     @Test("an undo needs only the grants for its keys, takes effect once, and names a later writer")
     func undo() throws {
         let grant = #"{"prefix":"app/a","exact":true,"write":true}"#

@@ -225,6 +225,16 @@ struct TreeTests {
         #expect(tree.nodeCount < 30_000 / 55)
     }
 
+    @Test("a count descends only to the two ends of its range")
+    func countCost() {
+        var tree = Tree()
+        for number: UInt64 in 10_000..<40_000 { tree.put(makeRecord(Array("k\(number)".utf8), number)) }
+        var visits = 0
+        let range = KeyRange(start: Array("k10007".utf8), end: Array("k39000".utf8))
+        #expect(tree.count(in: range, visits: &visits) == 28_993)
+        #expect(visits < 2 * tree.depth)
+    }
+
     enum Order: CaseIterable, Sendable {
         case ascending, descending, random
     }

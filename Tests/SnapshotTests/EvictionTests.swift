@@ -42,6 +42,22 @@ struct EvictionTests {
         #expect(model.store.appliedIndex == index + 3)
     }
 
+    @Test(
+        "from format 8 on, a budget of 0 creates no list, once the earlier ones are gone", arguments: [7, 8])
+    func noBudget(format: Int) throws {
+        var model = Modelled(events: 1, budget: 1 << 20, format: format)
+        for value in ["1", "2"] { model.put("app/a", value) }
+        model.setClock(1_800_000_000_000, budget: 0)
+        try model.reload()
+        let before = model.present
+        let index = model.store.appliedIndex
+        model.put("app/a", "3")
+        model.delete(prefix: "app/a")
+        #expect(model.store.appliedIndex - index == (format == 8 ? 2 : 4), "further entries evict lists")
+        model.put("other", "1")
+        #expect(model.plan("app/", to: before) == nil, "the deleted key must not seem absent")
+    }
+
     @Test("a dry run knows which versions the next entries evict")
     func dryRun() {
         var model = Modelled(events: 1, budget: 1 << 20)
@@ -111,7 +127,7 @@ struct EvictionTests {
         model.put((0..<100).map { "s/m\($0)" }, "x", .ttl(milliseconds: 1_000))
         model.put("s/n", "without a TTL")
         for _ in 0..<2 { model.put((0..<300).map { "s/z\($0)" }, "x", .ttl(milliseconds: 1_000)) }
-        let first = model.store.versions.gapMarks.first.map { String(decoding: $0.value, as: UTF8.self) }
+        let first = model.store.versions.gapRecords.first.map { String(decoding: $0.value, as: UTF8.self) }
         #expect(first == (format == 5 ? "s/a" : "s/z99"))
     }
 
@@ -151,7 +167,7 @@ extension Modelled {
     }
 
     fileprivate var versionsDigest: UInt64 {
-        var records = store.versions.gapMarks
+        var records = store.versions.gapRecords
         store.versions.forEachList(in: .all) {
             records += $0.entries
             return true

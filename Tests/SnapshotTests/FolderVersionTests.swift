@@ -199,7 +199,7 @@ struct FolderVersionTests {
         model.apply { Command.appendExpire([], at: $0, to: &$1) }
         for key in ["b/1", "b/2"] { model.put(key, "new") }
         try model.reload()
-        #expect(model.store.versions.gapMarks.count <= 4)
+        #expect(model.store.versions.gapRecords.count <= 4)
         #expect(model.plan("b/", to: empty) == [0, 2])
         #expect(throws: Never.self) {
             try model.store.rewound(to: empty, for: PastKeys(Modelled.folder("b/")))
@@ -217,7 +217,7 @@ struct FolderVersionTests {
             model.apply { Command.appendExpire([], at: $0, to: &$1) }
             if number % 300 == 0 { try model.reload() }
         }
-        #expect(model.store.versions.gapMarks.count < 2_000)
+        #expect(model.store.versions.gapRecords.count < 2_000)
         #expect(model.plan("s100/config/", to: good) == [1, 1])
         #expect(model.plan("s100/", to: good) == [1, 1])
         let read = { (folder: String) in
@@ -237,7 +237,7 @@ struct FolderVersionTests {
             if number == 0 { model.put("a/lock", "2", .ttl(milliseconds: 1_000)) }
         }
         try model.reload()
-        #expect(model.store.versions.gapMarks.count < 1_000)
+        #expect(model.store.versions.gapRecords.count < 1_000)
         #expect(throws: Never.self) {
             try model.store.rewound(to: good, for: PastKeys(Modelled.folder("b/")))
         }

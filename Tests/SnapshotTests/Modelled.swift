@@ -1,4 +1,5 @@
 // A store with a model that keeps every state, for the tests of kept versions.
+import RaftCore
 import RastKeyValue
 import RastSnapshot
 import Testing
@@ -80,10 +81,12 @@ struct Modelled {
 
     /// Continues with a copy from a snapshot, which must equal the store that never had one.
     mutating func reload() throws {
-        let file = encoded(store)
+        let roster = Roster(format: FormatVersion(store.format))
+        let metadata = store.metadata(Membership(voters: [NodeID(1)], roster: roster))
+        let file = encoded(store, metadata)
         let copy = try decoded(file).store
-        #expect(encoded(copy) == file && copy.versions.bytes == store.versions.bytes)
-        #expect(encoded(twin) == file, "a snapshot changes the order in which versions are dropped")
+        #expect(encoded(copy, metadata) == file && copy.versions.bytes == store.versions.bytes)
+        #expect(encoded(twin, metadata) == file, "a snapshot changes the order in which versions are dropped")
         store = copy
     }
 

@@ -7,11 +7,11 @@ import Testing
 struct VersionTests {
     @Test(
         "a past state is exact or refused, also in a copy from a snapshot",
-        arguments: 0..<12 as Range<UInt64>, [4, 5, 6]
+        arguments: 0..<12 as Range<UInt64>, [4, 5, 6, 8]
     )
     func model(seed: UInt64, format: Int) throws {
         var random = SplitMix64(seed: seed)
-        let budget = [1_500, 6_000, 1 << 20][Int(seed % 3)]
+        let budget = [format == 8 ? 0 : 1_500, 6_000, 1 << 20][Int(seed % 3)]
         var model = Modelled(events: 1 + random.below(8), budget: budget, format: format)
         var (times, fromVersions) = ([Revision: Int](), 0)
         for step in 0..<300 {
@@ -157,7 +157,8 @@ struct VersionTests {
         for key in keys { model.put(key, "1") }
         model.apply { Command.appendDelete(range: .all, idempotencyKey: nil, at: $0, to: &$1) }
         model.put("k15", "2")
-        let changes = model.store.lastChanges(in: .all, limit: limit)
+        var effort = 0
+        let changes = model.store.lastChanges(in: .all, limit: limit, includesExpiring: true, effort: &effort)
         let named = [["k15"], Array(keys.sorted().prefix(10))] + keys.reversed().map { [$0] }
         #expect(changes.map(\.keys) == named.prefix(limit).map { $0.map { Array($0.utf8) } })
         let counts = [[1, 0], [0, 30]] + keys.map { _ in [1, 0] }

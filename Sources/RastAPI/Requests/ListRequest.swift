@@ -90,6 +90,9 @@ struct ListParameters: Sendable, Equatable {
     /// See ``KeyOptions``.
     var point: PastPoint?
     var isHistory = false
+    /// For a history: whether it has the changes of keys with a TTL or lease, and the earliest states.
+    var hasExpiring = true
+    var hasEarliest = true
     var hasPrevious = false
     var amount: Int64?
     var lockID: [UInt8]?

@@ -10,6 +10,7 @@ private enum QueryParameter: UInt8, CaseIterable {
     case prefix, start, end, limit, keys, delimiter, reverse, cursor, all
     case key, since, initial
     case at, previous, add, count, history, lockID, creator
+    case expiring, earliest
 
     var text: StaticString {
         switch self {
@@ -41,6 +42,8 @@ private enum QueryParameter: UInt8, CaseIterable {
         case .add: "add"
         case .count: "count"
         case .history: "history"
+        case .expiring: "expiring"
+        case .earliest: "earliest"
         case .lockID: "ID"
         case .creator: "by"
         }
@@ -63,7 +66,7 @@ private enum QueryParameter: UInt8, CaseIterable {
         case .key, .since, .initial: action == .watch
         case .prefix, .start, .end: action == .list || action == .deleteRange
         case .limit, .cursor: action == .list || action == .leases
-        case .keys, .delimiter, .reverse, .count: action == .list
+        case .keys, .delimiter, .reverse, .count, .expiring, .earliest: action == .list
         case .all: action == .deleteRange
         case .lockID: action == .terraform
         case .creator: action == .leases
@@ -77,7 +80,7 @@ private enum QueryParameter: UInt8, CaseIterable {
             .force:
             true
         case .wait, .after, .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .cursor, .all, .key,
-            .since, .initial, .at, .previous, .add, .count, .history, .lockID, .creator:
+            .since, .initial, .at, .previous, .add, .count, .history, .expiring, .earliest, .lockID, .creator:
             false
         }
     }
@@ -94,7 +97,7 @@ extension Request {
         _ head: borrowing RequestHead, in bytes: Span<UInt8>, list: inout ListParameters
     ) throws(Refusal) -> [UInt8]? {
         var parameters = Parameters(head.query)
-        var seen: UInt32 = 0
+        var seen: UInt64 = 0
         var cursor: [UInt8]?
         var (wait, after): (UInt64?, Revision?)
         while let parameter = parameters.next(in: bytes) {
@@ -103,7 +106,7 @@ extension Request {
                     400, .unknownParameter,
                     "\(route.name) has no parameter \"\(excerpt(parameter.name, in: bytes))\".")
             }
-            let bit: UInt32 = 1 << UInt32(name.rawValue)
+            let bit: UInt64 = 1 << UInt64(name.rawValue)
             guard seen & bit == 0 else {
                 throw Refusal(400, .unknownParameter, "The parameter \"\(name.text)\" is given twice.")
             }
@@ -117,7 +120,7 @@ extension Request {
             switch name {
             case .cursor: cursor = value
             case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .all, .key, .since, .initial,
-                .at, .previous, .add, .count, .history, .lockID, .creator:
+                .at, .previous, .add, .count, .history, .expiring, .earliest, .lockID, .creator:
                 try read(name, value, into: &list)
             case .wait:
                 guard let time = milliseconds(value.span), time <= WaitRequest.millisecondsMax else {
@@ -153,6 +156,9 @@ extension Request {
             throw Refusal.badRequest(
                 "history cannot be combined with at, wait, previous, count, delimiter, reverse or a "
                     + "condition.")
+        }
+        if !list.isHistory, !list.hasExpiring || !list.hasEarliest {
+            throw Refusal.badRequest("expiring and earliest require history, as in history&expiring=no.")
         }
         if waits, list.point != nil { throw Refusal.badRequest("Specify at or wait, not both.") }
         if list.amount != nil, method != .post {
@@ -237,7 +243,7 @@ extension Request {
             }
             try setExpiry(id)
         case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .cursor, .all, .wait, .after, .key,
-            .since, .initial, .at, .previous, .add, .count, .history, .lockID, .creator:
+            .since, .initial, .at, .previous, .add, .count, .history, .expiring, .earliest, .lockID, .creator:
             break
         }
     }
@@ -268,6 +274,8 @@ extension Request {
             list.point = PastPoint(value)
             if list.point == nil { throw Refusal.badRequest("at must be \(PastPoint.forms).") }
         case .history: list.isHistory = try flag(value.span, of: name)
+        case .expiring: list.hasExpiring = try flag(value.span, of: name)
+        case .earliest: list.hasEarliest = try flag(value.span, of: name)
         case .add:
             list.amount = counterValue(value.span)
             if list.amount == nil { throw Refusal.badRequest("add must be a 64-bit integer, as in add=-5.") }

@@ -29,14 +29,19 @@ extension ResponseWriter {
             out.append(version.record.stamp, writers)
             out.append(literal: "}")
         }
-        body.bytes.append(endWithEarliestIn: KeyRange(key: key), of: store)
+        body.bytes.append(literal: "]")
+        body.bytes.append(earliestIn: KeyRange(key: key), of: store)
+        body.bytes.append(endWithRepeatedTimesOf: store)
         return parts(body) { appendHead(store.revision, staleness, to: &$0) }
     }
 
     /// `200` with the latest revisions that have changed the keys of a list.
     public func parts(changesOf listing: ListRequest, in store: Store, staleness: Staleness?) -> HTTPParts {
         var body = PartedText(Array("{\"changes\":[".utf8))
-        let changes = store.lastChanges(in: listing.range, limit: listing.parameters.limit ?? 100)
+        var effort = 0
+        let changes = store.lastChanges(
+            in: listing.range, limit: listing.parameters.limit ?? 100,
+            includesExpiring: listing.parameters.hasExpiring, effort: &effort)
         body.append(changes, ownBytes: changes.flatMap(\.keys).reduce(0) { $0 + 48 + $1.count }) {
             [writers = store.writers] change, out in
             out.append("{\"revision\":", change.moment.revision.rawValue)
@@ -46,7 +51,9 @@ extension ResponseWriter {
             out.append("keys", keys: change.keys)
             out.append(literal: "}")
         }
-        body.bytes.append(endWithEarliestIn: listing.range, of: store)
+        body.bytes.append(literal: "]")
+        if listing.parameters.hasEarliest { body.bytes.append(earliestIn: listing.range, of: store) }
+        body.bytes.append(endWithRepeatedTimesOf: store)
         return parts(body) { appendHead(store.revision, staleness, to: &$0) }
     }
 
@@ -181,10 +188,10 @@ extension [UInt8] {
         append(jsonString: name.span)
     }
 
-    /// Ends the array of a history, and says how far back its states are known.
-    fileprivate mutating func append(endWithEarliestIn range: KeyRange, of store: Store) {
+    /// Appends the member that says how far back the states of a range are known.
+    fileprivate mutating func append(earliestIn range: KeyRange, of store: Store) {
         let (revert, read) = store.earliestStates(in: range)
-        for (opening, state) in [("],\"earliest\":{\"revert\":", revert), (",\"read\":", read)] {
+        for (opening, state) in [(",\"earliest\":{\"revert\":", revert), (",\"read\":", read)] {
             self += "\(opening){\"revision\":\(state.moment.revision)".utf8
             append(state.moment.stamp, WriterNames())
             self += ",\"cause\":\"\(state.cause.rawValue)\",\"detail\":".utf8
@@ -193,6 +200,10 @@ extension [UInt8] {
             append(literal: "}")
         }
         append(literal: "}")
+    }
+
+    /// Ends a history, with the times that name no state.
+    fileprivate mutating func append(endWithRepeatedTimesOf store: Store) {
         let repeated = store.versions.repeatedTimes.map {
             let (from, to) = (
                 Timestamp.text(milliseconds: $0.lowerBound), Timestamp.text(milliseconds: $0.upperBound)

@@ -1,5 +1,6 @@
 // `rast history`: shows the versions of a key or the changes of a folder, or purges them.
 internal import ArgumentParser
+internal import Glibc
 internal import RastBlockingClient
 internal import RastClientCore
 internal import RastProgramSupport
@@ -13,7 +14,8 @@ struct HistoryCommand: ParsableCommand {
             deleted. The table shows the newest first, with the first 60 characters of each value. Times are \
             those of the leader's clock, in UTC. BY is the name of the token that made the change.
 
-            With --prefix, each line is a revision that changed such keys. `rast undo REVISION` undoes it.
+            With --prefix, each line is a revision that changed keys. `rast undo REVISION` undoes it. \
+            On a terminal, the table leaves out keys with a TTL or lease.
 
             --purge permanently deletes the old versions, and prints their number. It needs an admin token. \
             The current value stays, so replace or delete a secret first. Each node then writes a snapshot, \
@@ -54,7 +56,8 @@ struct HistoryCommand: ParsableCommand {
         var client = try options.client(read)
         var request = keys.historyRequest(purges: purge)
         if let limit { request.add("limit", "\(limit)") }
-        let response = try client.send(request)
+        let isForPerson = (prefix || all) && !purge && output == .text && isatty(STDOUT_FILENO) == 1
+        let response = try isForPerson ? sendWithoutExpiring(request, &client) : client.send(request)
         if case .key(let key) = keys, response.problem?.code == "key_not_found" {
             let hint = FolderHint(at: key, client).map {
                 ", but \($0.text): rast history --prefix \($0.prefix)"
@@ -91,6 +94,19 @@ struct HistoryCommand: ParsableCommand {
         } else {
             throw failed("\(response.endpoint): its response is not a history.")
         }
+    }
+
+    /// Registrations and locks would bury the changes that a person can undo.
+    private func sendWithoutExpiring(
+        _ request: ClientRequest, _ client: inout ClusterClient
+    ) throws -> ClientResponse {
+        var filtered = request
+        filtered.add("expiring", "no")
+        let response = try client.send(filtered)
+        // A node of 0.6.0 or earlier does not know the parameter.
+        if response.problem?.code == "unknown_parameter" { return try client.send(request) }
+        if response.isSuccess { printError("keys with a TTL or lease are left out. --output json has them.") }
+        return response
     }
 
     // `writeTable` escapes the cells.

@@ -297,6 +297,7 @@ extension Restoration {
         store.format = format
         store.versions.isPerFolder = format >= Versions.perFolderFormat
         store.versions.isIncremental = format >= Versions.incrementalFormat
+        store.versions.skipsListsWithoutBudget = format >= Versions.skippedListsFormat
         mayHaveCreators = format >= Lease.creatorFormat
     }
 
@@ -305,14 +306,12 @@ extension Restoration {
         count == 0 && number == store.writers.names.count + 1 && store.writers.number(of: name) == number
     }
 
-    public mutating func add(gap mark: Record) -> Bool {
-        guard store.versions.summary != nil, store.versions.isPerFolder, mark.revision <= store.revision,
-            let cause = GapCause(rawValue: mark.createdRevision.rawValue), mark.withKey(Command.isValidKey),
-            mark.version <= 1,
-            mark.valueCount == 0
-                || mark.withValue(Command.isValidKey) && !mark.value.lexicographicallyPrecedes(mark.key)
+    public mutating func add(gap record: Record) -> Bool {
+        let gap = VersionGap(stored: record)
+        guard store.versions.summary != nil, store.versions.isPerFolder, gap.isValid,
+            gap.moment.revision <= store.revision, let cause = gap.cause
         else { return false }
-        return store.versions.gaps[Int(cause.rawValue)].restore(mark)
+        return store.versions.gaps[Int(cause.rawValue)].restore(gap)
     }
 
     /// Adds the next sizes, which follow the revision `after`. Returns false if the row is invalid here.

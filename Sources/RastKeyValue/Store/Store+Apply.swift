@@ -98,6 +98,7 @@ extension Store {
                 versions.isIncremental = true
                 if versions.summary != nil { versions.sizes.floor = revision }
             }
+            versions.skipsListsWithoutBudget = format >= Versions.skippedListsFormat
             advance(to: at)
             return finish(.none, .none)
         case .compact(let first): return compact(before: first, at)

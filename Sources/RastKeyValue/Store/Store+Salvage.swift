@@ -12,6 +12,7 @@ extension Store {
         store.versions = Versions()
         store.versions.isPerFolder = versions.isPerFolder
         store.versions.isIncremental = versions.isIncremental
+        store.versions.skipsListsWithoutBudget = versions.skipsListsWithoutBudget
         return store
     }
 }

@@ -100,7 +100,7 @@ public struct Store: Sendable {
         return other
     }
 
-    /// The number of keys in a range. It reads no record.
+    /// The number of keys in a range. O(log n).
     public func count(in range: KeyRange) -> Int { tree.count(in: range) }
 
     /// All records. While this copy exists, writes copy only their paths in the tree, and not the history.

@@ -11,7 +11,7 @@ extension Tree {
         var last: Record?
         var total = TreeNode.Growth()
         root.checkInvariants(depth: depth, isRightEdge: true, isRoot: true, last: &last, total: &total)
-        precondition(total.count == count, "count is the number of records")
+        precondition(total.size.recordCount == count, "count is the number of records")
         precondition(total.memoryBytes == memoryBytes, "memoryBytes is the sum over the records")
     }
 
@@ -49,13 +49,14 @@ extension TreeNode {
         precondition(isRightEdge || count >= TreeNode.countMin, "a node inside the tree is half full")
         precondition(isLeaf == (depth == 1), "all leaves are at one depth")
         precondition(isRoot || count > 0, "no node is empty")
-        let bytesBefore = total.countedBytes
+        var expected = total.size
+        expected += size
         for i in 0...count {
             if !isLeaf {
                 unsafe children[i].checkInvariants(
                     depth: depth - 1, isRightEdge: isRightEdge && i == count, isRoot: false,
                     last: &last, total: &total)
-                unsafe precondition(oldest <= children[i].oldest, "no child has an older key")
+                unsafe precondition(revisions.contains(children[i].revisions), "a child is within the bounds")
             }
             guard i < count else { break }
             let record = unsafe records[i]
@@ -65,13 +66,12 @@ extension TreeNode {
                 "all keys of a node share its prefix")
             unsafe precondition(
                 heads[i] == record.keyBytes.head(at: prefixCount), "a head is its record's")
-            precondition(oldest <= record.createdRevision, "no key is older")
+            precondition(revisions.contains(record.revisionBounds), "a record is within the bounds")
             last = record
-            total.count += 1
             total.memoryBytes += record.memoryBytes + MemoryUse.nodeBytesPerRecord
-            total.countedBytes += record.countedBytes
+            total.size += record.subtreeSize
         }
-        precondition(countedBytes == total.countedBytes - bytesBefore, "countedBytes is the subtree's sum")
+        precondition(total.size == expected, "size is the subtree's sum")
     }
 
     fileprivate func addIdentities(to identities: inout Set<ObjectIdentifier>) {

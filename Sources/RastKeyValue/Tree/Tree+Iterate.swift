@@ -43,11 +43,17 @@ extension Tree {
         return records
     }
 
-    /// The number of records in a range. It reads the nodes of the range, but no record. O(n / 47).
+    /// The number of records in a range. It descends to the two ends of the range. O(log n).
     public func count(in range: KeyRange) -> Int {
+        var visits = 0
+        return count(in: range, visits: &visits)
+    }
+
+    /// The same. `visits` grows by the number of nodes that are searched.
+    public func count(in range: KeyRange, visits: inout Int) -> Int {
         guard let root else { return 0 }
         if let end = range.end, !range.start.lexicographicallyPrecedes(end) { return 0 }
-        return unsafe Bounds.of(range) { unsafe root.count(within: $0) }
+        return unsafe Bounds.of(range) { unsafe root.count(within: $0, visits: &visits) }
     }
 
     /// The sum of ``Record/countedBytes`` of the keys with a prefix. O(log n).
@@ -116,7 +122,7 @@ extension TreeNode {
     fileprivate func visit(
         _ bounds: Bounds, reversed: Bool, createdBy revision: Revision, _ body: (Record) -> Bool
     ) -> Bool {
-        guard oldest <= revision else { return true }
+        guard revisions.oldestCreation <= revision else { return true }
         let indexes = unsafe self.indexes(bounds)
         // Even places are children, and odd ones the records between them.
         for step in 0...2 * indexes.count {
@@ -135,18 +141,20 @@ extension TreeNode {
     }
 
     /// The number of records within the bounds.
-    fileprivate func count(within bounds: Bounds) -> Int {
+    fileprivate func count(within bounds: Bounds, visits: inout Int) -> Int {
+        if unsafe bounds.start == nil && bounds.end == nil { return size.recordCount }
+        visits += 1
         let indexes = unsafe self.indexes(bounds)
         if isLeaf { return indexes.count }
         var count = indexes.count
         for i in indexes.lowerBound...indexes.upperBound {
-            count += unsafe children[i].count(within: childBounds(bounds, i, indexes))
+            count += unsafe children[i].count(within: childBounds(bounds, i, indexes), visits: &visits)
         }
         return count
     }
 
     fileprivate func sumBytes(within bounds: Bounds) -> Int {
-        if unsafe bounds.start == nil && bounds.end == nil { return countedBytes }
+        if unsafe bounds.start == nil && bounds.end == nil { return size.countedBytes }
         let indexes = unsafe self.indexes(bounds)
         var bytes = 0
         for i in indexes { bytes += unsafe records[i].countedBytes }
@@ -158,14 +166,14 @@ extension TreeNode {
     }
 
     /// The indexes of this node's own records within the bounds.
-    private func indexes(_ bounds: Bounds) -> Range<Int> {
+    func indexes(_ bounds: Bounds) -> Range<Int> {
         let low = if let start = unsafe bounds.start { unsafe search(start).index } else { 0 }
         let high = if let end = unsafe bounds.end { unsafe search(end).index } else { count }
         return low..<max(low, high)
     }
 
     /// Only the first and the last visited child can have keys outside the bounds.
-    private func childBounds(_ bounds: Bounds, _ index: Int, _ indexes: Range<Int>) -> Bounds {
+    func childBounds(_ bounds: Bounds, _ index: Int, _ indexes: Range<Int>) -> Bounds {
         unsafe Bounds(
             start: index == indexes.lowerBound ? bounds.start : nil,
             end: index == indexes.upperBound ? bounds.end : nil)

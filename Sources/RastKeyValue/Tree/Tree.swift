@@ -68,7 +68,7 @@ public struct Tree: @unchecked Sendable {
             higher.insertSplit(split, at: 0)
             root = higher
         }
-        count += growth.count
+        count += growth.size.recordCount
         memoryBytes += growth.memoryBytes
     }
 
@@ -76,14 +76,22 @@ public struct Tree: @unchecked Sendable {
     @discardableResult
     public mutating func remove(_ key: Span<UInt8>) -> Record? {
         guard let present = record(key) else { return nil }
+        removePresentKey(of: present)
+        return present
+    }
+
+    /// Removes the key of a record, in one descent.
+    ///
+    /// - Precondition: the tree has that key.
+    mutating func removePresentKey(of name: Record) {
         let top = uniqueRoot()
-        _ = unsafe top.remove(present.keyBytes)
+        let removed = withExtendedLifetime(name) { unsafe top.remove(name.keyBytes) }
+        guard let removed else { preconditionFailure("the key is in the tree") }
         count -= 1
-        memoryBytes -= present.memoryBytes + MemoryUse.nodeBytesPerRecord
+        memoryBytes -= removed.memoryBytes + MemoryUse.nodeBytesPerRecord
         if top.count == 0 {
             root = top.isLeaf ? nil : unsafe top.children[0]
         }
-        return present
     }
 
     /// The root, created if it is missing, and replaced by a copy if another tree shares it.

@@ -10,11 +10,10 @@ extension TreeNode {
 
     /// The increase in records and memory that a put causes.
     struct Growth {
-        var count = 0
+        var size = SubtreeSize()
         var memoryBytes = 0
-        var countedBytes = 0
-        /// The revision at which the record's key was created.
-        var created = Revision.largest
+        /// The revisions of the new record.
+        var revisions = RevisionBounds()
     }
 
     /// Puts a record into this subtree. No other tree may hold this node.
@@ -31,20 +30,19 @@ extension TreeNode {
         let (index, found) = unsafe search(key)
         if found {
             growth.memoryBytes -= unsafe records[index].memoryBytes
-            growth.countedBytes &-= unsafe records[index].countedBytes
+            growth.size -= unsafe records[index].subtreeSize
             unsafe records[index] = make(records[index])
-            growth.countedBytes &+= unsafe records[index].countedBytes
-            countedBytes &+= growth.countedBytes
+            growth.size += unsafe records[index].subtreeSize
+            size += growth.size
             growth.memoryBytes += unsafe records[index].memoryBytes
-            growth.created = unsafe records[index].createdRevision
-            lowerOldest(to: growth.created)
+            growth.revisions = unsafe records[index].revisionBounds
+            revisions.widen(to: growth.revisions)
             return nil
         }
         if isLeaf {
             let record = make(nil)
-            growth.count += 1
-            growth.countedBytes = record.countedBytes
-            growth.created = record.createdRevision
+            growth.size = record.subtreeSize
+            growth.revisions = record.revisionBounds
             growth.memoryBytes += record.memoryBytes + MemoryUse.nodeBytesPerRecord
             if !isFull {
                 insert(record, at: index)
@@ -62,11 +60,12 @@ extension TreeNode {
         }
         let childSplit = unsafe uniqueChild(index).put(
             key, isRightEdge: isRightEdge && index == count, growth: &growth, make: make)
-        lowerOldest(to: growth.created)
-        countedBytes &+= growth.countedBytes
+        revisions.widen(to: growth.revisions)
+        size += growth.size
         guard let childSplit else { return nil }
         // These parts count again when they are inserted.
-        countedBytes &-= childSplit.record.countedBytes &+ childSplit.right.countedBytes
+        size -= childSplit.record.subtreeSize
+        size -= childSplit.right.size
         if !isFull {
             insertSplit(childSplit, at: index)
             return nil

@@ -8,7 +8,7 @@ extension TreeNode {
         let (index, found) = unsafe search(key)
         if isLeaf { return found ? removeRecord(at: index) : nil }
         let removed: Record?
-        let bytesBefore = countedBytes
+        let sizeBefore = size
         if found {
             // Replace it by the greatest record before it.
             removed = replaceRecord(at: index, by: uniqueChild(index).removeLast())
@@ -16,17 +16,20 @@ extension TreeNode {
             removed = unsafe uniqueChild(index).remove(key)
         }
         rebalanceChild(index)
-        countedBytes = bytesBefore &- (removed?.countedBytes ?? 0)
+        size = sizeBefore
+        if let removed { size -= removed.subtreeSize }
         return removed
     }
 
     /// Removes the greatest record below this node.
     private func removeLast() -> Record {
         if isLeaf { return removeRecord(at: count - 1) }
-        let (last, bytesBefore) = (count, countedBytes)
+        let last = count
+        let sizeBefore = size
         let record = uniqueChild(last).removeLast()
         rebalanceChild(last)
-        countedBytes = bytesBefore &- record.countedBytes
+        size = sizeBefore
+        size -= record.subtreeSize
         return record
     }
 

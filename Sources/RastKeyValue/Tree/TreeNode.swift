@@ -9,10 +9,8 @@ struct TreeNodeHeader {
     /// Invariant: at most the common prefix of the first and the last key.
     var prefixCount: Int
     let isLeaf: Bool
-    /// No key of the subtree was created before this revision. Removals may leave it too low.
-    var oldest = Revision.largest
-    /// The sum of ``Record/countedBytes`` in the subtree.
-    var countedBytes = 0
+    var revisions = RevisionBounds()
+    var size = SubtreeSize()
     /// The shared bytes, if they are at most `prefixInlineMax`. With them, a search rarely reads a record.
     var prefix: (UInt64, UInt64, UInt64, UInt64) = (0, 0, 0, 0)
 
@@ -56,19 +54,16 @@ final class TreeNode: ManagedBuffer<TreeNodeHeader, UInt64> {
         get { unsafe headerPointer.pointee.count }
         set { unsafe headerPointer.pointee.count = newValue }
     }
-    @inline(__always) var countedBytes: Int {
-        get { unsafe headerPointer.pointee.countedBytes }
-        set { unsafe headerPointer.pointee.countedBytes = newValue }
+    @inline(__always) var size: SubtreeSize {
+        get { unsafe headerPointer.pointee.size }
+        set { unsafe headerPointer.pointee.size = newValue }
     }
     @inline(__always) var prefixCount: Int { unsafe headerPointer.pointee.prefixCount }
     @inline(__always) var isLeaf: Bool { unsafe headerPointer.pointee.isLeaf }
     var isFull: Bool { count == TreeNode.capacity }
-    @inline(__always) var oldest: Revision { unsafe headerPointer.pointee.oldest }
-
-    /// The subtree has gained a key that was created at this revision.
-    @inline(__always)
-    func lowerOldest(to revision: Revision) {
-        if revision < oldest { unsafe headerPointer.pointee.oldest = revision }
+    @inline(__always) var revisions: RevisionBounds {
+        get { unsafe headerPointer.pointee.revisions }
+        set { unsafe headerPointer.pointee.revisions = newValue }
     }
 
     @inline(__always) var heads: UnsafeMutablePointer<UInt64> {
@@ -172,8 +167,8 @@ extension TreeNode {
         unsafe (records + index).initialize(to: record)
         unsafe (heads + index + 1).update(from: heads + index, count: moved)
         count += 1
-        countedBytes &+= record.countedBytes
-        lowerOldest(to: record.createdRevision)
+        size += record.subtreeSize
+        revisions.widen(to: record.revisionBounds)
         setHead(at: index)
     }
 
@@ -184,15 +179,15 @@ extension TreeNode {
         unsafe (records + index).moveInitialize(from: records + index + 1, count: moved)
         unsafe (heads + index).update(from: heads + index + 1, count: moved)
         count -= 1
-        countedBytes &-= record.countedBytes
+        size -= record.subtreeSize
         return record
     }
 
-    /// Replaces a record. The new key must fit between its neighbours. The caller sets ``countedBytes``.
+    /// Replaces a record. The new key must fit between its neighbours. The caller sets ``size``.
     func replaceRecord(at index: Int, by record: Record) -> Record {
         let old = unsafe records[index]
         unsafe records[index] = record
-        lowerOldest(to: record.createdRevision)
+        revisions.widen(to: record.revisionBounds)
         setHead(at: index)
         return old
     }
@@ -202,8 +197,8 @@ extension TreeNode {
         let children = unsafe self.children
         unsafe (children + index + 1).moveInitialize(from: children + index, count: present - index)
         unsafe (children + index).initialize(to: child)
-        lowerOldest(to: child.oldest)
-        countedBytes &+= child.countedBytes
+        revisions.widen(to: child.revisions)
+        size += child.size
     }
 
     /// Removes a child from the `present` ones.
@@ -211,7 +206,7 @@ extension TreeNode {
         let children = unsafe self.children
         let child = unsafe (children + index).move()
         unsafe (children + index).moveInitialize(from: children + index + 1, count: present - index - 1)
-        countedBytes &-= child.countedBytes
+        size -= child.size
         return child
     }
 
@@ -231,18 +226,18 @@ extension TreeNode {
         unsafe heads[index] = key.head(at: prefixCount)
     }
 
-    /// Computes ``oldest`` and ``countedBytes`` from the node's records and children.
+    /// Computes ``revisions`` and ``size`` from the node's records and children.
     func rebuildSummary() {
-        unsafe headerPointer.pointee.oldest = .largest
-        countedBytes = 0
+        revisions = RevisionBounds()
+        size = SubtreeSize()
         for i in 0..<count {
-            lowerOldest(to: unsafe records[i].createdRevision)
-            countedBytes &+= unsafe records[i].countedBytes
+            revisions.widen(to: unsafe records[i].revisionBounds)
+            size += unsafe records[i].subtreeSize
         }
         guard !isLeaf else { return }
         for i in 0...count {
-            lowerOldest(to: unsafe children[i].oldest)
-            countedBytes &+= unsafe children[i].countedBytes
+            revisions.widen(to: unsafe children[i].revisions)
+            size += unsafe children[i].size
         }
     }
 

@@ -4,6 +4,10 @@
 ///
 /// Each folder is a subtree, and each branch has the totals of its subtree. An operation visits one path, of
 /// at most 9 branches for each byte of a key. The shape depends only on the keys, so snapshots omit it.
+///
+/// A folder consists of *parts*: each subfolder is one, and its *flat* keys, those directly in it, are one
+/// more. A part is *spared* if it has at most 1/8 of the mean size of the parts. Among 100 folders of 80 KB,
+/// one of 5 KB loses nothing, however old its versions are.
 struct EvictionIndex: Sendable {
     /// The number of a branch, or the complement of a list's slot.
     private typealias NodeNumber = Int32

@@ -21,7 +21,10 @@ public struct EarliestState: Sendable {
     public fileprivate(set) var key: [UInt8]?
 
     fileprivate mutating func raise(to later: WriteMoment, _ cause: Cause, key: Record? = nil) {
-        if later.revision > moment.revision { (moment, self.cause, self.key) = (later, cause, key?.key) }
+        guard later.revision > moment.revision else { return }
+        moment = later
+        self.cause = cause
+        self.key = key?.key
     }
 }
 
@@ -29,6 +32,14 @@ extension Store {
     /// The earliest state to which a range can be reverted, and the earliest at which it can be read. A read
     /// also needs the keys that a revert leaves alone. Single earlier states may be known too.
     public func earliestStates(in range: KeyRange) -> (revert: EarliestState, read: EarliestState) {
+        var effort = 0
+        return earliestStates(in: range, effort: &effort)
+    }
+
+    /// The same. It reads the keys that were updated or removed since that state, and adds them to `effort`.
+    public func earliestStates(
+        in range: KeyRange, effort: inout Int
+    ) -> (revert: EarliestState, read: EarliestState) {
         guard let summary = versions.summary else {
             let state = EarliestState(moment: WriteMoment(oldestReadable))
             return (state, state)
@@ -44,10 +55,9 @@ extension Store {
         }
         revert.raise(to: floor, .dropped)
         var read = revert
-        forEachLoss(in: range) { next, cause, isLock in
-            read.raise(to: next.moment, cause, key: next)
-            if !isLock { revert.raise(to: next.moment, cause, key: next) }
-        }
+        let losses = latestLosses(in: range, from: revert.moment.revision.next, effort: &effort)
+        if let loss = losses.read { read.raise(to: loss.next.moment, loss.cause, key: loss.next) }
+        if let loss = losses.revert { revert.raise(to: loss.next.moment, loss.cause, key: loss.next) }
         read.raise(to: versions.latest(.vanished, in: range, or: summary.start), .expiring)
         for gap in versions.gaps(.ended, in: range) where gap.last.revision > revert.moment.revision {
             var isBlocking = !versions.isPerFolder
@@ -62,31 +72,54 @@ extension Store {
         return (revert, read)
     }
 
-    /// Calls `body` with each version whose predecessor is lost, and whether a revert leaves its key alone.
-    private func forEachLoss(
-        in range: KeyRange, _ body: (Record, EarliestState.Cause, _ isLock: Bool) -> Void
-    ) {
-        func visit(_ entries: [Record], current: Record?) {
-            var before = VersionMark?.some(.deleted)
-            for entry in entries + [current].compactMap({ $0 }) {
-                defer { before = entry.mark }
-                guard before == .lost || entry.version > 1 && (before == .deleted || before == .expired)
-                else { continue }
-                let isFull = before == .lost && entries.count > VersionList.countMax
-                body(
-                    entry, entry.expiry != .none ? .expiring : isFull ? .changes : .dropped,
-                    isLock(current, withUnknownPast: entries))
+    /// The latest losses in a range from a revision on: among all keys, and among those that a revert writes.
+    private func latestLosses(
+        in range: KeyRange, from first: Revision, effort: inout Int
+    ) -> (read: VersionLoss?, revert: VersionLoss?) {
+        var read: VersionLoss?
+        var revert: VersionLoss?
+        // The first version of a key has no predecessor to lose.
+        forEachChangedKey(in: range, kind: .updated, from: first, effort: &effort) { current, list in
+            if let loss = VersionLoss(lastOf: list, current: current) {
+                if loss.isPreferred(to: read) { read = loss }
+                if loss.isPreferred(to: revert), !isLock(current, withUnknownPast: list.entries) {
+                    revert = loss
+                }
             }
+            return max(first, revert?.next.revision ?? first)
         }
-        versions.forEachList(in: range) { list in
-            visit(list.entries, current: list.entries[0].withKey { record($0) })
-            return true
+        return (read, revert)
+    }
+}
+
+/// A version whose predecessor is not kept.
+private struct VersionLoss {
+    let next: Record
+    let cause: EarliestState.Cause
+    private let hasList: Bool
+
+    /// The last loss of a key; nil if it has lost nothing.
+    init?(lastOf list: VersionList, current: Record?) {
+        var found: (next: Record, isListFull: Bool)?
+        var before = VersionMark?.some(.deleted)
+        func visit(_ entry: Record) {
+            defer { before = entry.mark }
+            let isLoss = before == .lost || entry.version > 1 && (before == .deleted || before == .expired)
+            guard isLoss, entry.revision != found?.next.revision else { return }
+            found = (entry, before == .lost && list.entries.count > VersionList.countMax)
         }
-        tree.forEach(in: range) { record in
-            if record.version > 1, record.withKey({ versions.slots.record($0) }) == nil {
-                visit([], current: record)
-            }
-            return true
-        }
+        for entry in list.entries { visit(entry) }
+        if let current { visit(current) }
+        guard let found else { return nil }
+        next = found.next
+        cause = found.next.expiry != .none ? .expiring : found.isListFull ? .changes : .dropped
+        hasList = !list.entries.isEmpty
+    }
+
+    /// Whether this loss is later. Within a revision, keys with a list come first, and then the byte order.
+    func isPreferred(to other: VersionLoss?) -> Bool {
+        guard let other else { return true }
+        if next.revision != other.next.revision { return next.revision > other.next.revision }
+        return hasList == other.hasList ? next.precedes(other.next) : hasList
     }
 }

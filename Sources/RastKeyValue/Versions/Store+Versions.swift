@@ -30,24 +30,6 @@ private struct ChangedKeys {
     }
 }
 
-/// The keys that one revision has changed.
-public struct RevisionChanges: Sendable {
-    public let moment: WriteMoment
-    public internal(set) var putCount = 0
-    public internal(set) var deletedCount = 0
-    /// The first ones in byte order.
-    public internal(set) var keys: [[UInt8]] = []
-
-    fileprivate mutating func add(_ record: Record) {
-        if record.mark == nil { putCount += 1 } else { deletedCount += 1 }
-        let before = keys.lastIndex { key in record.withKey { compareBytes(key.span, $0) < 0 } }
-        let place = before.map { $0 + 1 } ?? 0
-        guard place < VersionList.countMax else { return }
-        if keys.count == VersionList.countMax { keys.removeLast() }
-        keys.insert(record.key, at: place)
-    }
-}
-
 extension Store {
     /// The visits of records for a revert beyond the events: a million keys, or half as many deleted ones.
     private static let revertScansMax = 4_000_000
@@ -243,48 +225,11 @@ extension Store {
         }
         return last
     }
-
-    /// The latest revisions that have changed a range, as far as its keys and their versions show.
-    public func lastChanges(in range: KeyRange, limit: Int) -> [RevisionChanges] {
-        // Two passes, so that the memory depends on the limit, and not on the number of keys.
-        var latest: [WriteMoment] = []
-        var floor = Revision(0)
-        func keepLatest() {
-            latest.sort { $0.revision > $1.revision }
-            latest = latest.reduce(into: []) {
-                if $0.count < limit, $0.last?.revision != $1.revision { $0.append($1) }
-            }
-            if latest.count == limit, let oldest = latest.last { floor = oldest.revision }
-        }
-        forEachVersion(in: range) { record in
-            if record.revision > floor { latest.append(record.moment) }
-            if latest.count / 2 > limit { keepLatest() }
-        }
-        keepLatest()
-        var changes = latest.map { RevisionChanges(moment: $0) }
-        let places = Dictionary(uniqueKeysWithValues: zip(latest.map(\.revision), latest.indices))
-        forEachVersion(in: range) { record in
-            if record.revision >= floor, let place = places[record.revision] { changes[place].add(record) }
-        }
-        return changes
-    }
-
-    /// Calls `body` with the current records of a range, and with its kept values and removals.
-    private func forEachVersion(in range: KeyRange, _ body: (Record) -> Void) {
-        tree.forEach(in: range) {
-            body($0)
-            return true
-        }
-        versions.forEachList(in: range) {
-            for entry in $0.entries where entry.eventKind != nil { body(entry) }
-            return true
-        }
-    }
 }
 
 extension Record {
     /// The change that an entry among the versions stands for.
-    fileprivate var eventKind: Event.Kind? {
+    var eventKind: Event.Kind? {
         switch mark {
         case nil: .put
         case .deleted: .delete

@@ -15,9 +15,9 @@ struct VanishedKeys: Sendable {
         }
     }
 
-    func gaps(in range: KeyRange) -> [VersionGap] {
+    func gaps(in range: KeyRange) -> [GapExtent] {
         prefixes.filter { range.contains($0.bytes.span) || range.start.starts(with: $0.bytes) }
-            .map { VersionGap(keys: KeyRange(prefix: $0.bytes), last: $0.last) }
+            .map { GapExtent(keys: KeyRange(prefix: $0.bytes), last: $0.last) }
     }
 
     /// The prefixes as the keys of marks.

@@ -1,21 +1,4 @@
-// The ranges of keys whose past is not known before some moment, from format 5 on (rule 40).
-
-/// Why keys have a past of which their versions show no trace. The raw values are in snapshots.
-enum GapCause: UInt64, CaseIterable {
-    /// The budget has displaced the versions of a key that was deleted.
-    case displaced
-    case imported
-    /// A key with a TTL or a lease was overwritten or removed.
-    case vanished
-    /// Such a key was removed, and no list tells that it has existed.
-    case ended
-}
-
-/// Some keys of `keys` had states before `last` that are not known.
-struct VersionGap {
-    let keys: KeyRange
-    let last: WriteMoment
-}
+// Keeps the gaps in bounded memory, by merging neighbours (rule 40).
 
 /// The gaps of one cause. A gap begins with one key, and is later merged with its neighbours.
 ///
@@ -23,11 +6,10 @@ struct VersionGap {
 /// Such a gap leaves out the subfolders. So it takes nothing from other folders, unless the gaps exceed their
 /// memory.
 struct VersionGaps: Sendable {
-    /// A record for each key since the last merge, with the moment of its gap.
+    /// The records of the gaps since the last merge, one for each key.
     private var recent = Tree()
-    /// In the order of their first keys. The value is the last key. The version is 1 if the gap covers
-    /// other folders than that of its first key. They may overlap.
-    private var merged: [Record] = []
+    /// In the order of their first keys. They may overlap.
+    private var merged: [VersionGap] = []
     /// The revision of the latest gap.
     private(set) var latest = Revision(0)
 
@@ -38,34 +20,36 @@ struct VersionGaps: Sendable {
     fileprivate static let expiringKeysMax = 32
 
     var mergedCount: Int { merged.count }
-    var marks: [Record] { merged + recent.all(in: .all) }
+    /// The merged gaps, and then the recent ones.
+    var all: [VersionGap] { merged + recentGaps(in: .all) }
 
-    func gaps(in range: KeyRange) -> [VersionGap] {
-        let begun = merged.prefix { mark in
-            range.end.map { end in mark.withKey { compareBytes($0, end.span) < 0 } } ?? true
-        }
+    private func recentGaps(in range: KeyRange) -> [VersionGap] {
+        recent.all(in: range).map(VersionGap.init(stored:))
+    }
+
+    func gaps(in range: KeyRange) -> [GapExtent] {
+        let begun = merged.prefix { gap in range.end.map { gap.begins(before: $0) } ?? true }
         let folder = range.enclosingFolder
-        let overlapping = begun.filter { mark in
-            mark.withValue { compareBytes($0, range.start.span) >= 0 }
-                && (mark.version > 0 || mark.key.starts(with: folder))
+        let overlapping = begun.filter { gap in
+            !gap.ends(before: range.start) && (gap.spansFolders || gap.firstKey.starts(with: folder))
         }
-        return (overlapping + recent.all(in: range)).map { VersionGap(keys: $0.gapKeys, last: $0.moment) }
+        return (overlapping + recentGaps(in: range)).map(\.extent)
     }
 
     mutating func add(_ key: Span<UInt8>, _ cause: GapCause, at moment: WriteMoment) {
         latest = max(latest, moment.revision)
         recent.put(key) { present in
-            if let present, present.revision >= moment.revision { return present }
-            return Record(gap: cause, from: key, through: Span(), at: moment)
+            if let present, VersionGap(stored: present).moment.revision >= moment.revision { return present }
+            return VersionGap(cause, of: key, at: moment).record
         }
     }
 
-    /// Adds the next of the ``marks`` of another store. Returns false if it is out of order.
-    mutating func restore(_ mark: Record) -> Bool {
-        latest = max(latest, mark.revision)
-        guard mark.valueCount > 0 else { return recent.put(mark) == nil }
-        guard merged.last.map({ !mark.precedes($0) }) ?? true else { return false }
-        merged.append(mark)
+    /// Adds the next of ``all`` gaps of another store. Returns false if it is out of order.
+    mutating func restore(_ gap: VersionGap) -> Bool {
+        latest = max(latest, gap.moment.revision)
+        guard gap.isMerged else { return recent.put(gap.record) == nil }
+        if let last = merged.last, gap.begins(before: last) { return false }
+        merged.append(gap)
         return true
     }
 
@@ -78,7 +62,7 @@ struct VersionGaps: Sendable {
 
     /// Merges the neighbours in a folder, unless `hasVersions` is true for their keys. Returns its effort.
     mutating func merge(_ cause: GapCause, bytesMax: Int, hasVersions: (KeyRange) -> Bool) -> Int {
-        let all = marks.map { MergedKeys($0) }.sorted { $0.precedes($1) }
+        let all = self.all.map { MergedKeys($0) }.sorted { $0.precedes($1) }
         var runs: [MergedKeys] = []
         // Whether the last run is known to have no keys with versions.
         var isOpen = false
@@ -106,8 +90,8 @@ struct VersionGaps: Sendable {
             runs.replaceSubrange(crowded.indices, with: Self.halved(Array(crowded), hasVersions))
         }
         merged = runs.map {
-            Record(
-                gap: cause, from: $0.first.span, through: $0.last.span, spansFolders: $0.spansFolders,
+            VersionGap(
+                cause, from: $0.first.span, through: $0.last.span, spansFolders: $0.spansFolders,
                 at: $0.moment)
         }
         recent = Tree()
@@ -156,16 +140,18 @@ struct VersionGaps: Sendable {
     }
 }
 
-/// A gap during a merge.
+/// A gap during a merge, while its last key and its moment still change.
 private struct MergedKeys {
     let first: [UInt8]
     var last: [UInt8]
     var moment: WriteMoment
     var spansFolders: Bool
 
-    init(_ mark: Record) {
-        (first, last, moment) = (mark.key, mark.valueCount > 0 ? mark.value : mark.key, mark.moment)
-        spansFolders = mark.version > 0
+    init(_ gap: VersionGap) {
+        first = gap.firstKey
+        last = gap.lastKey
+        moment = gap.moment
+        spansFolders = gap.spansFolders
     }
 
     var memoryBytes: Int { MemoryUse.record(first.count + last.count) }
@@ -188,23 +174,9 @@ private struct MergedKeys {
     }
 }
 
-extension Record {
-    fileprivate init(
-        gap cause: GapCause, from first: Span<UInt8>, through last: Span<UInt8>, spansFolders: Bool = false,
-        at moment: WriteMoment
-    ) {
-        self.init(
-            key: first, value: last, contentType: Span(), revision: moment.revision,
-            createdRevision: Revision(cause.rawValue), version: spansFolders ? 1 : 0,
-            stamp: WriteStamp(milliseconds: moment.stamp.milliseconds))
-    }
-
-    fileprivate var gapKeys: KeyRange { KeyRange(start: key, end: (valueCount > 0 ? value : key) + [0]) }
-}
-
 extension Versions {
     /// The gaps of a cause that overlap a range, with those of format 4.
-    func gaps(_ cause: GapCause, in range: KeyRange) -> [VersionGap] {
+    func gaps(_ cause: GapCause, in range: KeyRange) -> [GapExtent] {
         let older =
             cause == .vanished ? vanished.gaps(in: range) : cause == .ended ? ended.gaps(in: range) : []
         return older + gaps[Int(cause.rawValue)].gaps(in: range)
@@ -230,7 +202,7 @@ extension Versions {
     var lastImport: Revision { gaps[Int(GapCause.imported.rawValue)].latest }
 
     /// All gaps of format 5, for a snapshot.
-    public var gapMarks: [Record] { gaps.flatMap(\.marks) }
+    public var gapRecords: [Record] { gaps.flatMap(\.all).map(\.record) }
 
     mutating func addGap(_ cause: GapCause, of key: Span<UInt8>, at moment: WriteMoment) {
         gaps[Int(cause.rawValue)].add(key, cause, at: moment)

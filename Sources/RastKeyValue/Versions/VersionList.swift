@@ -58,6 +58,13 @@ public struct VersionList: Sendable {
 
     var valueCount: Int { entries.count { $0.mark == nil } }
 
+    /// Whether the key has existed from the first entry until now. A last entry with a value was replaced by
+    /// the current record, so both have the same creation. This saves a search in the store's tree.
+    var isOfOneLifetime: Bool {
+        guard let first = entries.first, let last = entries.last else { return false }
+        return last.mark == nil && first.revision >= last.createdRevision
+    }
+
     /// Before this moment, only the list knows whether the key existed; nil if the current record tells it.
     func lastRemoval(current: Record?) -> WriteMoment? {
         guard let first = entries.first, let last = entries.last else { return nil }

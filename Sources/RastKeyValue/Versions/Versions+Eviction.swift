@@ -91,7 +91,9 @@ extension Versions {
 
     mutating func evict(_ slot: Int, beside tree: Tree) {
         let name = self[slot].entries[0]
-        if let removal = self[slot].lastRemoval(current: name.withKey { tree.record($0) }) {
+        if !self[slot].isOfOneLifetime,
+            let removal = self[slot].lastRemoval(current: name.withKey { tree.record($0) })
+        {
             if isPerFolder {
                 name.withKey { addGap(.displaced, of: $0, at: removal) }
             } else if removal.revision > summary?.floor.revision ?? .largest {

@@ -1,6 +1,36 @@
 // The last versions of all keys within a memory budget, a part of the replicated state (rule 40).
 
-/// The replaced records of keys without a TTL or a lease. Copies share memory.
+/// The past values of keys, from which undo, revert and reads of the past work once the events are gone.
+///
+/// Users expect the last versions of a key to last for months, while memory is limited and other keys change
+/// all the time. So old versions must go, and two promises must hold. A past state is exact or refused, and a
+/// busy folder does not take the versions of a quiet one. All members must drop the same versions at the same
+/// entry, also after a snapshot. Copies of this value share memory.
+///
+/// **Lists.** A write appends the record that it replaces to the key's ``VersionList``, which holds 10
+/// versions. The current record is only in the store's tree. A *mark* is an entry without a value: it says
+/// that the key was deleted, has expired, got a TTL or lease, or has lost earlier versions. Records with a
+/// TTL or lease are not kept. A *slot* is the number of a list, and ``slots`` maps keys to it. Slots differ
+/// between members, so no result may depend on them.
+///
+/// **Eviction.** The *budget* is ``Summary/bytesMax``. The lists that changed last are *newer*: they fill up
+/// to half of the budget, and are safe. Beyond that half, the list that changed longest ago *ages*: it
+/// becomes *older*, and enters the ``EvictionIndex``. Over the budget, that index picks the oldest revision
+/// in the largest folder, and its lists are evicted, or *displaced*. An undo needs all keys of a revision, so
+/// these lists are *condemned* together: they are queued for eviction before all others. A write to the key
+/// makes its list newer again, and takes it out of that queue. Each entry does a bounded part of this work.
+///
+/// **Gaps.** An evicted list of a deleted key leaves no trace, so the key would seem never to have existed.
+/// A ``VersionGap`` records the key and the revision instead, and earlier states of it are refused. Gaps also
+/// stand for keys with a TTL or lease: such a key has *vanished* when it is overwritten or removed, and has
+/// *ended* when it is removed without a list. Neighbouring gaps merge, so that their memory is bounded.
+///
+/// **Example.** The budget is 64 MiB. `app/` has 1 MiB of versions from last month, and a job then rewrites
+/// `logs/` for hours. At 32 MiB, the lists of `app/` become older, and then the first lists of `logs/`. At
+/// 64 MiB, `logs/` has 31 MiB of older lists and `app/` 1 MiB. From then on, each write evicts about one
+/// list of `logs/`, and `app/` keeps all its versions.
+///
+/// Entries of formats 4 and 5 replay with their released rules, in `Versions+LegacyEviction.swift`.
 public struct Versions: Sendable {
     /// The state besides the versions themselves.
     public struct Summary: Hashable, Sendable {
@@ -15,8 +45,11 @@ public struct Versions: Sendable {
         public var floor: WriteMoment
 
         public init(bytesMax: Int, epoch: UInt64, timeFloor: UInt64, start: WriteMoment, floor: WriteMoment) {
-            (self.bytesMax, self.epoch, self.timeFloor) = (bytesMax, epoch, timeFloor)
-            (self.start, self.floor) = (start, floor)
+            self.bytesMax = bytesMax
+            self.epoch = epoch
+            self.timeFloor = timeFloor
+            self.start = start
+            self.floor = floor
         }
     }
 
@@ -34,8 +67,15 @@ public struct Versions: Sendable {
     public internal(set) var isPerFolder = false
     /// Whether the rules of format 6 apply too: an entry does a bounded part of the eviction.
     public internal(set) var isIncremental = false {
-        didSet { if isIncremental { (olderSizes, large, largeBytes) = (FolderSizes(), SlotOrder(), .max) } }
+        didSet {
+            guard isIncremental else { return }
+            olderSizes = FolderSizes()
+            large = SlotOrder()
+            largeBytes = .max
+        }
     }
+    /// Whether the rule of format 8 applies too: with a budget of 0, a write creates no list.
+    var skipsListsWithoutBudget = false
     /// The times that a leader's clock went back over, in milliseconds since 1970, in order. A period from 0
     /// on has the times of format 4.
     public internal(set) var repeatedTimes: [Range<UInt64>] = []
@@ -52,7 +92,8 @@ public struct Versions: Sendable {
     public internal(set) var sizes = RevisionSizes()
     /// Set only while an entry is applied.
     var hasNewGaps = false
-    /// A record for each key with a list. Its version is the list's slot.
+    /// A record for each key with a list. Its version is the list's slot. Its revision is that of the last
+    /// removal of the key or write of a TTL or lease, and otherwise 0: the store's tree shows other changes.
     private(set) var slots = Tree()
     /// In chunks, so that a write after a copy of the store duplicates only one.
     private var lists: [[VersionList]] = []
@@ -77,6 +118,7 @@ public struct Versions: Sendable {
 
     public static let perFolderFormat: UInt64 = 5
     static let incrementalFormat: UInt64 = 6
+    static let skippedListsFormat: UInt64 = 8
     /// A list is large if it has more than this fraction of the budget.
     static let largeListDivisor = 128
     private static let chunkLists = 256
@@ -125,7 +167,8 @@ extension Versions {
     mutating func keep(_ old: Record, replacedBy new: Record) {
         guard summary != nil else { return }
         guard old.expiry == .none else { return note(.vanished, old, at: new.moment) }
-        append(old, at: new.revision)
+        if keepsNothing { return discard(old, leavesGap: new.expiry != .none, at: new.moment) }
+        append(old, at: new.revision, isBeforeMark: new.expiry != .none)
         if new.expiry != .none { append(new.marked(.expiring, at: new.moment), at: new.revision) }
     }
 
@@ -133,7 +176,8 @@ extension Versions {
     mutating func keep(_ old: Record, _ mark: VersionMark, at moment: WriteMoment) {
         guard summary != nil else { return }
         if old.expiry == .none {
-            append(old, at: moment.revision)
+            if keepsNothing { return discard(old, leavesGap: true, at: moment) }
+            append(old, at: moment.revision, isBeforeMark: true)
         } else {
             note(.vanished, old, at: moment)
             guard old.withKey({ list(of: $0) }).entries.last?.mark == .expiring else {
@@ -141,6 +185,16 @@ extension Versions {
             }
         }
         append(old.marked(mark, at: moment), at: moment.revision)
+    }
+
+    /// Lists from a larger budget must miss no version, so this holds only once they are evicted.
+    @inline(__always)
+    private var keepsNothing: Bool { bytesMax == 0 && skipsListsWithoutBudget && slots.count == 0 }
+
+    /// Has the result of keeping a record, and evicting its list at once.
+    private mutating func discard(_ old: Record, leavesGap: Bool, at moment: WriteMoment) {
+        if leavesGap { old.withKey { addGap(.displaced, of: $0, at: moment) } }
+        displacedCount += 1
     }
 
     /// Records that a key with a TTL or a lease has lost a version.
@@ -154,30 +208,34 @@ extension Versions {
         }
     }
 
-    mutating func append(_ entry: Record, at revision: Revision) {
+    /// Adds an entry to its key's list. `isBeforeMark` saves an allocation if a mark follows at `revision`.
+    mutating func append(_ entry: Record, at revision: Revision, isBeforeMark: Bool = false) {
+        let isMarked = isBeforeMark || entry.mark != nil && entry.mark != .lost
         let slot = entry.withKey { key in
             // A search costs less than a put, but a key's first version rarely has a list.
-            let known = entry.version == 1 ? nil : slots.record(key)
-            return known.map { Int($0.version) } ?? findOrAddList(for: key)
+            let known = entry.version == 1 || isMarked ? nil : slots.record(key)
+            return known.map { Int($0.version) }
+                ?? findOrAddList(for: key, markedAt: isMarked ? revision : Revision(0))
         }
-        let (isOlder, isCondemned, isListed) = self[slot].standing
-        if isCondemned { pardon(slot) }
+        let (isOlder, isCondemned, isListed) = self[slot].membership
+        if isCondemned { takeBackCondemnation(slot) }
         if isOlder { dequeue(slot) } else if isListed { order.remove(slot) }
         order.append(slot)
         change(slot) { $0.append(entry, at: revision) }
     }
 
-    private mutating func findOrAddList(for key: Span<UInt8>) -> Int {
+    private mutating func findOrAddList(for key: Span<UInt8>, markedAt revision: Revision) -> Int {
         let free = freeSlots.last ?? slotCount
-        var (slot, addedBytes) = (free, 0)
+        var slot = free
+        var addedBytes = 0
         slots.put(key) { present in
             if let present {
                 slot = Int(present.version)
-                return present
+                if present.revision >= revision { return present }
             }
             let entry = Record(
-                key: key, value: Span(), contentType: Span(), revision: .empty, createdRevision: .empty,
-                version: UInt64(free))
+                key: key, value: Span(), contentType: Span(), revision: revision, createdRevision: .empty,
+                version: UInt64(slot))
             addedBytes = entry.storedBytes + MemoryUse.versionListBytes
             return entry
         }
@@ -222,7 +280,7 @@ extension Versions {
     }
 
     @inline(never)
-    private mutating func pardon(_ slot: Int) {
+    private mutating func takeBackCondemnation(_ slot: Int) {
         self[slot].isCondemned = false
         condemned.remove(slot)
     }
@@ -243,11 +301,10 @@ extension Versions {
     }
 
     mutating func removeList(_ slot: Int) {
-        if self[slot].isCondemned { pardon(slot) }
+        if self[slot].isCondemned { takeBackCondemnation(slot) }
         dequeue(slot)
         bytes -= self[slot].storedBytes - self[slot].bytes
-        let name = self[slot].entries[0]
-        name.withKey { _ = slots.remove($0) }
+        slots.removePresentKey(of: self[slot].entries[0])
         change(slot) { $0 = VersionList() }
         freeSlots.append(slot)
         guard slots.count == 0 else { return }
@@ -273,7 +330,9 @@ extension Versions {
             let changes = slots.newestFirst.map { (revision: self[$0].lastChange, slot: $0) }
             return changes.sorted(by: <).reduce(into: SlotOrder()) { $0.append($1.slot) }
         }
-        (order, olderOrder, condemned) = (sorted(order), sorted(olderOrder), sorted(condemned))
+        order = sorted(order)
+        olderOrder = sorted(olderOrder)
+        condemned = sorted(condemned)
     }
 
     /// After a compaction in format 4, earlier states can be neither read nor restored.
@@ -303,7 +362,8 @@ extension Versions {
             var moved = list.entries.reduce(into: VersionList()) {
                 $0.append($1.relocated, at: list.lastChange)
             }
-            (moved.isOlder, moved.isCondemned) = (list.isOlder, list.isCondemned)
+            moved.isOlder = list.isOlder
+            moved.isCondemned = list.isCondemned
             return moved
         }
         return true
@@ -311,8 +371,9 @@ extension Versions {
 }
 
 extension VersionList {
+    /// The orders that have the list. An empty list is in none.
     @inline(__always)
-    fileprivate var standing: (isOlder: Bool, isCondemned: Bool, isListed: Bool) {
+    fileprivate var membership: (isOlder: Bool, isCondemned: Bool, isListed: Bool) {
         (isOlder, isCondemned, bytes > 0)
     }
 

@@ -343,7 +343,7 @@ extension Store {
         for size in versions.sizes.all {
             hash = mix(mix(hash, size.revision.rawValue), UInt64(size.keyCount))
         }
-        _ = add(versions.vanishedMarks + versions.gapMarks, isOlder: false)
+        _ = add(versions.vanishedMarks + versions.gapRecords, isOlder: false)
         return hash
     }
 }

@@ -1,0 +1,128 @@
+// Finds the latest changes of a range in its keys and their versions, without a scan (rule 40).
+
+/// The keys that one revision has changed.
+public struct RevisionChanges: Sendable {
+    public private(set) var moment: WriteMoment
+    public private(set) var putCount = 0
+    public private(set) var deletedCount = 0
+    /// The first ones in byte order.
+    public private(set) var keys: [[UInt8]] = []
+
+    private static let keysMax = 10
+
+    fileprivate init(_ revision: Revision) { moment = WriteMoment(revision) }
+
+    fileprivate mutating func add(_ record: Record) {
+        if record.mark == nil { putCount += 1 } else { deletedCount += 1 }
+        let before = keys.lastIndex { key in record.withKey { compareBytes(key.span, $0) < 0 } }
+        let place = before.map { $0 + 1 } ?? 0
+        guard place < Self.keysMax else { return }
+        // An imported key can have the revision of an unrelated write, and so another stamp.
+        if place == 0 { moment = record.moment }
+        if keys.count == Self.keysMax { keys.removeLast() }
+        keys.insert(record.key, at: place)
+    }
+}
+
+/// The highest of many revisions, in memory that depends only on the limit.
+private struct LatestRevisions {
+    private let limit: Int
+    private var candidates: [Revision] = []
+    /// Earlier revisions are not among the highest.
+    private(set) var first = Revision.empty
+
+    init(limit: Int) { self.limit = limit }
+
+    mutating func add(_ revision: Revision) {
+        if revision == candidates.last { return }
+        candidates.append(revision)
+        if candidates.count / 2 >= limit { candidates = newestFirst() }
+    }
+
+    mutating func newestFirst() -> [Revision] {
+        var distinct: [Revision] = []
+        for revision in candidates.sorted(by: >) where distinct.count < limit && revision != distinct.last {
+            distinct.append(revision)
+        }
+        if distinct.count == limit, let oldest = distinct.last { first = oldest }
+        return distinct
+    }
+}
+
+extension Store {
+    /// The keys and the lists of versions in a range: the most that a search of its past reads. O(log n).
+    public func keyAndListCount(in range: KeyRange) -> Int {
+        tree.count(in: range) + versions.slots.count(in: range)
+    }
+
+    /// The latest revisions that have changed a range, as far as its keys and their versions show.
+    ///
+    /// - Parameters:
+    ///   - range: the keys.
+    ///   - limit: the maximum number of revisions.
+    ///   - includesExpiring: false leaves out the writes that give a key a TTL or lease, and the removals of
+    ///     such keys.
+    ///   - effort: grows by the number of records that are read.
+    /// - Returns: the changes, newest first.
+    public func lastChanges(
+        in range: KeyRange, limit: Int, includesExpiring: Bool, effort: inout Int
+    ) -> [RevisionChanges] {
+        let kind: RecordKind = includesExpiring ? .all : .permanent
+        // Two passes, so that the memory depends on the limit, and not on the number of keys.
+        var latest = LatestRevisions(limit: limit)
+        forEachChange(in: range, kind: kind, from: latest.first, effort: &effort) { record in
+            latest.add(record.revision)
+            return latest.first.next
+        }
+        let revisions = latest.newestFirst()
+        guard let first = revisions.last else { return [] }
+        var changes = revisions.map { RevisionChanges($0) }
+        let places = Dictionary(uniqueKeysWithValues: zip(revisions, revisions.indices))
+        forEachChange(in: range, kind: kind, from: first, effort: &effort) { record in
+            if let place = places[record.revision] { changes[place].add(record) }
+            return first
+        }
+        return changes
+    }
+
+    /// Calls `body` with the current records of a kind, and with the kept values and removals. It returns the
+    /// first revision that it still needs.
+    private func forEachChange(
+        in range: KeyRange, kind: RecordKind, from first: Revision, effort: inout Int,
+        _ body: (Record) -> Revision
+    ) {
+        var first = first
+        forEachChangedKey(in: range, kind: kind, from: first, effort: &effort) { current, list in
+            if let current, current.revision >= first, kind.includes(current) { first = body(current) }
+            var before: VersionMark?
+            for entry in list.entries {
+                defer { before = entry.mark }
+                guard entry.revision >= first, entry.eventKind != nil else { continue }
+                let endsExpiringKey = before == .expiring && entry.mark != nil || entry.mark == .expired
+                if kind == .all || !endsExpiringKey { first = body(entry) }
+            }
+            return first
+        }
+    }
+
+    /// Calls `body` once for each key that has a current record of this kind, or an entry in its list, from
+    /// the revision `first` on. `body` returns the first revision that it still needs.
+    ///
+    /// A current record is newer than its list, so the store's tree finds the key. If the key is absent, has
+    /// a TTL, or was just created, its list ends with a mark instead. ``Versions/slots`` finds those lists.
+    func forEachChangedKey(
+        in range: KeyRange, kind: RecordKind, from first: Revision, effort: inout Int,
+        _ body: (_ current: Record?, VersionList) -> Revision
+    ) {
+        var first = first
+        effort += tree.forEachNewest(in: range, kind: kind, from: first) { current in
+            first = body(current, current.withKey { versions.list(of: $0) })
+            return first
+        }
+        effort += versions.slots.forEachNewest(in: range, kind: .all, from: first) { slot in
+            let current = slot.withKey { tree.record($0) }
+            if current.map(kind.includes) != true { first = body(current, versions[Int(slot.version)]) }
+            return first
+        }
+    }
+}

@@ -94,6 +94,8 @@ public enum BackgroundQueue {
     /// Pages, documents and lists.
     case responses
     case longResponses, backups
+    /// Short responses that may read the whole store.
+    case scans
     /// Large events.
     case events
 }

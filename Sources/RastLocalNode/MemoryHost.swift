@@ -87,6 +87,11 @@ private final class NodeEnd: Transport {
 /// The work of other threads is done at once, and its results wait in ``chunks``. Every address is valid.
 public final class MemoryHost: FrontendHost, Clocks {
     public var chunks: [BackgroundChunk] = []
+    /// While this is set, the results of scans do not arrive, as if their thread were busy.
+    public var holdsScans = false {
+        didSet { if !holdsScans { chunks += exchange(&heldScans, with: []) } }
+    }
+    private var heldScans: [BackgroundChunk] = []
     /// The monotonic clock.
     public var time: UInt64 = 0
     /// The wall clock in nanoseconds since its start, if it does not follow the monotonic one.
@@ -140,7 +145,8 @@ public final class MemoryHost: FrontendHost, Clocks {
     public func makeNext(
         of source: any ChunkSource, for receiver: BackgroundChunk.Receiver, on queue: BackgroundQueue
     ) {
-        chunks.append(BackgroundChunk(bytes: source.next(), receiver: receiver))
+        let chunk = BackgroundChunk(bytes: source.next(), receiver: receiver)
+        if holdsScans, queue == .scans { heldScans.append(chunk) } else { chunks.append(chunk) }
     }
 
     public func release(_ source: any ChunkSource, on queue: BackgroundQueue) { source.cancel() }

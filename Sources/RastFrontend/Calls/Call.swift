@@ -58,8 +58,8 @@ struct Call: ~Copyable {
     var heldAt: UInt64 = 0
     /// When its first attempt began that has failed, or was held; 0 if there is none.
     var timedFrom: UInt64 = 0
-    /// ``ResponseScheduler`` counts its response among the long ones.
-    var isLong = false
+    /// The kind of work among which ``ResponseScheduler`` counts it.
+    var longWork: LongWork?
     var tokenCheck = TokenCheck()
     /// Its response is made from an old state of the store.
     var pin: StorePin?

@@ -157,8 +157,12 @@ internal import RastWire
     /// Leaves a large response to a later iteration if this one has no time for it, or if it `isLong` and
     /// others are being written. Returns whether it does. Then ``CallChange/turnHasCome`` follows.
     func postpone(isLong: Bool = false) -> Bool {
-        isLong ? calls.scheduler.awaitsOthers(id, &calls) : calls.scheduler.postpones(id, &calls)
+        guard isLong else { return calls.scheduler.postpones(id, &calls) }
+        return calls.scheduler.awaitsOthers(id, for: .response, &calls)
     }
+
+    /// The same for a response that may read the whole store. The thread for scans then makes it.
+    func postponeScan() -> Bool { calls.scheduler.awaitsOthers(id, for: .scan, &calls) }
 
     /// Charges a large response to the time of this iteration.
     func noteLargeResponse() { calls.budget.noteLargeResponse() }

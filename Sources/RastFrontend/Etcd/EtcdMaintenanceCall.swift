@@ -67,7 +67,7 @@ final class EtcdMaintenanceCall: CallHandler {
     }
 
     private func respondHash(of store: Store, _ call: borrowing CallContext) {
-        guard case .hashOfKeys(let past) = task, !call.postpone(isLong: true) else { return }
+        guard case .hashOfKeys(let past) = task, !call.postponeScan() else { return }
         let header = call.header(at: store.revision)
         call.pin?.pastRevision = past
         call.respondInParts(.read, bytes: 0) { _ in

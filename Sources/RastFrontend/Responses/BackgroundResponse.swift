@@ -51,7 +51,7 @@ final class BackgroundResponse {
 
     /// Makes this the response of a call.
     func begin(_ id: CallID, _ calls: inout CallTable) {
-        if case .backup = kind { queue = .backups } else if calls[id].isLong { queue = .longResponses }
+        if case .backup = kind { queue = .backups } else { queue = calls[id].longWork?.queue ?? .responses }
         beganAt = calls.now
         calls[id].phase.encode(self)
         if case .parts = kind { calls.setDeadline(id, after: calls.settings.idleTime) }

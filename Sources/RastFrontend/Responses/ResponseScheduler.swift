@@ -6,6 +6,34 @@ internal import RastCollections
 internal import RastKeyValue
 internal import RastService
 
+/// Work of another thread of which only a few run at a time. Each kind has its own queue and thread.
+enum LongWork: UInt8, CaseIterable {
+    /// A long response, such as a page of a list. Its cost follows its size.
+    case response
+    /// A short response that may read the whole store. It delays only other scans.
+    case scan
+
+    var queue: BackgroundQueue {
+        switch self {
+        case .response: .longResponses
+        case .scan: .scans
+        }
+    }
+}
+
+/// The calls with one kind of long work.
+private struct LongQueue {
+    /// Oldest first.
+    var waiting: [CallID] = []
+    var runningCount = 0
+
+    /// The second one follows the first without a pause.
+    private static let runningCountMax = 2
+
+    var isFull: Bool { runningCount >= Self.runningCountMax }
+    var canResume: Bool { !waiting.isEmpty && !isFull }
+}
+
 /// Owns the calls that wait for their turn, so that large responses do not delay small ones or writes.
 ///
 /// A call that has waited reads the state again. That is newer, so the response is still linearizable. Some
@@ -17,22 +45,18 @@ final class ResponseScheduler {
     private var resumed: [CallID] = []
     /// The number of resumed ones that were postponed once more. They keep their positions.
     private var returned = 0
-    /// Calls that wait for other long responses, oldest first, and the number of those being written.
-    private var long: [CallID] = []
-    private var longCount = 0
+    /// By the raw value of their kind.
+    private var longQueues = LongWork.allCases.map { _ in LongQueue() }
     /// The lists that pause, oldest first, and when the next one continues.
     private var paused: Deque<CallID> = []
     private var throttle = Throttle(onePartIn: 8, credit: FrontendTimes.listCredit.nanoseconds)
     /// The log's number of batches, and when it last changed.
     private var log: (batches: UInt64, writtenAt: UInt64) = (0, 0)
 
-    /// The second long response follows the first without a pause.
-    private static let longCountMax = 2
-
     var hasWork: Bool { hasPostponedWork || hasLongWork }
     var wakeAt: UInt64 { paused.isEmpty ? .max : throttle.resumesAt }
     private var hasPostponedWork: Bool { !postponed.isEmpty && resumed.isEmpty }
-    private var hasLongWork: Bool { !long.isEmpty && longCount < Self.longCountMax }
+    private var hasLongWork: Bool { longQueues.contains { $0.canResume } }
 
     // Postponed responses ---------------------------------------------------------------------------------
 
@@ -75,30 +99,42 @@ final class ResponseScheduler {
 
     // Long responses --------------------------------------------------------------------------------------
 
-    /// Leaves a long response for later if others are being written. Returns whether it does.
-    func awaitsOthers(_ id: CallID, _ calls: inout CallTable) -> Bool {
-        if calls[id].isLong { return false }
-        if longCount < Self.longCountMax, long.isEmpty {
-            (calls[id].isLong, longCount) = (true, longCount + 1)
+    /// Leaves long work for later if other calls are doing that kind. Returns whether it does.
+    func awaitsOthers(_ id: CallID, for work: LongWork, _ calls: inout CallTable) -> Bool {
+        if calls[id].longWork != nil { return false }
+        let index = Int(work.rawValue)
+        if !longQueues[index].isFull, longQueues[index].waiting.isEmpty {
+            begin(work, &calls[id])
             return false
         }
         calls[id].phase.wait()
-        long.append(id)
+        longQueues[index].waiting.append(id)
         return true
     }
 
+    private func begin(_ work: LongWork, _ call: inout Call) {
+        call.longWork = work
+        longQueues[Int(work.rawValue)].runningCount += 1
+    }
+
     /// The call is answered or closed.
-    func endLong(_ call: inout Call) { if exchange(&call.isLong, with: false) { longCount -= 1 } }
+    func endLong(_ call: inout Call) {
+        if let work = call.longWork.take() { longQueues[Int(work.rawValue)].runningCount -= 1 }
+    }
 
     /// Continues the calls whose turn has come. Those whose timeout is over fail.
     func resumeLong(_ calls: inout CallTable) {
         guard hasLongWork else { return }
-        long = long.filter { calls.isOpen($0) && !timesOut($0, &calls) }
-        while hasLongWork {
-            // A client that has closed its side is probably gone, so the others come first.
-            let id = long.remove(at: long.firstIndex { !calls[$0].sender.isEnding } ?? 0)
-            (calls[id].isLong, longCount) = (true, longCount + 1)
-            postpone(id)
+        for (index, work) in LongWork.allCases.enumerated() where longQueues[index].canResume {
+            let waiting = longQueues[index].waiting
+            longQueues[index].waiting = waiting.filter { calls.isOpen($0) && !timesOut($0, &calls) }
+            while longQueues[index].canResume {
+                // A client that has closed its side is probably gone, so the others come first.
+                let position = longQueues[index].waiting.firstIndex { !calls[$0].sender.isEnding } ?? 0
+                let id = longQueues[index].waiting.remove(at: position)
+                begin(work, &calls[id])
+                postpone(id)
+            }
         }
     }
 

@@ -66,6 +66,8 @@ extension RestAPI {
         } catch {
             return call.refuse(error)
         }
+        let range = undo != nil ? .all : revert?.range ?? listing?.range ?? KeyRange(key: key)
+        if store.keyAndListCount(in: range) >= TimeBudget.largePageEntries, call.postponeScan() { return }
         let seconds = Int(call.host.clocks.wallClockMilliseconds / 1_000)
         call.respondInParts(.read, bytes: PartedText.partBytes) { writer in
             if let undo { return .http(writer.parts(dryRunOf: undo, in: store)) }

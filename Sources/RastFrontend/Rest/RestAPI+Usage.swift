@@ -8,7 +8,8 @@ extension RestAPI {
         guard let listing = call.request.listing else { return }
         // The history would keep replaced records alive.
         let (keys, token) = (store.forNewCluster(), call.caller?.token)
-        respond(at: store.revision, scans: store.count, call) { $0.usageBody(listing, of: keys, for: token) }
+        let scans = store.count(in: KeyRange(prefix: listing.prefix))
+        respond(at: store.revision, scans: scans, call) { $0.usageBody(listing, of: keys, for: token) }
     }
 
     static func respondClientUsage(_ store: Store, _ call: borrowing CallContext) {
@@ -25,7 +26,10 @@ extension RestAPI {
         _ body: @escaping @Sendable (ResponseWriter) -> [UInt8]
     ) {
         defer { call.noteLargeResponse() }
-        if scans >= TimeBudget.largePageEntries { return call.respondLater(.usage(revision), body) }
-        call.respond(.usage(revision), body(call.encoder.writer))
+        if scans < TimeBudget.largePageEntries {
+            call.respond(.usage(revision), body(call.encoder.writer))
+        } else if !call.postponeScan() {
+            call.respondLater(.usage(revision), body)
+        }
     }
 }

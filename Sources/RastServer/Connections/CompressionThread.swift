@@ -79,6 +79,8 @@ struct Compression: Sendable {
     private let responses: CompressionThread
     /// Separate if there are I/O threads, so that no short response waits for the long ones of all frontends.
     private let longResponses: CompressionThread
+    /// Separate, so that no list waits for a history or for the usage of a large store.
+    private let scans: CompressionThread
     /// Separate, so that no list waits for a backup's chunk.
     private let backups: CompressionThread
     /// Encodes large events. Separate, so that watchers do not wait for large responses.
@@ -88,6 +90,7 @@ struct Compression: Sendable {
         events = try CompressionThread(named: "events", niceness: 0)
         responses = try CompressionThread(named: "compressor", niceness: 5)
         longResponses = ioThreads == 0 ? responses : try CompressionThread(named: "long", niceness: 5)
+        scans = try CompressionThread(named: "scans", niceness: 10)
         backups = try CompressionThread(named: "backup", niceness: 10, throttledBy: log)
     }
 
@@ -95,6 +98,7 @@ struct Compression: Sendable {
         switch queue {
         case .responses: responses
         case .longResponses: longResponses
+        case .scans: scans
         case .backups: backups
         case .events: events
         }

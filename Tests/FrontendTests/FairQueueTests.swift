@@ -9,18 +9,34 @@ struct FairQueueTests {
         QueuePath(node: 0, client: UInt32(client), connection: UInt32(connection))
     }
 
-    @Test("clients get equal bytes, whatever their connections and sizes")
-    func shares() {
+    @Test(
+        "the client with the longest backlog gets half, and others equal bytes, whatever their connections",
+        arguments: [[100, 7_000], [100, 1_000, 7_000]])
+    func shares(costs: [Int]) {
         var queue = FairQueue<Int>()
-        let costs = [100, 1_000, 7_000]
-        for number in 0..<1_000 {
-            for client in 0..<3 {
+        for client in costs.indices.reversed() {
+            for number in 0..<1_000 {
                 queue.append(client, cost: costs[client], on: path(client, client * number))
             }
         }
-        var served = [0, 0, 0]
+        var served = costs.map { _ in 0 }
         while served[0] < 70_000, let client = queue.popFirst() { served[client] += costs[client] }
-        for bytes in served { #expect((63_000...70_000).contains(bytes)) }
+        let others = served.dropLast()
+        for bytes in others { #expect((63_000...77_000).contains(bytes)) }
+        #expect(abs(served[costs.count - 1] - others.reduce(0, +)) <= 7_000)
+    }
+
+    @Test("a small element overtakes at once, after a large one that it has overtaken is withdrawn")
+    func withdrawnOldest() {
+        var queue = FairQueue<Int>()
+        queue.append(0, cost: 1_000_000, on: path(0, 0))
+        for _ in 0..<100 { queue.append(1, cost: 16_000, on: path(1, 1)) }
+        for _ in 0..<60 { _ = queue.popFirst() }
+        let removed = queue.remove { $0 == 0 }
+        queue.append(2, cost: 100, on: path(2, 2))
+        let first = queue.popFirst()
+        #expect(removed == [0])
+        #expect(first == 2)
     }
 
     @Test("a small element overtakes large ones", arguments: [false, true])

@@ -1,90 +1,38 @@
-// A queue that serves its senders in turn, weighted by cost (hierarchical fair queuing).
+// A queue whose senders take turns, and in which no element waits much longer than in the order of arrival.
 internal import DequeModule
 
-/// The sender of an element. Nodes share equally, then the clients of a node, then a client's connections.
-public struct QueuePath: Sendable {
-    fileprivate let keys: SIMD3<UInt32>
-
-    public init(node: UInt32, client: UInt32, connection: UInt32) { keys = SIMD3(node, client, connection) }
-}
-
-/// Serves the element that would be complete first if all senders were served at once, at equal rates.
+/// Serves elements in the fair order of ``QueueLane``, but limits how far they overtake the oldest one.
 ///
-/// So a small element overtakes large ones, but not for ever. Elements with the same path keep their order.
+/// Neither order is enough alone. In the order of arrival, a small write waits for the whole backlog of a bulk
+/// job. In the fair order, a large write waits until every busy sender has written as many bytes: beside 128
+/// writers, 1 MB waits for 128 MB, and so do the later writes of its connection.
+///
+/// So the two orders share the service. An element *overtakes* if it leaves while an older one waits. The
+/// *lead* is the cost that has overtaken, less the cost that has left as the oldest element. The element that
+/// has the turn may overtake if the lead then stays within the cost of the oldest one. Otherwise the oldest
+/// one leaves. Two bounds follow, each exact to one element:
+///
+/// - An element leaves before twice the cost has left that was waiting when it arrived, its own included.
+/// - The fair order gets at least half of the service, so a small element still passes a backlog.
+///
+/// For example, 128 writers keep 16 kB each waiting, and 1 MB arrives. It is the oldest element after 2 MB.
+/// Then 1 MB overtakes it, and it leaves. It is complete after 4 MB, and in the order of arrival after 3 MB.
+///
+/// Elements with the same path keep their order.
 public struct FairQueue<Element>: ~Copyable {
-    /// One sender at one level. It exists only while it has elements.
-    private final class Lane {
-        let key: UInt32
-        /// The virtual times at which the service of its next element begins and ends.
-        var start: Int
-        var finish = 0
-        /// The virtual time of its sublanes: the service that each would have had by now.
-        var clock = 0
-        var lanesByKey: [UInt32: Lane] = [:]
-        /// The sublanes, sorted by ``finish``.
-        var turns: Deque<Lane> = []
-        /// Only a connection has any.
-        var elements: Deque<(element: Element, cost: Int)> = []
-
-        init(_ key: UInt32, start: Int) { (self.key, self.start) = (key, start) }
-
-        var nextCost: Int? { turns.first.map { $0.finish - $0.start } ?? elements.first?.cost }
-
-        func append(_ element: Element, cost: Int, on path: QueuePath, level: Int) {
-            guard level < path.keys.scalarCount else { return elements.append((element, cost)) }
-            let known = lanesByKey[path.keys[level]]
-            let lane = known ?? Lane(path.keys[level], start: clock)
-            lane.append(element, cost: cost, on: path, level: level + 1)
-            if known == nil {
-                lanesByKey[lane.key] = lane
-            } else if lane.nextCost == lane.finish - lane.start {
-                return
-            } else if let index = turns[..<position(after: lane.finish)].lastIndex(where: { $0 === lane }) {
-                turns.remove(at: index)
-            }
-            schedule(lane)
-        }
-
-        func popFirst() -> (element: Element, cost: Int)? {
-            guard let lane = turns.popFirst() else { return elements.popFirst() }
-            // The clock reaches a finish time only with the last of the lanes that have it.
-            clock += (max(lane.finish - clock, 0) + turns.count) / (turns.count + 1)
-            lane.start = lane.finish
-            defer { schedule(lane) }
-            return lane.popFirst()
-        }
-
-        func remove(where isRemoved: (Element) -> Bool, into removed: inout [(element: Element, cost: Int)]) {
-            let count = removed.count
-            elements.removeAll {
-                guard isRemoved($0.element) else { return false }
-                removed.append($0)
-                return true
-            }
-            for lane in turns { lane.remove(where: isRemoved, into: &removed) }
-            if removed.count > count { for lane in exchange(&turns, with: []) { schedule(lane) } }
-        }
-
-        private func schedule(_ lane: Lane) {
-            guard let cost = lane.nextCost else {
-                lanesByKey[lane.key] = nil
-                return
-            }
-            lane.finish = lane.start + cost
-            turns.insert(lane, at: position(after: lane.finish))
-        }
-
-        private func position(after finish: Int) -> Int {
-            var (low, high) = (0, turns.count)
-            while low < high {
-                let middle = (low + high) / 2
-                if turns[middle].finish <= finish { low = middle + 1 } else { high = middle }
-            }
-            return low
-        }
+    private struct Entry {
+        let element: Element
+        let cost: Int
+        let path: QueuePath
     }
 
-    private let root = Lane(0, start: 0)
+    /// In the order of arrival, with nil for an element that has left. The first one is never nil.
+    private var entries: Deque<Entry?> = []
+    /// The number by which the lanes know the first entry.
+    private var oldestNumber = 0
+    private let lanes = QueueLane()
+    /// It is negative while a large element that has the turn saves up for overtaking smaller ones.
+    private var lead = 0
     public private(set) var count = 0
     /// The sum of all elements' costs.
     public private(set) var cost = 0
@@ -92,32 +40,67 @@ public struct FairQueue<Element>: ~Copyable {
     public init() {}
 
     public var isEmpty: Bool { count == 0 }
-    /// The cost of the element whose turn it is.
-    public var nextCost: Int? { isEmpty ? nil : root.nextCost }
 
-    public func hasElements(on path: QueuePath) -> Bool {
-        root.lanesByKey[path.keys.x]?.lanesByKey[path.keys.y]?.lanesByKey[path.keys.z] != nil
+    /// The cost of the element that ``popFirst()`` would return.
+    public var nextCost: Int? {
+        guard !isEmpty, let turn = lanes.next else { return nil }
+        return mayLeave(turn) ? turn.cost : entries[0]?.cost
     }
 
+    public func hasElements(on path: QueuePath) -> Bool { lanes.hasItems(on: path) }
+
     public mutating func append(_ element: Element, cost: Int, on path: QueuePath) {
-        root.append(element, cost: cost, on: path, level: 0)
+        lanes.append(QueueLane.Item(number: oldestNumber + entries.count, cost: cost), on: path)
+        entries.append(Entry(element: element, cost: cost, path: path))
         count += 1
         self.cost += cost
     }
 
     public mutating func popFirst() -> Element? {
-        guard let first = root.popFirst() else { return nil }
-        count -= 1
-        cost -= first.cost
-        return first.element
+        guard let turn = lanes.next, let oldest = entries[0] else { return nil }
+        var index = 0
+        if mayLeave(turn) {
+            index = turn.number - oldestNumber
+            lanes.removeNext()
+        } else {
+            lanes.removeFirst(on: oldest.path)
+        }
+        // Savings beyond one element would let a later burst overtake without a bound.
+        lead = index > 0 ? lead + turn.cost : max(lead - oldest.cost, -turn.cost)
+        defer { dropLeadingGaps() }
+        return takeElement(at: index)
     }
 
-    /// Returns the removed elements, those of each path in their order. Complexity: O(n log n).
+    /// Returns the removed elements in the order of arrival. Complexity: O(n), and O(n log n) if there are any.
     public mutating func remove(where isRemoved: (Element) -> Bool) -> [Element] {
-        var removed: [(element: Element, cost: Int)] = []
-        root.remove(where: isRemoved, into: &removed)
-        count -= removed.count
-        cost -= removed.reduce(0) { $0 + $1.cost }
-        return removed.map(\.element)
+        var removed: [Element] = []
+        for index in entries.indices {
+            guard let entry = entries[index], isRemoved(entry.element) else { continue }
+            removed.append(takeElement(at: index))
+        }
+        if removed.isEmpty { return [] }
+        lanes.removeAll { [entries, oldestNumber] in entries[$0.number - oldestNumber] == nil }
+        // Only the oldest element's service would have made up for the lead over it.
+        if entries[0] == nil { lead = min(lead, 0) }
+        dropLeadingGaps()
+        return removed
+    }
+
+    private func mayLeave(_ turn: QueueLane.Item) -> Bool {
+        turn.number == oldestNumber || lead + turn.cost <= entries[0]?.cost ?? 0
+    }
+
+    private mutating func takeElement(at index: Int) -> Element {
+        guard let entry = entries[index].take() else { preconditionFailure("the element has left before") }
+        count -= 1
+        cost -= entry.cost
+        return entry.element
+    }
+
+    private mutating func dropLeadingGaps() {
+        while !entries.isEmpty, entries[0] == nil {
+            entries.removeFirst()
+            oldestNumber += 1
+        }
     }
 }

@@ -79,7 +79,7 @@ public struct Service: ~Copyable {
     /// Whether there is something to do though no event comes.
     public var hasWork: Bool {
         replica.hasEffects || replica.hasUnappliedEntries || replica.hasUpkeep || !operations.isEmpty
-            || !tasks.isEmpty || queue.isDue || replies.contains { !$0.isEmpty }
+            || !tasks.isEmpty || queue.hasWork || replies.contains { !$0.isEmpty }
     }
 
     /// When the next iteration is due though nothing happens. It checks leases, TTLs and timeouts.
@@ -88,6 +88,7 @@ public struct Service: ~Copyable {
         var moment = now + Interval(nanoseconds: replica.hasWaiting || hasQueuedWrites ? 10_000_000 : idle)
         if let next = replica.nextDeadline { moment = min(moment, next) }
         if let next = forwards.wakeAt { moment = min(moment, next) }
+        if let next = queue.wakeAt { moment = min(moment, next) }
         if let next = journal.wakeAt { moment = min(moment, next) }
         if let transfer { moment = min(moment, transfer.deadline) }
         return moment

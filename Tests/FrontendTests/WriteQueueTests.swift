@@ -136,15 +136,54 @@ struct WriteQueueTests {
         #expect(try leader.metric("rast_writes_delayed_total") == 7)
     }
 
+    @Test("writes that a quota refuses wait for their turns, and others pass them")
+    func refusedWrites() throws {
+        send("PUT /quotas?prefix=f", #"{"bytes":1}"#, to: leader)
+        commit()
+        let greedy = flood(leader)
+        #expect(try leader.metric("rast_writes_waiting") ?? 0 >= 4)
+        let last = leader.service.replica.raft.log.lastIndex
+        send("PUT /kv/small", "1", to: leader)
+        #expect(leader.service.replica.raft.log.lastIndex == last.next)
+        send("PUT /kv/modest", modest, to: leader)
+        leader.wait(for: .milliseconds(5), step: .milliseconds(1))
+        #expect(leader.service.replica.raft.log.lastIndex == last.next.next)
+        commit()
+        for client in greedy { #expect(try client.response()?.status == 507) }
+    }
+
+    /// Returns the field that presents the new token.
+    private func create(_ name: String, as token: String) throws -> String {
+        let client = send("POST /cluster/tokens", #"{"name":"\#(name)","admin":true}"#, to: leader, as: token)
+        commit()
+        let secret = try client.response()?.text.firstMatch(of: /"(rast_[^"]+)"/)?.1
+        return "Authorization: Bearer \(try #require(secret))\r\n"
+    }
+
+    @Test("a waiting write outlasts two updates of its token, whenever the second one comes")
+    func updatedToken() throws {
+        let root = try create("root", as: "")
+        let app = try create("app", as: root)
+        for messageCount in 0..<24 {
+            func update(year: Int) {
+                let body = #"{"expires":"\#(year + messageCount)-01-01T00:00:00Z"}"#
+                send("PATCH /cluster/tokens/app", body, to: leader, as: root)
+            }
+            update(year: 2100)
+            for number in 0..<3 { send("PUT /kv/f\(number)", large, to: leader, as: root) }
+            let client = send("PUT /kv/a", large, to: leader, as: app)
+            let end = cluster.deliveredCount + messageCount
+            cluster.isCut = { [unowned cluster] in cluster.deliveredCount >= end }
+            cluster.run(milliseconds: 100)
+            update(year: 2200)
+            cluster.isCut = { false }
+            commit()
+            #expect(try [200, 201].contains(client.response()?.status), "after \(messageCount) messages")
+        }
+    }
+
     @Test("a revocation overtakes the writes of its token, which then leave no entries")
     func revocation() throws {
-        func create(_ name: String, as token: String) throws -> String {
-            let client = send(
-                "POST /cluster/tokens", #"{"name":"\#(name)","admin":true}"#, to: leader, as: token)
-            commit()
-            let secret = try client.response()?.text.firstMatch(of: /"(rast_[^"]+)"/)?.1
-            return "Authorization: Bearer \(try #require(secret))\r\n"
-        }
         let root = try create("root", as: "")
         let greedy = flood(leader, as: try create("bulk", as: root))
         let last = leader.service.replica.raft.log.lastIndex

@@ -20,7 +20,9 @@ struct TokenCheck {
     /// The ``AccessControl/generation`` with which the call has passed.
     var generation: Int?
     var confirmation = Confirmation.none
-    /// The fingerprint of the token that the cluster has last refused for this request.
+    /// The fingerprint with which the request last went to the service. Its token may be updated meanwhile.
+    var sentFingerprint: UInt64 = 0
+    /// The fingerprint that the cluster has last refused for this request.
     var refusedFingerprint: UInt64 = 0
 }
 
@@ -178,10 +180,11 @@ extension CallTable {
 
     /// The cluster has refused a request by its tokens. This node may not have known that it has any.
     mutating func refusedByTokens(_ id: CallID) {
-        if let token = calls[id].caller?.token {
+        if calls[id].caller?.token != nil {
             // After an update, the first node checks the request against the new rights, and repeats it.
-            let last = exchange(&calls[id].tokenCheck.refusedFingerprint, with: token.fingerprint)
-            let mayBeUpdated = !calls[id].isFromPeer && last != token.fingerprint
+            let refused = calls[id].tokenCheck.sentFingerprint
+            let last = exchange(&calls[id].tokenCheck.refusedFingerprint, with: refused)
+            let mayBeUpdated = !calls[id].isFromPeer && last != refused
             return mayBeUpdated ? askForTokens(id) : refuse(id, .unknownToken)
         }
         if calls[id].tokenCheck.confirmation == .none { askForTokens(id) } else { refuse(id, .missingToken) }

@@ -178,6 +178,7 @@ struct CallTable: ~Copyable {
         if calls[id].phase.isClosed { return }
         calls[id].phase.ask(isWrite: isWrite)
         let token = calls[id].caller?.token
+        if let token { calls[id].tokenCheck.sentFingerprint = token.fingerprint }
         guard isWrite, operation.isProposal else { return notify(operation, as: token, for: id) }
         if let origin = calls[id].origin?.source { operation = .forwardedWrite(operation, origin) }
         notify(operation, as: token, from: calls[id].writeSource, for: id)

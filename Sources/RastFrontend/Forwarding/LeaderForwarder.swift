@@ -44,6 +44,7 @@ final class LeaderForwarder {
             itemCount: itemCount)
         let source = kind == .write || kind == .writeAfterGrant ? calls[id].writeSource : nil
         order.isUrgent = source == nil
+        if let token = calls[id].caller?.token { calls[id].tokenCheck.sentFingerprint = token.fingerprint }
         calls.notify(.forward(order), from: source, for: id)
     }
 

@@ -7,6 +7,7 @@ internal import RastReplica
 struct AdmissionQueue: ~Copyable {
     var window = WriteWindow()
     var waiting = FairQueue<QueuedWrite>()
+    fileprivate var pause = RefusalPause()
     /// The leader's flights. Those of a follower are in ``PendingForwards``.
     fileprivate var proposed: Deque<(index: LogIndex, flight: WriteWindow.Flight)> = []
     /// All flights and waiting writes are for this leadership.
@@ -23,7 +24,13 @@ struct AdmissionQueue: ~Copyable {
     fileprivate static let forwardedBytesMax = 8 << 20
 
     /// Whether the next waiting write may begin.
-    var isDue: Bool { waiting.nextCost.map { window.admits($0) } ?? false }
+    fileprivate var isDue: Bool { waiting.nextCost.map { admits($0) } ?? false }
+    var hasWork: Bool { isDue || pause.isDue }
+    var wakeAt: Instant? { pause.endsAt }
+
+    fileprivate func admits(_ cost: Int) -> Bool {
+        pause.isActive ? window.isExpress(cost) : window.admits(cost)
+    }
 }
 
 extension Service {
@@ -41,7 +48,7 @@ extension Service {
         guard let claims = claimShares(forWriteOf: cost, by: request.client) else {
             return fail(request.ticket, .overloaded)
         }
-        if queue.waiting.isEmpty ? queue.window.admits(cost) : mayOvertake(request, cost: cost) {
+        if queue.waiting.isEmpty ? queue.admits(cost) : mayOvertake(request, cost: cost) {
             return begin(consume request, cost: cost, claims)
         }
         let write = QueuedWrite(request, cost: cost, claims, at: now)
@@ -67,6 +74,9 @@ extension Service {
             shares.keep(claims, until: index)
         } else if forwards.lastNumber > number {
             forwards.attachToLast(queue.window.begin(cost, at: now))
+        } else if !queue.window.isExpress(cost) {
+            // Small writes pass a pause, so a flood of them could prolong it for ever.
+            queue.pause.noteRefusal(ofCost: cost)
         }
     }
 
@@ -83,6 +93,7 @@ extension Service {
             queue.window.end(queue.proposed.removeFirst().flight, isApplied: true, at: now)
         }
         queue.window.isNarrowed = replica.hasOverrunFollower
+        queue.pause.advance(to: now)
         if hasQueuedWrites { serveQueue() }
     }
 

@@ -91,10 +91,7 @@ struct ReferenceModel {
         let command = WriteOrigin.read(logged.span).map { Array(logged[$0.command]) } ?? logged
         replies.append((reply, store.revision))
         if Command.isPurge(logged.span) { lastPurge = entry.index }
-        // The first token of a cluster voids the entries in flight, and their nodes propose them again.
-        if case .conditionFailed = reply, let number = GreedyClient.number(in: command) {
-            greedyWrites.append(number)
-        }
+        if let number = GreedyClient.number(in: command, with: reply) { greedyWrites.append(number) }
         leases.follow(reply, at: index, in: store)
         versions.follow(command, of: entry, reply, from: before, to: store)
         problem = problem ?? versions.problem

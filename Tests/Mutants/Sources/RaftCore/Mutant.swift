@@ -109,6 +109,8 @@ public enum Mutant: String, CaseIterable, Sendable {
 
     /// Waiting writes begin in the order of their arrival.
     case writesInOrderOfArrival
+    /// A large write waits until every busy sender has written as many bytes.
+    case overtakingUnlimited
     /// No write waits before the log.
     case windowUnlimited
     /// The writes of an earlier leadership keep their part of the window.

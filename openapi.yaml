@@ -1724,6 +1724,7 @@ paths:
         string `ID`. `LOCK` takes the lock, and `UNLOCK` releases it. Both return `200`, or `423` with the body of the
         holder's `LOCK`. An `UNLOCK` without a body releases the lock of any holder. With `"Operation":
         "OperationTypeApply"`, `LOCK` returns `409` `too_large` or `store_full` if the state has too little space to grow.
+        Any `LOCK` that a quota refuses gets `409` `quota_exceeded`.
 
         GitLab's forms mean the same. The path of a lock may have `/lock` appended. `POST` and `PUT` are `LOCK` if their
         body has `ID` or `Operation`, and neither `serial` nor `lineage`. `DELETE` is `UNLOCK` with such a body, with the

@@ -61,6 +61,8 @@ public enum ReplicaTimes {
     static let silenceSpread = Interval.milliseconds(4_000)
     /// A refusal of an idempotency key is reported for this time.
     static let refusedReply = Interval.milliseconds(10_000)
+    /// A warning names the quota that has refused a write for this long. One refusal causes no alert.
+    static let refusedByQuota = Interval.milliseconds(30_000)
 
     // Snapshots -------------------------------------------------------------------------------------------
 

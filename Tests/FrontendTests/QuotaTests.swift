@@ -109,6 +109,29 @@ struct QuotaTests {
         #expect(lock.text.contains("might be unable to store"))
     }
 
+    @Test(
+        "a warning names a quota that has refused a large write, until that is old or would fit",
+        arguments: [false, true])
+    func refusalWarning(isRaised: Bool) throws {
+        try #require(try node.ask("PUT /kv/d/a", String(repeating: "x", count: 2_000)).status == 507)
+        #expect(try node.ask("GET /status").text.contains(#"it would exceed the quota of \"d/\""#))
+        if isRaised {
+            try node.ask("PUT /quotas?prefix=d/", #"{"bytes":4096}"#)
+        } else {
+            node.wait(for: .milliseconds(30_000))
+        }
+        #expect(try !node.ask("GET /status").text.contains("quota_near_limit"))
+    }
+
+    @Test("Terraform learns that a quota refuses the lock of a plan")
+    func terraformPlan() throws {
+        try fill()
+        let lock = try node.ask("LOCK /terraform/d/s", #"{"ID":"1","Operation":"OperationTypePlan"}"#)
+        #expect(lock.status == 409)
+        #expect(lock.text.contains(#""ID":"none. The write would exceed the quota of"#))
+        #expect(try node.ask("POST /terraform/d/s", "{}").status == 507)
+    }
+
     @Test("a token sees the quotas of its keys, and changes none")
     func rights() throws {
         for prefix in ["d/a/b/", "d/b/", "c/"] {

@@ -81,6 +81,8 @@ public struct TerraformRequest: Sendable {
             comparisons: condition.map { [$0] } ?? [], then: [step], otherwise: [.get(key: lockKey)])
     }
 
+    public var takesLock: Bool { kind == .lock }
+
     /// The method and target for the leader; nil if those of the client will do.
     ///
     /// They are those of the default configuration. A leader of 0.3.0 would take any other request about a

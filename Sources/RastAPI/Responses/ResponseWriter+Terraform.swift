@@ -33,9 +33,9 @@ extension ResponseWriter {
         }
     }
 
-    /// A refusal of ``TerraformLimits``. Of a failed lock, Terraform shows only the member `ID` of a `409`.
+    /// Refuses a lock. Of a failed lock, Terraform shows only the member `ID` of a `409`.
     @discardableResult
-    public func append(refusedApply refusal: Refusal, to out: inout [UInt8]) -> Int {
+    public func append(refusedLock refusal: Refusal, to out: inout [UInt8]) -> Int {
         appendProblem(refusal, to: &out) { $0.field("ID", "none. \(refusal.detail)") }
     }
 }

@@ -40,7 +40,10 @@ extension CallTable {
     }
 
     mutating func recovers(_ id: CallID, from cause: ServiceFailure) -> Bool {
-        guard let handler = calls[id].handler else { return false }
+        guard let handler = calls[id].handler else {
+            guard calls[id].hasRequest, calls[id].request.action == .terraform else { return false }
+            return withCall(id) { RestAPI.refusesTerraformLock(after: cause, $0) }
+        }
         return withCall(id) { handler.recovers(from: cause, $0) }
     }
 

@@ -21,10 +21,23 @@ extension RestAPI {
         guard let refusal = terraformLimits(call).refusal(of: request, in: store) else {
             return submit(request, call)
         }
+        refuseLock(refusal, call)
+    }
+
+    /// Answers a lock that a quota refuses, and returns true. Terraform would repeat a `507`, and drop its text.
+    static func refusesTerraformLock(after failure: ServiceFailure, _ call: borrowing CallContext) -> Bool {
+        guard case .refused(let refusal) = failure, refusal.code == .quotaExceeded,
+            let request = try? terraformRequest(call), request.takesLock
+        else { return false }
+        refuseLock(Refusal(409, refusal.code, refusal.detail), call)
+        return true
+    }
+
+    private static func refuseLock(_ refusal: Refusal, _ call: borrowing CallContext) {
         let path = String(decoding: call.message.slice(call.message.head.path).copied, as: UTF8.self)
         let text = "a Terraform run at \(path) was refused the lock: \(refusal.detail)"
         call.host.log(LogMessage(.warning, text, limitedAs: .terraform))
-        call.respond { $0.append(refusedApply: refusal, to: &$1) }
+        call.respond { $0.append(refusedLock: refusal, to: &$1) }
     }
 
     static func respondTerraform(_ reply: TransactionReply, _ call: borrowing CallContext) {

@@ -106,7 +106,10 @@ extension Replica {
         command.append(commandBy: author) { encode(clusterTime, &$0) }
         var after = before
         storeLimit.trialEffortLeft -= after.tryOut(command.span, index: index)
-        if let use = QuotaLedger.measure(&charges, from: before, to: after) { return .quotaExceeded(use) }
+        if let use = QuotaLedger.measure(&charges, from: before, to: after) {
+            gauges.quotaRefusal = (use, now)
+            return .quotaExceeded(use)
+        }
         guard fits || storeLimit.admits(after, insteadOf: before, digitBytes: growth.digitBytes) else {
             let bytesMax = storeLimit.bytesMax
             if storeLimit.warnings.refuse(growth.bytes, beside: storeBytesTaken, of: bytesMax) {

@@ -38,6 +38,8 @@ public struct NodeGauges: Sendable {
     public var refusedPeers: [NodeID] = []
     /// When a write was last refused for its idempotency key.
     public var replyRefusedAt: Instant?
+    /// The quota that has last refused a write.
+    var quotaRefusal: (use: QuotaUse, at: Instant)?
     fileprivate(set) var syncs = RecentTimes()
     fileprivate var syncedAt = Instant(nanoseconds: 0)
 

@@ -99,6 +99,32 @@ tests:
           - {labels: '{alertname="RastDiskFillsUp"}', value: 1}
           - {labels: '{alertname="RastBusyEventLoop"}', value: 1}
 
+  - name: half of the writes get 429 beside many reads; in other clusters few do, or only for a minute
+    interval: 15s
+    input_series:
+      - {series: 'up{job="rast", instance="z"}', values: "1x200"}
+      - {series: 'rast_http_requests_total{job="rast", instance="a", method="GET", route="/kv/{key}", status="200"}', values: "0+90000x40"}
+      - {series: 'rast_http_requests_total{job="rast", instance="a", method="PUT", route="/kv/{key}", status="200"}', values: "0+100x40"}
+      - {series: 'rast_http_requests_total{job="rast", instance="b", method="PUT", route="/kv/{key}", status="429"}', values: "0+100x40"}
+      - {series: 'rast_http_requests_total{job="rast-few", instance="c", method="PUT", route="/kv/{key}", status="200"}', values: "0+100x40"}
+      - {series: 'rast_http_requests_total{job="rast-few", instance="c", method="PUT", route="/kv/{key}", status="429"}', values: "0+1x40"}
+      - {series: 'rast_http_requests_total{job="rast-burst", instance="d", method="PUT", route="/kv/{key}", status="200"}', values: "0+100x40"}
+      - {series: 'rast_http_requests_total{job="rast-burst", instance="d", method="PUT", route="/kv/{key}", status="429"}', values: "0+900x4 3600x36"}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 4m}
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 5m30s
+        exp_samples:
+          - {labels: '{alertname="RastRefusesRequests", job="rast"}', value: 1}
+    alert_rule_test:
+      - alertname: RastRefusesRequests
+        eval_time: 9m
+        exp_alerts:
+          - exp_labels: {job: rast, method: PUT, route: "/kv/{key}", severity: warning}
+            exp_annotations:
+              summary: "rast refuses 50% of PUT /kv/{key} with 429"
+              action: "Run `rast usage --clients` to find the client that sends too much. `rast status` names a full quota."
+
   - name: tokens that expire in 6 days, in 8 days, and never
     interval: 15s
     input_series:

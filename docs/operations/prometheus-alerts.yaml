@@ -137,3 +137,15 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} answers {{ $labels.route }} with {{ $labels.status }}"
           action: "The member `code` of the response names the reason."
+
+      # Overload is no fault of a node, so no warning reports it. In etcd's API, a full quota counts as 429 too.
+      # Reads have the routes of writes, but other methods.
+      - alert: RastRefusesRequests
+        expr: >
+          sum by (job, method, route) (rate(rast_http_requests_total{status="429"}[2m]))
+          / sum by (job, method, route) (rate(rast_http_requests_total[2m])) > 0.05
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} refuses {{ $value | humanizePercentage }} of {{ $labels.method }} {{ $labels.route }} with 429"
+          action: "Run `rast usage --clients` to find the client that sends too much. `rast status` names a full quota."

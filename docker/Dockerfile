@@ -7,11 +7,12 @@
 
 FROM swift:6.3.1-bookworm AS build
 
-# The packages of scripts/setup that the base image lacks.
+# The packages of scripts/setup that the base image lacks. The base image is not rebuilt, so this also updates the two
+# that reach the result: the static binary contains glibc, and the image gets the public CAs.
 # hadolint ignore=DL3008
 RUN apt-get update \
     && apt-get install --yes --no-install-recommends \
-        libdeflate-dev libnghttp2-dev libssl-dev libyaml-dev pkg-config zlib1g-dev \
+        ca-certificates libc6-dev libdeflate-dev libnghttp2-dev libssl-dev libyaml-dev pkg-config zlib1g-dev \
     && rm -rf /var/lib/apt/lists/*
 
 WORKDIR /rast

@@ -51,10 +51,11 @@ jobs:
       ARCH: ${{ matrix.arch }}
     steps:
       - uses: actions/checkout@v5
+      # The image is not rebuilt, and the static binary contains its glibc. Installing libc6-dev updates that.
       - name: Build
         run: |
           docker run --rm --volume "$PWD:/rast" --workdir /rast swift:6.3.1-bookworm sh -ec "
-            apt-get update && apt-get install --yes python3
+            apt-get update && apt-get install --yes libc6-dev python3
             git config --global --add safe.directory /rast
             scripts/package --image ghcr.io/${GITHUB_REPOSITORY,,}"
           docker build --file docker/Dockerfile --build-arg "RAST_COMMIT=${GITHUB_SHA::12}" --tag "rast:$ARCH" .

@@ -110,7 +110,7 @@ extension Service {
 
     private mutating func take(_ usage: DiskUsage) {
         diskSpace.usage = usage
-        if let periods = usage.quotaPeriods { warningRecord.throttling.observe(periods, at: now) }
+        warningRecord.throttling.observe(usage.quotaPeriods, at: now)
         // Where the system does not say what is free, the disk is full once a write finds no space.
         guard let free = usage.freeBytes else { return }
         // The reserve is for the snapshot that is being written, among others. Segments that wait for reuse

@@ -8,21 +8,26 @@ public struct QuotaPeriods: Equatable, Sendable {
     public let throttled: UInt64
 
     public init(elapsed: UInt64, throttled: UInt64) { (self.elapsed, self.throttled) = (elapsed, throttled) }
+
+    fileprivate func throttledPercent(since before: QuotaPeriods) -> UInt64 {
+        guard elapsed > before.elapsed, throttled >= before.throttled else { return 0 }
+        return min(100, (throttled - before.throttled) &* 100 / (elapsed - before.elapsed))
+    }
 }
 
 struct ThrottlingMeter {
-    private var last: (periods: QuotaPeriods, at: Instant)?
+    private var last: (periods: [QuotaPeriods], at: Instant)?
     private var percent: UInt64 = 0
 
     /// Snapshots and other bursts reach a quota in fewer periods, and need no operator.
     private static let warningPercent: UInt64 = 50
 
-    mutating func observe(_ periods: QuotaPeriods, at now: Instant) {
+    /// Any cgroup's quota suspends the process. Only the growth of the counters tells which one does so now.
+    mutating func observe(_ periods: [QuotaPeriods], at now: Instant) {
+        guard !periods.isEmpty else { return }
         if let last, now - last.at < ReplicaTimes.lastingWarning { return }
-        let before = last?.periods ?? periods
-        (last, percent) = ((periods, now), 0)
-        guard periods.elapsed > before.elapsed, periods.throttled >= before.throttled else { return }
-        percent = min(100, (periods.throttled - before.throttled) &* 100 / (periods.elapsed - before.elapsed))
+        percent = zip(periods, last?.periods ?? []).map { $0.throttledPercent(since: $1) }.max() ?? 0
+        last = (periods, now)
     }
 
     func warning(of node: NodeID) -> NodeWarning? {

@@ -16,13 +16,16 @@ struct ProbeTests {
         return node
     }
 
-    @Test("a node warns while a CPU quota throttles it in most periods")
-    func throttling() throws {
+    @Test(
+        "a node warns while a CPU quota throttles it in most periods, whatever another cgroup has counted",
+        arguments: [0, 1])
+    func throttling(level: Int) throws {
         let node = try LocalNode.leader()
         let samples: [(UInt64, UInt64, Bool)] = [(500, 500, false), (550, 540, true), (600, 545, false)]
         for (elapsed, throttled, warns) in samples {
             var usage = DiskUsage()
-            usage.quotaPeriods = QuotaPeriods(elapsed: elapsed, throttled: throttled)
+            usage.quotaPeriods = [QuotaPeriods(elapsed: 9_000 + elapsed, throttled: 9_000)]
+            usage.quotaPeriods.insert(QuotaPeriods(elapsed: elapsed, throttled: throttled), at: level)
             node.service.take(.usage(usage))
             let codes = node.service.warnings.map(\.code)
             #expect(codes == (warns ? [.cpuThrottled] : []))

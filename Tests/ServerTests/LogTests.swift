@@ -46,6 +46,16 @@ private final class MessageFilter {
         #expect(messages.admits(LogLine(.warning, "a"), at: 4 * Self.minute), "after a quiet minute")
     }
 
+    @Test("a message about a lasting state is not written after that has ended")
+    func lastingState() {
+        let messages = MessageFilter()
+        let line = LogLine(.notice, "waiting", kind: LimitedMessages("waits", isOfLastingState: true))
+        #expect(messages.admits(line, at: 0))
+        #expect(!messages.admits(line, at: 1))
+        #expect(messages.due(at: Self.minute).isEmpty)
+        #expect(messages.admits(line, at: Self.minute + 1), "if it lasts, it is written again")
+    }
+
     @Test("messages of a kind are limited together, and the last one is the present state")
     func kinds() {
         let messages = MessageFilter()

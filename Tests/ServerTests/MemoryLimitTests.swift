@@ -56,7 +56,7 @@ private final class Root {
         #expect(try count(with: "/cpu/cpu.cfs_quota_us", "5000\n") == 1)
     }
 
-    @Test("throttling is read from the cgroup whose quota causes it")
+    @Test("throttling is read from each cgroup")
     func throttling() throws {
         let root = try Root([
             "/proc/self/cgroup": "0::/a/b\n", "/proc/self/mountinfo": Self.version2,
@@ -65,7 +65,8 @@ private final class Root {
             "/sys/fs/cgroup/cpu.stat": "usage_usec 9\nnr_throttled",
         ])
         let periods = withExtendedLifetime(root) { QuotaCounters(root: $0.path).read() }
-        #expect(periods == QuotaPeriods(elapsed: 80, throttled: 60))
+        #expect(periods.map(\.elapsed) == [90, 80, 0])
+        #expect(periods.map(\.throttled) == [1, 60, 0])
     }
 
     @Test("without cgroups, the machine's memory is the limit")

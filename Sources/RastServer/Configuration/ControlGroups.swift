@@ -101,16 +101,15 @@ package struct QuotaCounters: Sendable {
         paths = groups.folders(of: "cpu").map { "\($0.path)/cpu.stat" }
     }
 
-    /// The counters of the cgroup that was throttled most often.
-    package func read() -> QuotaPeriods? {
-        let all = paths.compactMap { path -> QuotaPeriods? in
+    /// The counters of each cgroup, from the innermost one. They are 0 for a cgroup without any.
+    package func read() -> [QuotaPeriods] {
+        paths.map { path in
             let words = groups.words(at: path)
-            let counts = ["nr_periods", "nr_throttled"].compactMap { (name: Substring) in
-                words.drop { $0 != name }.dropFirst().first.flatMap { UInt64($0) }
+            func count(_ name: Substring) -> UInt64 {
+                words.drop { $0 != name }.dropFirst().first.flatMap { UInt64($0) } ?? 0
             }
-            return counts.count == 2 ? QuotaPeriods(elapsed: counts[0], throttled: counts[1]) : nil
+            return QuotaPeriods(elapsed: count("nr_periods"), throttled: count("nr_throttled"))
         }
-        return all.max { ($0.throttled, $0.elapsed) < ($1.throttled, $1.elapsed) }
     }
 }
 

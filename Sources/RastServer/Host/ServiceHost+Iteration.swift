@@ -131,7 +131,7 @@ extension ServiceHost {
             // In a usual start, the peers answer within a second.
             if now < core.service.meters.startedAt.nanoseconds + 1_000_000_000 { return }
             urls = nodes.map { waitingPlace(of: $0) }
-            kind = LimitedMessages("waiting for \(nodes)")
+            kind = LimitedMessages("waiting for \(nodes)", isOfLastingState: true)
         } else if case .refusedPeer(let node, _) = event {
             kind = LimitedMessages("refused messages of \(node.map(\.description) ?? "unknown nodes")")
         }

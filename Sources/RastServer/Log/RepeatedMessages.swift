@@ -7,7 +7,7 @@ internal import RastService
 ///
 /// A message is written at once if the log had none of its kind in the last minute. Further ones are counted.
 /// At the end of the minute, the last of them is written with their number. So the log always ends with the
-/// present state.
+/// present state. Messages that repeat while a state lasts are not counted: the next one comes by itself.
 package struct RepeatedMessages {
     private struct Minute {
         var end: UInt64
@@ -42,7 +42,7 @@ package struct RepeatedMessages {
         let isWritten = minute.writtenCount < countMax
         if isWritten {
             minute.writtenCount += 1
-        } else {
+        } else if line.kind?.isOfLastingState != true {
             minute.omittedCount += 1
             minute.last = line
         }

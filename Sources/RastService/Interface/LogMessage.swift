@@ -21,10 +21,13 @@ public struct LimitedMessages: Hashable, Sendable, CustomStringConvertible {
     public let description: String
     /// How many of them the log has in a minute before it leaves further ones out.
     public let countMax: Int
+    /// Whether they describe a state, and repeat while it lasts. One that was left out would be untrue later.
+    public let isOfLastingState: Bool
 
-    public init(_ description: String, countMax: Int = 1) {
+    public init(_ description: String, countMax: Int = 1, isOfLastingState: Bool = false) {
         self.description = description
         self.countMax = countMax
+        self.isOfLastingState = isOfLastingState
     }
 
     /// For messages about a change, each of which must be logged.

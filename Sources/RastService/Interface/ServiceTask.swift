@@ -69,8 +69,8 @@ public struct DiskUsage: Sendable {
     public var keptBytes: UInt64 = 0
     /// The number of open descriptors of the process, where the system says.
     public var openDescriptors: UInt64?
-    /// Nil if no cgroup counts them.
-    public var quotaPeriods: QuotaPeriods?
+    /// Of each cgroup of the process, always in the same order.
+    public var quotaPeriods: [QuotaPeriods] = []
 
     public init() {}
 }

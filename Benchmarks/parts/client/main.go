@@ -43,6 +43,8 @@ type result struct {
 	Starts []float64 `json:"starts,omitempty"`
 	// The gets beside the measured puts.
 	Reads []float64 `json:"reads,omitempty"`
+	// The large puts beside them.
+	Large []float64 `json:"large,omitempty"`
 	// Successful calls a second.
 	Rate   float64 `json:"rate"`
 	Failed int64   `json:"failed"`

@@ -731,7 +731,7 @@ paths:
                 raft: { commitIndex: 1204, appliedIndex: 1204, firstIndex: 1, lastIndex: 1205, snapshotIndex: 0, lastLeaderContactMs: 0 }
                 store: { revision: 1198, keys: 266, bytes: 48213, leases: 0, watchers: 0, memoryBytes: 78480, maxBytes: 11811160064, full: false, idempotencyBytes: 674, idempotencyMaxBytes: 6207567872 }
                 disk: { logBytes: 402113, snapshotBytes: 0, freeBytes: 52000000000, reserveBytes: 67108864 }
-                access: { requiresTokens: false, tokens: 0, serveOptions: [] }
+                access: { requiresTokens: false, tokens: 0, serveOptions: [], otherTokensFiles: [] }
                 members:
                   - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, healthy: true, full: false, matchIndex: 1205, lag: 0, syncMs: 0.612, format: 8 }
                   - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 1204, lag: 1, rttMs: 0.342, syncMs: 0.587, format: 8 }
@@ -1547,13 +1547,15 @@ paths:
       tags: [cluster]
       operationId: listTokens
       summary: List the cluster's tokens
-      description: The list omits secrets, hashes, and the tokens from `--tokens`.
+      description: >-
+        The list includes the tokens in the `--tokens` file of the node that answers, and omits secrets and hashes.
+        `access.otherTokensFiles` in that node's `/status` names the members with another file.
       parameters:
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
       responses:
         '200':
-          description: The tokens, oldest first.
+          description: The cluster's tokens, oldest first, and then those of the file.
           content:
             application/json:
               schema:
@@ -1619,7 +1621,10 @@ paths:
       tags: [cluster]
       operationId: revokeToken
       summary: Revoke a token
-      description: An unknown name gets `404` `token_not_found`. Without its last token, the cluster still requires tokens.
+      description: >-
+        Ends the cluster's token of this name, and from format 8 on also the one in the leader's `--tokens` file. If a
+        token of this name stays valid in the file of the node that answers, the response is `409`. An unknown name
+        gets `404` `token_not_found`. Without its last token, the cluster still requires tokens.
       parameters:
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
@@ -2814,6 +2819,16 @@ components:
       additionalProperties: false
       properties:
         grants: { type: array, maxItems: 1000, items: { $ref: '#/components/schemas/Grant' } }
+        removeGrants:
+          type: array
+          maxItems: 1000
+          items: { $ref: '#/components/schemas/Grant' }
+          description: Removes the grants with the same `prefix` and `exact`. It needs format 8.
+        addGrants:
+          type: array
+          maxItems: 1000
+          items: { $ref: '#/components/schemas/Grant' }
+          description: Adds these rights, after `removeGrants`. It needs format 8.
         admin: { type: boolean }
         backup: { type: boolean }
         expires: { type: [string, 'null'], format: date-time, description: 'With `null`, the token no longer expires.' }
@@ -2838,6 +2853,7 @@ components:
         backup: { type: boolean }
         certificate: { type: string }
         expires: { type: string, format: date-time }
+        file: { type: boolean, description: 'In the list: the token is in the `--tokens` file, and not in the cluster.' }
         token: { type: string, description: 'The secret, only in the response that creates it.' }
     Status:
       type: object
@@ -2930,6 +2946,10 @@ components:
             requiresTokens: { type: boolean }
             tokens: { $ref: '#/components/schemas/Count', description: The number of the cluster's tokens. }
             serveOptions: { type: array, items: { type: string }, description: 'The security options of the members, with placeholders.' }
+            otherTokensFiles:
+              type: array
+              items: { type: integer, format: int64 }
+              description: The members that have a tokens file other than this node's.
             tokensFile:
               type: object
               required: [sha256, reloadFailed]

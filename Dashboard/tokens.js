@@ -34,23 +34,30 @@ async function readTokens() {
     return [content, tokens.rows.get(content) || newTokenRow(each)];
   }));
   setChildren($('token-list'), [...tokens.rows.values()]);
-  const file = status?.access?.tokensFile ? ' Tokens from a --tokens file are not listed.' : '';
-  setText($('tokens-note'), `The cluster has ${count(tokens.all.length, 'token')}.${file}`);
+  setText($('tokens-note'), `The cluster has ${count(tokens.all.length, 'token')}.${unlistedFiles()}`);
   $('token-table').hidden = !tokens.all.length;
   $('tokens-open').hidden = !isClusterOpen();
   $('new-token').hidden = false;
+}
+/** A node lists only its own tokens file, and an older version lists none. */
+function unlistedFiles() {
+  const { tokensFile, otherTokensFiles } = status?.access ?? {};
+  if (!otherTokensFiles) return tokensFile ? ' This node’s version does not list its tokens file.' : '';
+  return otherTokensFiles.map(id => ` Member ${id} has another tokens file, which “rast token list” includes.`).join('');
 }
 function newTokenRow(shown) {
   const { name, certificate, expires } = shown, end = button('Revoke…', 'danger small', () => revokeToken(name));
   end.setAttribute('aria-label', `Revoke ${name}`);
   const head = make('th', { scope: 'row' }, authorOf(name));
   if (certificate) head.append(make('p', { class: 'quiet small' }, 'certificate ', make('bdi', null, certificate)));
+  if (shown.file) head.append(make('p', { class: 'quiet small' }, 'in the tokens file'));
   const time = new Date(expires).toLocaleString([], { dateStyle: 'medium', timeStyle: 'short' });
   const expiry = hasEnded(shown) ? make('span', { class: 'pill trouble', title: time }, 'expired')
     : expires ? time : 'never';
   const rights = make('ul', null, ...rightsOf(shown).map(parts => make('li', null, ...parts)));
   const change = button('Edit…', 'small', () => openTokenDialog(shown));
   change.setAttribute('aria-label', `Edit ${name}`);
+  change.hidden = !!shown.file;
   return make('tr', null, head, ...[rights, expiry, make('span', null, change, end)].map(cell => make('td', null, cell)));
 }
 function rightsOf({ admin, backup, grants }) {
@@ -182,12 +189,11 @@ async function revokeToken(name) {
   await readTokens();
   if (!isAdmin()) return;
   const admins = tokens.all.filter(each => each.admin && !hasEnded(each));
-  const isLast = admins.length === 1 && admins[0].name === name, isOwn = name === access.name;
+  const isLast = admins.length > 0 && admins.every(each => each.name === name), isOwn = name === access.name;
   const parts = [`Revoke token “${name}”? Its clients lose access.`];
   if (isOwn) parts.push('This is your own token: you will be signed out.');
   if (isLast) {
-    const rest = status?.access?.tokensFile ? 'Only admins in a --tokens file remain.' : wayBack;
-    parts.push(`It is the cluster’s last admin token, and requests still need a token afterwards. ${rest}`);
+    parts.push(`It is the cluster’s last admin token, and requests still need a token afterwards. ${wayBack}`);
   }
   if (!await confirmed(parts.join(' '), isOwn || isLast ? 'Revoke anyway' : 'Revoke', true)) return;
   const answer = await request(`cluster/tokens/${encodeURIComponent(name)}?redirect=no&timeout=10s`, {
@@ -195,7 +201,11 @@ async function revokeToken(name) {
   });
   if (!isAdmin()) return;
   const isGone = answer.status === 200 || answer.body?.code === 'token_not_found';
-  if (isGone) announce('good', `Revoked token “${name}”.`);
+  // The leader knows only its own tokens file.
+  if (isGone && !isOwn) await readTokens();
+  if (isGone && !isOwn && tokens.all.some(each => each.file && each.name === name)) {
+    announce('bad', `Token “${name}” stays valid in the tokens file. Import that file with “rast token import”, and retry.`);
+  } else if (isGone) announce('good', `Revoked token “${name}”.${unlistedFiles()}`);
   else if (isUnconfirmed(answer)) announce('bad', 'The revocation is unconfirmed. It is safe to retry.');
   else announce('bad', explain(answer));
   $('new-token').focus();

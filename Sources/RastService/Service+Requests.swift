@@ -115,7 +115,7 @@ extension Service {
         case .undo(_, let key): revert(command, in: .undo, key)
         case .setQuota(let prefix, let bytes):
             replica.setQuota(prefix, bytes: bytes, for: ticket, until: deadline)
-        case .compact, .createToken, .updateToken, .revokeToken, .forget, .importKeys:
+        case .compact, .createToken, .updateToken, .revokeToken, .revokeFileToken, .forget, .importKeys:
             let growth: StoreGrowth? =
                 if case .importKeys(let keys) = command { StoreGrowth(keys) } else { nil }
             replica.administer(

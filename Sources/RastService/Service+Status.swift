@@ -59,6 +59,7 @@ extension Service {
             requiresTokens: state.requiresTokens || !file.fileHash.isEmpty,
             tokens: state.tokens?.valid.count ?? 0,
             fileHash: file.fileHash, isFileRefused: file.isFileRefused,
+            otherFileHolders: replica.survey.holdersOfOtherTokensFiles.map(\.rawValue),
             serveOptions: replica.survey.serveOptions)
     }
 

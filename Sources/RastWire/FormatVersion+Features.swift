@@ -40,4 +40,8 @@ extension FormatVersion {
     package static var quotas: Self { Self(7) }
     /// The command that changes the rights of a token.
     package static var tokenUpdates: Self { Self(7) }
+    /// The command that revokes a token of a file.
+    package static var fileTokenRevocations: Self { Self(8) }
+    /// An update of a token adds or removes single grants.
+    package static var singleGrantUpdates: Self { Self(8) }
 }

@@ -58,6 +58,79 @@ extension CLI {
             }
         }
 
+        @Test("a token of a file is listed, and its revocation fails while a member would still accept it")
+        func fileTokens() throws {
+            try withCluster(isStarted: false) { cluster in
+                let files = try cluster.secure()
+                for (name, file) in [("both", "tokens"), ("own", "third")] {
+                    if file == "third" {
+                        try FileManager.default.copyItem(
+                            atPath: files.path("tokens"), toPath: files.path(file))
+                    }
+                    try TestCredentials.rast(
+                        "token", "create", name, "--admin", "--file", files.path(file), "--to",
+                        files.path(name))
+                }
+                let third = ["--tokens", files.path("third"), "--leader-priority", "0", "--hold-format", "7"]
+                for id in cluster.ids {
+                    try cluster.start(id, ["--election-timeout", "3s"] + (id == 3 ? third : []))
+                }
+                try cluster.ready(seconds: 40)
+                let output = try shell(
+                    cluster, files,
+                    """
+                    export RAST_CERT=client.pem RAST_KEY=client-key.pem
+                    rast transfer-leader 1 --timeout 30s &>/dev/null
+                    until rast token list | grep -o 'admin (tokens file of member 3)'; do sleep 0.2; done
+                    rast token create both --admin >/dev/null
+                    rast token revoke both 2>error; echo $? $(grep -o 'needs format 8' error)
+                    rast token revoke own 2>error; echo $? $(grep -o 'file of member 3' error)
+                    rast token import third >/dev/null
+                    for name in both own; do
+                      rast token revoke $name; echo -n "$? "
+                      rast token list --token-file $name --endpoints \(cluster[3].url) &>/dev/null; echo $?
+                    done
+                    """)
+                #expect(
+                    output
+                        == "admin (tokens file of member 3)\n1 needs format 8\n1 file of member 3\n0 1\n0 1\n"
+                )
+            }
+        }
+
+        @Test(
+            "an update prints the command that restores the removed rights",
+            arguments: ["", "--hold-format 7", "file"])
+        func restoringRights(variant: String) throws {
+            let shell = try ShellSession()
+            var target = "--file tokens"
+            if variant != "file" {
+                let port = try Ports.free(1)[0]
+                try shell.start(
+                    "rast serve --data d --listen 127.0.0.1:\(port) \(variant)",
+                    until: LogMessage.becameLeader)
+                shell.profile = "export RAST_ENDPOINTS=http://127.0.0.1:\(port)"
+                try shell.run("rast token create root --admin --to root --timeout 30s")
+                shell.profile += " RAST_TOKEN_FILE=root"
+                target = ""
+            }
+            func grants(after options: String) throws -> String {
+                let row = try shell.run("rast token update ci \(options) \(target) 2>error | tail -1")
+                return row.split(separator: " ").dropFirst(2).joined(separator: " ")
+            }
+            try shell.run(#"rast token create ci --grant "it's/:rw" --grant=-x/:r --lock deploy \#(target)"#)
+            #expect(try grants(after: "--grant shared/:r") == "shared/:r\n")
+            try shell.run("cat error", 0, "removed: it's/:rw -x/:r =lock/deploy:rw lock-queue/deploy/:rw")
+            try shell.run(
+                #"eval "$(sed -n 's/^rast: to restore this: //p' error)""#, 0,
+                "shared/:r =lock/deploy:rw lock-queue/deploy/:rw it's/:rw -x/:r")
+            let removals = #"--remove-lock deploy --remove-grant=-x/:r --remove-grant "it's/""#
+            #expect(try grants(after: "\(removals) --add-grant shared/:w") == "shared/:rw\n")
+            try shell.run(
+                "rast token update ci --remove-grant shared \(target)", 1, "The token has shared/:rw")
+            try shell.run("rast token update ci --add-grant a/:r --lock b \(target)", 2, "--add-lock")
+        }
+
         @Test(
             "certificates and locks get their grants, and a changed or broken file is reported"
         )

@@ -96,7 +96,7 @@ extension CLI {
             try shell.run("rast put b 1", 1, "`rast whoami` shows its grants")
             try shell.run("rast token create w --grant w/:rw --context p --to w.token")
             try shell.run(
-                "rast lock a/b --token-file w.token -- true", 1, "--lock a/b with `rast token update`")
+                "rast lock a/b --token-file w.token -- true", 1, "token update NAME --add-lock a/b")
         }
 
         @Test("`rast edit` keeps the key's properties, and loses neither another write nor the typed text")

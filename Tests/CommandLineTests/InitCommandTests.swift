@@ -30,6 +30,33 @@ extension CLI {
             #expect(output.split(separator: "\n").compactMap { Int($0) } == [401, 2, 401, 2, 200, 403])
         }
 
+        @Test("root is listed, and a backup keeps its revocation though the file still has it")
+        func revokedRoot() throws {
+            let shell = try ShellSession()
+            let port = try Ports.free(1)[0]
+            let output = try shell.run(
+                #"""
+                set -e; export HOME=$PWD XDG_CONFIG_HOME=$PWD RAST_SEGMENT_SIZE=1MiB RAST_CONTEXT=prod
+                trap 'kill -9 $(jobs -p)' EXIT
+                rast init prod 127.0.0.1:\#(port) --install-to . >steps 2>/dev/null
+                grep '^rast context' steps | sh >/dev/null
+                names() { rast token list --timeout 60s -o json "$@" 2>/dev/null | jq -r .name | xargs; }
+                eval "$(grep '^(cd' steps)"
+                names
+                rast token revoke root 2>&1 | grep -o 'last admin'
+                rast token create root --admin >/dev/null
+                rast token create root2 --admin --to root2.token
+                rast token revoke root
+                rast backup saved.gz --token-file root2.token &>/dev/null
+                { kill -9 $(jobs -p); wait; } 2>/dev/null; rm -r prod/node1/data
+                rast restore saved.gz --data prod/node1/data >/dev/null
+                eval "$(grep '^(cd' steps)"
+                names --token-file root2.token
+                rast whoami &>/dev/null || echo refused
+                """#)
+            #expect(output == "root prometheus backup\nlast admin\nroot2 prometheus backup\nrefused\n")
+        }
+
         @Test("nodes get no secret of the admin, and only the owner can read any secret")
         func secrets() throws {
             let shell = try ShellSession()

@@ -186,6 +186,47 @@ struct ClusterTokenTests {
         #expect(try node.ask("PUT /kv/a", "2", as: root).status == 200)
     }
 
+    @Test("the list has the tokens of the file, and a revocation ends all tokens of a name")
+    func fileTokens() throws {
+        let node = try LocalNode.leader(credentials: MemoryHost().credentials([("root", nil), ("old", nil)]))
+        let root = "Authorization: Bearer root\r\n"
+        let old = "Authorization: Bearer old\r\n"
+        let twin = try node.createToken(#"{"name":"old","admin":true}"#, as: root)
+        let listedRoot = #"{"name":"root","grants":[],"admin":true,"file":true}"#
+        #expect(
+            try node.ask("GET /cluster/tokens", as: root).text
+                == #"{"tokens":[{"name":"old","grants":[],"admin":true},\#(listedRoot),"#
+                + #"{"name":"old","grants":[],"admin":true,"file":true}]}"# + "\n")
+        let watcher = LocalClient(node)
+        watcher.send("GET /watch", fields: old)
+        #expect(try node.ask("DELETE /cluster/tokens/old", as: twin).status == 200)
+        #expect(watcher.pipe.hasNodeEnded)
+        #expect(try [old, twin].map { try node.ask("GET /token", as: $0).status } == [401, 401])
+        #expect(try node.ask("GET /cluster/tokens", as: root).text == #"{"tokens":[\#(listedRoot)]}"# + "\n")
+        #expect(try node.ask("DELETE /cluster/tokens/old", as: root).status == 404)
+        let update = try node.ask("PATCH /cluster/tokens/root", #"{"backup":true}"#, as: root)
+        #expect(update.text.contains("is in a tokens file"))
+    }
+
+    @Test("an update adds and removes single grants, within the limits of a token")
+    func singleGrants() throws {
+        _ = try create("app", "a/")
+        func grants(after body: String) throws -> [String] {
+            try node.ask("PATCH /cluster/tokens/app", body, as: admin)
+            let token = try #require(node.service.state.tokens?.token(named: Array("app".utf8)))
+            return token.grants.map {
+                String(decoding: $0.prefix, as: UTF8.self) + ($0.mayRead ? "r" : "")
+                    + ($0.mayWrite ? "w" : "")
+            }
+        }
+        #expect(try grants(after: #"{"addGrants":[{"prefix":"b/","read":true}]}"#) == ["a/rw", "b/r"])
+        #expect(try grants(after: #"{"addGrants":[{"prefix":"b/","write":true}]}"#) == ["a/rw", "b/rw"])
+        let narrowing = #"{"addGrants":[{"prefix":"a/","read":true}],"removeGrants":[{"prefix":"a/"}]}"#
+        #expect(try grants(after: narrowing) == ["b/rw", "a/r"])
+        let many = (1..<AccessToken.grantsMax).map { #"{"prefix":"\#($0)"}"# }.joined(separator: ",")
+        #expect(try grants(after: #"{"addGrants":[\#(many)]}"#) == ["b/rw", "a/r"])
+    }
+
     @Test("a token attaches no key to a lease that has keys of others")
     func leases() throws {
         let (app, other) = (try create("app", "app/"), try create("other", "other/"))

@@ -91,7 +91,14 @@ struct CommandGenerator: RandomNumberGenerator {
         case .updateToken:
             var update = TokenUpdate()
             (update.name, update.mayBackUp) = ("t\"\(below(9))", happens(50))
+            let grant = Grant(prefix: [0x0A], mayRead: false, mayWrite: true, isExact: happens(50))
+            if happens(30) { update.addedGrants = [grant] }
+            if happens(30) { update.removedGrants = [grant] }
             Command.append(update, at: at, to: &out)
+        case .revokeFileToken:
+            let token = AccessToken(
+                name: "t\"\(below(9))", hash: Array(repeating: UInt8(below(12)), count: 32))
+            Command.appendRevoke(fileToken: token, at: at, to: &out)
         case .revokeToken: Command.appendRevoke(token: Array("t\"\(below(9))".utf8), at: at, to: &out)
         case .revert, .forget:
             let past = Revision(UInt64(1 + below(Int(store.revision.rawValue))))
@@ -125,7 +132,7 @@ struct CommandGenerator: RandomNumberGenerator {
         case .put, .delete, .deleteRange, .transaction, .grant, .revoke, .revokeWithin, .revert, .undo:
             if idempotencyKey != nil { named.append(out) }
         case .none, .members, .expire, .settings, .compact, .expireReplies, .createToken, .revokeToken,
-            .forget, .importKeys, .updateToken, .quota:
+            .forget, .importKeys, .updateToken, .quota, .revokeFileToken:
             break
         }
         return out

@@ -47,11 +47,13 @@ extension Refusal {
                     reason: .revoked)
             case .tooMany:
                 Refusal(409, .tooManyTokens, "A cluster can have at most \(limits): remove unused ones.")
+            case .tooManyGrants:
+                .badRequest(
+                    "A token can have at most \(AccessToken.grantsMax) grants with "
+                        + "\(AccessToken.prefixBytesMax) bytes of prefixes: grant a common prefix.")
             // The name is not repeated, because it may be the token itself.
             case .notFound:
-                Refusal(
-                    404, .tokenNotFound,
-                    "Token not found in the cluster. To change a token from --tokens, edit that file.")
+                Refusal(404, .tokenNotFound, "Token not found: `rast token list` shows the names.")
             }
     }
 

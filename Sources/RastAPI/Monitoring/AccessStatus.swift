@@ -8,20 +8,27 @@ public struct AccessStatus: Sendable, Equatable {
     /// In hexadecimal digits; empty without `--tokens`.
     let fileHash: [UInt8]
     let isFileRefused: Bool
+    /// The members that have another tokens file.
+    let otherFileHolders: [UInt64]
     let serveOptions: String
 
     public init(
         requiresTokens: Bool = false, tokens: Int = 0, fileHash: [UInt8] = [], isFileRefused: Bool = false,
-        serveOptions: String = ""
+        otherFileHolders: [UInt64] = [], serveOptions: String = ""
     ) {
-        (self.requiresTokens, self.tokens, self.serveOptions) = (requiresTokens, tokens, serveOptions)
-        (self.fileHash, self.isFileRefused) = (fileHash, isFileRefused)
+        self.requiresTokens = requiresTokens
+        self.tokens = tokens
+        self.fileHash = fileHash
+        self.isFileRefused = isFileRefused
+        self.otherFileHolders = otherFileHolders
+        self.serveOptions = serveOptions
     }
 
     func write(to json: inout JSONWriter) {
         json.field("requiresTokens", requiresTokens)
         json.field("tokens", tokens)
         json.array("serveOptions", serveOptions.split(separator: " ")) { $0.field(nil, String($1)) }
+        json.array("otherTokensFiles", otherFileHolders) { $0.field(nil, $1) }
         if fileHash.isEmpty { return }
         json.object("tokensFile") {
             $0.field("sha256", utf8: fileHash)

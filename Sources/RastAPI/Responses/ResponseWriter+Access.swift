@@ -23,12 +23,11 @@ extension ResponseWriter {
         return append(200, Self.object, object + [UInt8(ascii: "\n")], to: &out)
     }
 
-    /// `200` with the cluster's tokens, without their hashes.
+    /// `200` with a list of tokens, without their hashes.
     @discardableResult
     public func append(tokens: [AccessToken], to out: inout [UInt8]) -> Int {
-        append(
-            200, Self.object, JSONWriter.line { $0.objects("tokens", tokens) { $1.write(to: &$0) } }, to: &out
-        )
+        let body = JSONWriter.line { $0.objects("tokens", tokens) { $1.write(to: &$0, as: .listed) } }
+        return append(200, Self.object, body, to: &out)
     }
 
     /// `201` with a new token, and its secret if it has one.

@@ -20,15 +20,19 @@ struct GrantOptions: ParsableArguments {
     @Option(help: .time("When it expires: 12h, 90d, 2027-01-01, 2027-01-01T00:00:00Z or never."))
     var expires: String?
 
+    func grants() throws(UsageError) -> [Grant] { try Self.grants(grant, locks: lock, optionPrefix: "--") }
+
     /// Also prints a warning for each grant that probably allows more or less than intended.
-    func grants() throws(UsageError) -> [Grant] {
-        if lock.contains("") { throw UsageError("--lock must not be empty.") }
-        var grants: [Grant] = []
-        for text in grant { grants.append(try Self.parse(text)) }
-        for (text, grant) in zip(grant, grants) {
-            if let warning = Self.warning(about: grant, text) { printError("warning: \(warning)") }
+    static func grants(_ texts: [String], locks: [String], optionPrefix: String) throws(UsageError) -> [Grant]
+    {
+        if locks.contains("") { throw UsageError("\(optionPrefix)lock must not be empty.") }
+        let option = "\(optionPrefix)grant"
+        var parsed: [Grant] = []
+        for text in texts { parsed.append(try parse(text, of: option)) }
+        for (text, grant) in zip(texts, parsed) {
+            if let warning = warning(about: grant, "\(option) \(text)") { printError("warning: \(warning)") }
         }
-        return grants + lock.flatMap(Self.grants(forLock:))
+        return parsed + locks.flatMap(grants(forLock:))
     }
 
     /// Nil if the token does not expire.
@@ -44,26 +48,26 @@ struct GrantOptions: ParsableArguments {
         return time
     }
 
-    private static func parse(_ text: String) throws(UsageError) -> Grant {
+    private static func parse(_ text: String, of option: String) throws(UsageError) -> Grant {
         // A prefix may have colons itself.
         let bytes = Array(text.utf8)
         guard let colon = bytes.lastIndex(of: UInt8(ascii: ":")),
             case let rights = String(decoding: bytes[(colon + 1)...], as: UTF8.self),
             ["r", "w", "rw", "wr"].contains(rights)
-        else { throw UsageError("--grant expects PREFIX:r, PREFIX:w or PREFIX:rw, not \"\(text)\".") }
+        else { throw UsageError("\(option) expects PREFIX:r, PREFIX:w or PREFIX:rw, not \"\(text)\".") }
         return Grant(prefix: Array(bytes[..<colon]), mayRead: rights != "w", mayWrite: rights != "r")
     }
 
-    private static func warning(about grant: Grant, _ text: String) -> String? {
+    private static func warning(about grant: Grant, _ argument: String) -> String? {
         switch grant.prefix.last {
         case UInt8(ascii: "/"): nil
-        case UInt8(ascii: "*"): "\"*\" in --grant \(text) is not a wildcard."
-        case nil: "--grant \(text) has an empty prefix, so it covers all keys."
-        default: "--grant \(text) \(folderAdvice(for: grant.prefix))"
+        case UInt8(ascii: "*"): "\"*\" in \(argument) is not a wildcard."
+        case nil: "\(argument) has an empty prefix, so it covers all keys."
+        default: "\(argument) \(folderAdvice(for: grant.prefix))"
         }
     }
 
-    private static func grants(forLock name: String) -> [Grant] {
+    static func grants(forLock name: String) -> [Grant] {
         let (key, queue) = LockCommand.keys(of: name)
         let isFolder = key.last == UInt8(ascii: "/")
         return [

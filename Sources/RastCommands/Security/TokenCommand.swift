@@ -24,16 +24,16 @@ struct TokenCommand: ParsableCommand {
               export RAST_TOKEN_FILE=root.token
               rast token create ci --grant app/:rw --lock app/ --expires 90d
               rast token create api --certificate api.example.com --grant app/:r
-              rast token update ci --grant app/:rw --grant shared/:r --lock app/
+              rast token update ci --add-grant shared/:r
               rast token remove ci
               rast token import tokens.json
             """,
         subcommands: [
-            CreateToken.self, UpdateToken.self, ListTokens.self, RemoveToken.self, ImportTokens.self,
+            CreateToken.self, UpdateTokenCommand.self, ListTokens.self, RemoveToken.self, ImportTokens.self,
         ])
 }
 
-private struct TokenOptions: ParsableArguments {
+struct TokenOptions: ParsableArguments {
     @Option(help: .file("Use this tokens file instead of the cluster."), completion: .file())
     var file: String?
     @OptionGroup(title: "Cluster") var cluster: ClientOptions
@@ -107,84 +107,37 @@ private struct CreateToken: ParsableCommand {
     }
 }
 
-private struct UpdateToken: ParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "update",
-        abstract: "Change the grants or the expiry of a token. Its secret stays the same.",
-        discussion: """
-            --grant and --lock together replace all grants and locks of the token, and remove its admin \
-            rights. Other settings are unchanged unless you specify them. Streams that lose access are \
-            closed.
-            """)
-
-    @Argument(help: "The token's name.")
-    var name: String
-    @OptionGroup var rights: GrantOptions
-    @Flag(inversion: .prefixedNo, help: "Allow backups, which contain all keys.")
-    var backup: Bool?
-    @Flag(inversion: .prefixedNo, help: "Allow all keys, and the administration of the cluster.")
-    var admin: Bool?
-    @Option(help: .value("name", "Fail unless the token belongs to certificates with this common name."))
-    var certificate: String?
-    @Flag(help: "Allow removing your own admin rights, even if the cluster has no other admin.")
-    var force = false
-    @Option(help: "text: a table; json: an object.")
-    var output = OutputFormat.text
-    @OptionGroup var options: TokenOptions
-
-    func run() throws {
-        var update = TokenUpdate()
-        (update.certificate, update.isAdmin, update.mayBackUp) = (certificate, admin, backup)
-        let grants = try rights.grants()
-        if !grants.isEmpty { (update.grants, update.isAdmin) = (grants, admin ?? false) }
-        if rights.expires != nil { update.expires = .some(try rights.expiry()) }
-        if update.isEmpty {
-            throw UsageError("Nothing to update: specify --grant, --lock, --expires, --admin or --backup.")
-        }
-        do throws(TokenFileError) {
-            _ = try TokenUpdate(update.encoded)
-        } catch {
-            throw UsageError("The token is not valid: \(error.problem).")
-        }
-        if let file = options.file {
-            try writeTokens([try TokenFileEditor(path: file).update(name: name, update)], as: output)
-            return printError(
-                "If it was imported, the cluster's copy takes precedence: update that too, without --file.")
-        }
-        var client = try TokensClient(options.cluster)
-        if update.isAdmin == false, !force, try client.isOnlyAdmin(name) {
-            throw failed("This is the last admin token: create another one first, or add --force.")
-        }
-        try writeTokens([try client.update(name, update)], as: output)
-    }
-}
-
 private struct ListTokens: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "List the tokens, with their expiry dates and grants.")
+        commandName: "list", abstract: "List all tokens that the nodes accept, also those of their files.")
 
     @Option(help: "text: a table; json: an object for each token.")
     var output = OutputFormat.text
     @OptionGroup var options: TokenOptions
 
     func run() throws {
-        let tokens: [AccessToken]
-        if let file = options.file {
-            tokens = try TokenFileEditor(path: file).read()
+        if let file = options.file { return try writeTokens(TokenFileEditor(path: file).read(), as: output) }
+        var client = try TokensClient(options.cluster)
+        let inventory = try client.inventory()
+        if output == .json {
+            try writeOutput(inventory.items.flatMap(\.encoded))
         } else {
-            var client = try TokensClient(options.cluster)
-            tokens = try client.list()
+            try writeTokenTable(inventory.items.map { ($0.token, $0.rightsText) })
         }
-        try writeTokens(tokens, as: output)
+        if let gap = inventory.gap { printError("warning: the list is incomplete: \(gap).") }
     }
 }
 
-private func writeTokens(_ tokens: [AccessToken], as output: OutputFormat) throws {
-    let now = Timestamp(seconds: Int(wallClockSeconds()))
+func writeTokens(_ tokens: [AccessToken], as output: OutputFormat) throws {
     if output == .json { return try writeOutput(tokens.flatMap { $0.encoded(as: .visible) + [0x0A] }) }
-    let rows = tokens.map { token in
+    try writeTokenTable(tokens.map { ($0, $0.rightsText) })
+}
+
+private func writeTokenTable(_ tokens: [(token: AccessToken, rights: String)]) throws {
+    let now = Timestamp(seconds: Int(wallClockSeconds()))
+    let rows = tokens.map { token, rights in
         let expiry = token.isExpired(at: now) ? "expired" : token.expires?.description ?? "never"
-        return [token.name, expiry, token.rightsText]
+        return [token.name, expiry, rights]
     }
     try writeTable([["NAME", "EXPIRES", "GRANTS"]] + rows)
 }
@@ -201,10 +154,7 @@ extension AccessToken {
 
     /// Its rights on one line, such as `app/:rw backup`.
     var rightsText: String {
-        var rights = grants.map { grant in
-            let rights = (grant.mayRead ? "r" : "") + (grant.mayWrite ? "w" : "")
-            return "\(grant.isExact ? "=" : "")\(String(decoding: grant.prefix, as: UTF8.self)):\(rights)"
-        }
+        var rights = grants.map(\.text)
         if mayBackUp { rights.append("backup") }
         if isAdmin { rights = ["admin"] }
         if let certificate { rights.append("(certificate \(certificate))") }
@@ -215,6 +165,10 @@ extension AccessToken {
 private struct RemoveToken: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "remove", abstract: "Revoke a token, and close its streams and waiting requests.",
+        discussion: """
+            It ends every token of this name, also one in the nodes' tokens file, and backups keep that. If \
+            a member still accepts such a token, the command fails, and names the step that remains.
+            """,
         aliases: ["revoke"])
 
     @Argument(help: "The token's name.")
@@ -226,19 +180,37 @@ private struct RemoveToken: ParsableCommand {
     func run() throws {
         if let file = options.file {
             try TokenFileEditor(path: file).remove(name: name)
-            printError("If it was imported, the cluster's copy stays valid: remove that too, without --file.")
+            printError(
+                "To end an imported copy too, and to keep this in backups, also revoke it without --file.")
             return
         }
         var client = try TokensClient(options.cluster)
-        if !force, try client.isOnlyAdmin(name) {
+        let before = try client.inventory()
+        if !force, try client.isOnlyAdmin(name, among: before.items.map(\.token)) {
             throw failed("This is the last admin token: create another one first, or add --force.")
         }
-        // Asked first, because the caller may revoke its own token.
-        let hasFile = client.hasTokensFile()
-        try client.remove(name)
-        if hasFile {
-            printError("A different token of this name in a --tokens file stays valid: see --file.")
-        }
+        let refusal = try client.remove(name)
+        if !before.fileItems(named: name).isEmpty { try checkFiles(before, &client) }
+        if let refusal { throw refused(refusal) }
+        guard let gap = before.gap else { return }
+        let doubt = "a token of this name in a file may stay valid: \(gap)."
+        if before.lacksAllFiles { return printError("warning: \(doubt)") }
+        throw failed(
+            "The token is revoked, but \(doubt) Give all members the same file, and revoke it again.")
+    }
+
+    /// Fails if a member still accepts a token of this name. The leader knows only its own file.
+    private func checkFiles(_ before: TokenInventory, _ client: inout TokensClient) throws {
+        // A caller that has revoked its own token can no longer check.
+        let after = try client.inventoryIfAdmitted()
+        if after == nil, before.revokesFileTokens { return }
+        guard let item = (after ?? before).fileItems(named: name).first else { return }
+        let owner =
+            item.holders.isEmpty
+            ? "the nodes' tokens file" : "the tokens file of \(memberNames(item.holders))"
+        throw failed(
+            "A token of this name \(after == nil ? "may stay" : "stays") valid, because it is in \(owner). "
+                + "Run `rast token import FILE` with that file, and revoke it again.")
     }
 }
 
@@ -247,8 +219,8 @@ private struct ImportTokens: ParsableCommand {
         commandName: "import",
         abstract: "Import the tokens of a file into the cluster. Their secrets stay the same.",
         discussion: """
-            It is safe to repeat. Afterwards, `rast token remove` revokes a token on all nodes, even on \
-            those that still have it in their file.
+            It is safe to repeat. Afterwards, the cluster's copy takes precedence over the files: \
+            `rast token update` can change it, and backups contain it.
             """)
 
     @Argument(help: .file("The file of `rast serve --tokens`."), completion: .file())

@@ -3,13 +3,11 @@ internal import RastBlockingClient
 internal import RastClientCore
 internal import RastKeyValue
 internal import RastProgramSupport
+internal import RastSystem
 
 /// Failures are printed, and thrown as exit statuses.
 struct TokensClient {
     private var client: ClusterClient
-
-    /// The limit for a node's status, which only chooses a hint.
-    private static let statusTimeoutNanoseconds: UInt64 = 1_000_000_000
 
     init(_ options: ClientOptions) throws { client = try options.client() }
 
@@ -44,33 +42,35 @@ struct TokensClient {
         return nil
     }
 
+    /// The tokens that one node accepts.
     mutating func list() throws -> [AccessToken] {
         let response = try send(ClientRequest(.get, path: "/cluster/tokens"))
-        guard let tokens = Self.listedTokens(in: response) else { throw refused(response) }
+        guard let tokens = TokenInventory.tokens(in: response) else { throw refused(response) }
         return tokens
     }
 
-    private static func listedTokens(in response: ClientResponse) -> [AccessToken]? {
-        guard response.isSuccess, let tokens = JSONValue(response.body)?["tokens"]?.elements else {
-            return nil
-        }
-        return tokens.compactMap { try? AccessToken.read(Array(response.body[$0.range]), as: .visible) }
+    /// The tokens that any member accepts.
+    mutating func inventory() throws -> TokenInventory {
+        try inventory(beginningWith: try send(ClientRequest(.get, path: "/cluster/tokens")))
     }
 
-    /// Whether one of the endpoints reports a tokens file.
-    func hasTokensFile() -> Bool {
-        let answers = ClusterClient.send(
-            ClientRequest(.get, path: "/status"), toEach: client.endpoints,
-            timeoutNanoseconds: Self.statusTimeoutNanoseconds)
-        for case .success(let response) in answers {
-            if JSONValue(response.body)?["access"]?["tokensFile"] != nil { return true }
-        }
-        return false
+    /// Nil if the caller's token is refused.
+    mutating func inventoryIfAdmitted() throws -> TokenInventory? {
+        let response = try send(ClientRequest(.get, path: "/cluster/tokens"))
+        return response.isDenied ? nil : try inventory(beginningWith: response)
     }
 
-    /// Whether the caller would lock all admins out by removing this token.
-    mutating func isOnlyAdmin(_ name: String) throws -> Bool {
-        guard try list().filter(\.isAdmin).map(\.name) == [name] else { return false }
+    private func inventory(beginningWith list: ClientResponse) throws -> TokenInventory {
+        guard let tokens = TokenInventory.tokens(in: list) else { throw refused(list) }
+        var node = ClusterClient([list.endpoint], timeoutNanoseconds: client.timeoutNanoseconds)
+        return TokenInventory(tokens, status: try node.expectSuccess(ClientRequest(.get, path: "/status")))
+    }
+
+    /// Whether the caller would lock all admins out by removing the tokens of this name.
+    mutating func isOnlyAdmin(_ name: String, among tokens: [AccessToken]) throws -> Bool {
+        let now = Timestamp(seconds: Int(wallClockSeconds()))
+        let admins = tokens.filter { $0.isAdmin && !$0.isExpired(at: now) }
+        guard Set(admins.map(\.name)) == [name] else { return false }
         let own = try client.expectSuccess(ClientRequest(.get, path: "/token"))
         return JSONValue(own.body)?["name"]?.string == name
     }
@@ -80,7 +80,7 @@ struct TokensClient {
     }
 
     /// Returns the changed token.
-    mutating func update(_ name: String, _ update: TokenUpdate) throws -> AccessToken {
+    mutating func update(_ name: String, _ update: TokenUpdate, of old: AccessToken?) throws -> AccessToken {
         var request = ClientRequest(.patch, path: try Self.path(of: name))
         request.isRepeatable = true
         request.attach(json: update.encoded)
@@ -88,16 +88,26 @@ struct TokensClient {
         if response.problem?.code == "method_not_allowed" {
             throw failed("\(response.endpoint) cannot update tokens: upgrade all nodes first.")
         }
+        // Before format 8, only all grants can be replaced, which may overwrite a concurrent update.
+        if update.changesSingleGrants, ["format_not_active", "bad_json"].contains(response.problem?.code) {
+            var whole = update
+            whole.grants = update.grants(after: old?.grants ?? [])
+            whole.addedGrants = nil
+            whole.removedGrants = nil
+            return try self.update(name, whole, of: old)
+        }
         guard response.isSuccess else { throw refused(response) }
         return try AccessToken.read(response.body, as: .visible)
     }
 
-    mutating func remove(_ name: String) throws {
+    /// Returns the response if the node that has answered knows no such token.
+    mutating func remove(_ name: String) throws -> ClientResponse? {
         var request = ClientRequest(.delete, path: try Self.path(of: name))
         request.isRepeatable = true
         let response = try send(request)
-        let isGone = response.problem?.code == "token_not_found" && client.hasRepeatedWrite
-        guard response.isSuccess || isGone else { throw refused(response) }
+        if response.problem?.code == "token_not_found" { return client.hasRepeatedWrite ? nil : response }
+        guard response.isSuccess else { throw refused(response) }
+        return nil
     }
 
     private mutating func send(_ request: consuming ClientRequest) throws -> ClientResponse {

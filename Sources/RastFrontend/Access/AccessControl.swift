@@ -154,11 +154,20 @@ struct AccessControl {
                 == true
     }
 
+    /// The tokens that this node accepts until they expire, if the cluster has these.
+    func validTokens(with cluster: TokenSet?) -> [AccessToken] {
+        (cluster?.valid ?? []) + (credentials.tokens?.tokens(notIn: cluster) ?? [])
+    }
+
+    /// Whether this node accepts a token of this name only because of its file.
+    func hasValidFileToken(named name: [UInt8]) -> Bool {
+        guard let token = credentials.tokens?.token(named: name) else { return false }
+        return clusterTokens?.token(withHash: token.hash) == nil
+    }
+
     /// The earliest end among the tokens that are still valid.
     var nextExpiry: Timestamp? {
-        let fromFile = credentials.tokens?.valid.filter { clusterTokens?.token(withHash: $0.hash) == nil }
-        return ((clusterTokens?.valid ?? []) + (fromFile ?? [])).filter { !isExpired($0) }
-            .compactMap(\.expires).min()
+        validTokens(with: clusterTokens).filter { !isExpired($0) }.compactMap(\.expires).min()
     }
 
     // Peers -----------------------------------------------------------------------------------------------

@@ -10,6 +10,7 @@ extension RestAPI {
     static func receive(_ result: ServiceResult, _ call: borrowing CallContext) {
         switch result {
         case .written(.none, _) where call.request.action == .changeTokens: respondTokenChange(call)
+        case .written(.tokenRefused(.notFound), _): respondTokenNotFound(call)
         case .written(.transacted(let reply), _) where call.request.action == .terraform:
             respondTerraform(reply, call)
         case .written(let reply, let revision):
@@ -30,7 +31,8 @@ extension RestAPI {
                 $0.appendUnknownEvent(event, oldest: oldest, storeRevision: revision, to: &$1)
             }
         case .store(let store, _) where call.request.action == .tokens:
-            call.respond { $0.append(tokens: store.tokens?.valid ?? [], to: &$1) }
+            let tokens = call.access.validTokens(with: store.tokens)
+            call.respond { $0.append(tokens: tokens, to: &$1) }
         case .store(let store, _) where call.request.action == .terraform: admitTerraform(in: store, call)
         case .store(let store, let staleness):
             if call.postpone() { return }

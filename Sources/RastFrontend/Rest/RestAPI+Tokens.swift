@@ -22,9 +22,7 @@ private final class TokenCreation: RestHandler {
 extension RestAPI {
     static func changeTokens(_ call: borrowing CallContext) throws(Refusal) {
         if isTokenUpdate(call) { return try updateToken(call) }
-        guard call.request.route == .tokens else {
-            return call.write(.administer(.revokeToken(name: call.key.copied)))
-        }
+        guard call.request.route == .tokens else { return revokeToken(call) }
         let wanted = try AccessToken.wanted(in: call.body)
         if wanted.name == "." || wanted.name == ".." {
             throw .badRequest("A token cannot be named \".\" or \"..\": choose another name.")
@@ -55,7 +53,9 @@ extension RestAPI {
         guard update.name?.utf8.elementsEqual(name) != false else {
             throw .badRequest("The name of a token cannot change: create another token.")
         }
-        if update.isEmpty { throw .badRequest("Give \"grants\", \"admin\", \"backup\" or \"expires\".") }
+        if update.isEmpty {
+            throw .badRequest(#"Give "grants", "addGrants", "removeGrants", "admin", "backup" or "expires"."#)
+        }
         if let end = update.expires ?? nil, end.seconds <= call.host.clocks.wallClockMilliseconds / 1_000 {
             throw .badRequest("\"expires\" is in the past.")
         }
@@ -65,10 +65,47 @@ extension RestAPI {
         call.write(.administer(.updateToken(update)))
     }
 
+    /// A name may belong to a token of the cluster and to one of the file. Both end in one entry.
+    private static func revokeToken(_ call: borrowing CallContext) {
+        let name = call.key.copied
+        guard call.service.format >= .fileTokenRevocations,
+            let fileToken = call.access.credentials.tokens?.token(named: name)
+        else { return call.write(.administer(.revokeToken(name: name))) }
+        call.write(.administer(.revokeFileToken(fileToken)))
+    }
+
+    /// Answers an update or a revocation of a name that the cluster has not found.
+    static func respondTokenNotFound(_ call: borrowing CallContext) {
+        guard call.access.hasValidFileToken(named: call.key.copied) else {
+            return call.refuse(Refusal(TokenRefusal.notFound))
+        }
+        guard isTokenUpdate(call) else { return call.refuse(refusalOfFileToken(call)) }
+        call.refuse(
+            Refusal(
+                404, .tokenNotFound,
+                "This token is in a tokens file. Change it there, or first run `rast token import FILE`."))
+    }
+
+    /// For a revocation that has not ended the token of this node's file.
+    private static func refusalOfFileToken(_ call: borrowing CallContext) -> Refusal {
+        let result = "A token of this name stays valid, because it is in a tokens file."
+        let step = "run `rast token import FILE` with that file, and revoke it again."
+        guard call.service.format < .fileTokenRevocations else {
+            return Refusal(409, .tokenExists, "\(result) The leader has another file: \(step)")
+        }
+        return Refusal(
+            409, .formatNotActive,
+            "\(result) Revoking it needs format \(FormatVersion.fileTokenRevocations): upgrade all nodes, "
+                + "or \(step)")
+    }
+
     /// Answers an update or a revocation that is applied.
     static func respondTokenChange(_ call: borrowing CallContext) {
         let name = call.key.copied
-        guard isTokenUpdate(call) else { return call.respond { $0.append(revokedToken: name, to: &$1) } }
+        guard isTokenUpdate(call) else {
+            if call.access.hasValidFileToken(named: name) { return call.refuse(refusalOfFileToken(call)) }
+            return call.respond { $0.append(revokedToken: name, to: &$1) }
+        }
         guard let token = call.service.tokens?.token(named: name) else {
             return call.refuse(Refusal(TokenRefusal.notFound))
         }

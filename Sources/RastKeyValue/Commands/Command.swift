@@ -20,6 +20,7 @@ internal import RastJSON
 /// {"at":123456,"createToken":{"name":"ci","sha256":"…",…}}
 /// {"at":123456,"updateToken":{"name":"ci","admin":false}}
 /// {"at":123456,"revokeToken":"ci"}
+/// {"at":123456,"revokeFileToken":{"name":"ci","sha256":"…",…,"origin":"revoked"}}
 /// {"at":123456,"revert":{"range":{"start":"a/","end":"a0"},"to":7}}
 /// {"at":123456,"undo":{"revisions":[7,9]}}
 /// {"at":123456,"forget":{"range":{"start":"a/","end":"a0"},"to":7}}
@@ -38,7 +39,7 @@ public enum Command {
     public enum Kind: CaseIterable, Sendable {
         case none, members, put, delete, deleteRange, transaction, grant, revoke, revokeWithin, expire,
             settings, compact, expireReplies, createToken, revokeToken, revert, undo, forget, importKeys,
-            updateToken, quota
+            updateToken, quota, revokeFileToken
     }
 
     /// From the first membership of this format on, events keep the records that they replace. It also brings

@@ -24,6 +24,7 @@ enum ParsedOperation {
     case createToken(AccessToken)
     indirect case updateToken(TokenUpdate)
     case revokeToken([UInt8])
+    case revokeFileToken(AccessToken)
     indirect case revert(KeyRange, PastPoint)
     indirect case undo(Undo)
     indirect case forget(KeyRange, PastPoint)
@@ -34,7 +35,7 @@ enum ParsedOperation {
     var needsAuthor: Bool {
         switch self {
         case .put, .delete, .deleteRange, .transaction, .grant, .revoke, .compact, .createToken, .revokeToken,
-            .revert, .undo, .forget, .importKeys, .updateToken, .quota:
+            .revert, .undo, .forget, .importKeys, .updateToken, .quota, .revokeFileToken:
             true
         case .none, .expire, .settings, .members, .expireReplies: false
         }
@@ -153,6 +154,7 @@ struct CommandReader {
         if name.equals("createToken", in: bytes) { return .createToken }
         if name.equals("updateToken", in: bytes) { return .updateToken }
         if name.equals("revokeToken", in: bytes) { return .revokeToken }
+        if name.equals("revokeFileToken", in: bytes) { return .revokeFileToken }
         if name.equals("revert", in: bytes) { return .revert }
         if name.equals("undo", in: bytes) { return .undo }
         if name.equals("forget", in: bytes) { return .forget }
@@ -188,11 +190,11 @@ struct CommandReader {
         case .revert, .forget:
             let (range, point) = try readPastRange(bytes)
             return kind == .revert ? .revert(range, point) : .forget(range, point)
-        case .createToken:
+        case .createToken, .revokeFileToken:
             guard let token = try? AccessToken.read(nextValue(bytes), as: .stored) else {
                 throw MalformedCommand()
             }
-            return .createToken(token)
+            return kind == .createToken ? .createToken(token) : .revokeFileToken(token)
         case .updateToken:
             guard let update = try? TokenUpdate(nextValue(bytes)) else { throw MalformedCommand() }
             return .updateToken(update)

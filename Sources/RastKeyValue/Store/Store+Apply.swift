@@ -106,6 +106,7 @@ extension Store {
         case .createToken(let token): return create(token, at)
         case .updateToken(let update): return apply(update, at)
         case .revokeToken(let name): return revoke(token: name, at)
+        case .revokeFileToken(let token): return revoke(fileToken: token, at)
         case .revert(let range, let point): return revert(range, to: point, at)
         case .undo(let request): return undo(request, at)
         case .forget(let range, let point): return forget(range, through: point, at)

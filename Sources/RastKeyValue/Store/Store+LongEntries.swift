@@ -18,7 +18,7 @@ extension Store {
             }
             return count > keysMax
         case .none?, .put, .delete, .grant, .revoke, .expire, .settings, .members, .expireReplies,
-            .createToken, .updateToken, .revokeToken, .importKeys, .quota, nil:
+            .createToken, .updateToken, .revokeToken, .revokeFileToken, .importKeys, .quota, nil:
             return false
         }
     }

@@ -17,6 +17,9 @@ public struct Grant: Equatable, Sendable {
         self.isExact = isExact
     }
 
+    /// Whether both name the same keys, with any rights.
+    public func hasKeys(of other: Grant) -> Bool { prefix == other.prefix && isExact == other.isExact }
+
     fileprivate var keys: KeyRange { isExact ? KeyRange(key: prefix) : KeyRange(prefix: prefix) }
 
     func write(to json: inout JSONWriter) {
@@ -31,7 +34,7 @@ public struct Grant: Equatable, Sendable {
 public final class AccessToken: Sendable {
     public enum Origin: String, Sendable {
         case file, created, imported
-        /// It was imported and then revoked. Its hash stays, so that no file makes it valid again.
+        /// It came from a file, and was revoked. Its hash stays, so that no file makes it valid again.
         case revoked
     }
 
@@ -39,6 +42,8 @@ public final class AccessToken: Sendable {
     public enum Form {
         /// None: for clients, and in forwarded requests.
         case visible
+        /// Whether it comes from a file, in the list of tokens.
+        case listed
         /// The hash, unless it follows from the certificate.
         case file
         /// The hash, in a request that imports the token.
@@ -104,6 +109,14 @@ public final class AccessToken: Sendable {
             mayBackUp: mayBackUp, expires: expires, origin: origin, fingerprint: fingerprint)
     }
 
+    /// The cluster's record of its revocation.
+    var revoked: AccessToken { AccessToken(name: name, hash: hash, origin: .revoked) }
+
+    /// Readers refuse a token that exceeds these limits.
+    var hasGrantsWithinLimits: Bool {
+        grants.count <= Self.grantsMax && grants.reduce(0) { $0 + $1.prefix.count } <= Self.prefixBytesMax
+    }
+
     static func fingerprint(of hash: [UInt8]) -> UInt64 {
         var mixed = StateHash()
         mixed.mix(hash.span)
@@ -143,7 +156,7 @@ public final class AccessToken: Sendable {
 
     public func write(to json: inout JSONWriter, as form: Form = .visible) {
         json.field("name", name)
-        if form != .visible, !hash.isEmpty, form != .file || hash != derivedHash {
+        if form != .visible, form != .listed, !hash.isEmpty, form != .file || hash != derivedHash {
             json.field("sha256", utf8: Hexadecimal.digits(of: hash))
         }
         json.field("certificate", certificate)
@@ -151,6 +164,7 @@ public final class AccessToken: Sendable {
         json.field("admin", isAdmin)
         if mayBackUp { json.field("backup", true) }
         json.field("expires", expires?.description)
+        if form == .listed, origin == .file { json.field("file", true) }
         if form == .stored { json.field("origin", origin.rawValue) }
         if form == .stored, updateCount > 0 { json.field("updates", updateCount) }
     }

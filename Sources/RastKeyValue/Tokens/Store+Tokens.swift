@@ -6,9 +6,9 @@ public enum TokenRefusal: Equatable, Sendable {
     /// The command has no token, a revoked one, or one that was updated since.
     case unauthorized
     indirect case nameTaken(String)
-    case hashTaken, certificateTaken, otherCertificate, wasRevoked, tooMany, notFound
+    case hashTaken, certificateTaken, otherCertificate, wasRevoked, tooMany, tooManyGrants, notFound
 
-    /// The limits of all tokens of a cluster, including imported ones that were revoked.
+    /// The limits of all tokens of a cluster, including revoked ones of files.
     public static let countMax = 10_000
     public static let bytesMax = 4 << 20
 }
@@ -35,6 +35,13 @@ extension Command {
         out.append(literal: ",\"revokeToken\":")
         append(bytes: name, to: &out)
         out.append(literal: "}")
+    }
+
+    /// Appends a command of format 8, which revokes a token of a file and the cluster's token of its name:
+    /// `{"at":123456,"revokeFileToken":{"name":"ci","sha256":"…",…,"origin":"revoked"}}`.
+    public static func appendRevoke(fileToken: AccessToken, at: ClusterTime, to out: inout [UInt8]) {
+        append(at: at, to: &out)
+        out += ",\"revokeFileToken\":".utf8 + fileToken.revoked.encoded(as: .stored) + "}".utf8
     }
 }
 
@@ -71,6 +78,7 @@ extension Store {
         guard let new = update.applied(to: all[index]) else {
             return finish(.refused, .tokenRefused(.otherCertificate))
         }
+        guard new.hasGrantsWithinLimits else { return finish(.refused, .tokenRefused(.tooManyGrants)) }
         if new.encoded(as: .visible) == all[index].encoded(as: .visible) { return finish(.none, .none) }
         all[index] = new
         guard all.reduce(0, { $0 + $1.byteCount }) <= TokenRefusal.bytesMax else {
@@ -81,16 +89,28 @@ extension Store {
 
     mutating func revoke(token name: [UInt8], _ at: ClusterTime) -> Reply {
         advance(to: at)
-        var all = tokens?.tokens ?? []
-        guard let index = all.firstIndex(where: { $0.isNamed(name) }) else {
+        guard let rest = tokens?.tokens(afterRevoking: name) else {
             return finish(.refused, .tokenRefused(.notFound))
         }
-        let old = all.remove(at: index)
-        // A node may still have it in its file.
-        if old.origin == .imported {
-            all.append(AccessToken(name: old.name, hash: old.hash, origin: .revoked))
+        return replaceTokens(with: rest, changing: name)
+    }
+
+    mutating func revoke(fileToken: AccessToken, _ at: ClusterTime) -> Reply {
+        guard fileToken.origin == .revoked else { return malformed() }
+        advance(to: at)
+        let rest = tokens?.tokens(afterRevoking: Array(fileToken.name.utf8))
+        var all = rest ?? tokens?.tokens ?? []
+        if !all.contains(where: { $0.hash == fileToken.hash }) {
+            all.append(fileToken.revoked)
+        } else if rest == nil {
+            // It was revoked before, or imported under another name.
+            return finish(.refused, .tokenRefused(.notFound))
         }
-        return replaceTokens(with: all, changing: name)
+        let bytes = all.reduce(0) { $0 + $1.byteCount }
+        guard all.count <= TokenRefusal.countMax, bytes <= TokenRefusal.bytesMax else {
+            return finish(.refused, .tokenRefused(.tooMany))
+        }
+        return replaceTokens(with: all, changing: fileToken.encoded(as: .stored))
     }
 
     private mutating func replaceTokens(with all: [AccessToken], changing text: [UInt8]) -> Reply {

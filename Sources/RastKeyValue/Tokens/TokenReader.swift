@@ -55,7 +55,8 @@ struct TokenReader {
         let expected = "one object such as {\"grants\":[…]} was expected"
         guard try next() == .objectStart else { throw error(expected) }
         var (update, seen) = (TokenUpdate(), [String]())
-        while let member = try nextName(of: Self.visibleMembers, &seen) { try read(member, into: &update) }
+        let known = Self.visibleMembers + ["addGrants", "removeGrants"]
+        while let member = try nextName(of: known, &seen) { try read(member, into: &update) }
         guard try next() == .end else { throw error(expected) }
         return update
     }
@@ -67,6 +68,8 @@ struct TokenReader {
         case "name": found.name = try name(member)
         case "certificate": found.certificate = try name(member)
         case "grants": found.grants = try grants()
+        case "addGrants": found.addedGrants = try grants()
+        case "removeGrants": found.removedGrants = try grants()
         case "admin": found.isAdmin = try boolean(member)
         case "backup": found.mayBackUp = try boolean(member)
         default: found.expires = .some(try expiry())
@@ -77,7 +80,14 @@ struct TokenReader {
         var found = TokenUpdate()
         var (hash, origin, updateCount) = ([UInt8](), AccessToken.Origin.file, UInt64(0))
         var (known, seen) = (Self.visibleMembers, [String]())
-        if form != .visible { known += form == .stored ? ["sha256", "origin", "updates"] : ["sha256"] }
+        switch form {
+        case .visible: break
+        case .listed:
+            known += ["file"]
+            origin = .created
+        case .file, .imported: known += ["sha256"]
+        case .stored: known += ["sha256", "origin", "updates"]
+        }
         while let member = try nextName(of: known, &seen) {
             switch member {
             case "sha256":
@@ -85,6 +95,7 @@ struct TokenReader {
                     throw error("\"sha256\" expects the token's hash in 64 hexadecimal digits, not the token")
                 }
                 hash = bytes
+            case "file": origin = try boolean(member) ? .file : .created
             case "origin": origin = AccessToken.Origin(rawValue: try name(member)) ?? .file
             case "updates":
                 guard case .number(let digits) = try next(),

@@ -49,6 +49,21 @@ public final class TokenSet: Sendable {
 
     public func token(named name: [UInt8]) -> AccessToken? { tokens.first { $0.isNamed(name) } }
 
+    /// The tokens of this file that apply. The cluster's entry for the same secret overrides one.
+    public func tokens(notIn cluster: TokenSet?) -> [AccessToken] {
+        tokens.filter { cluster?.token(withHash: $0.hash) == nil }
+    }
+
+    /// Nil if no token has this name.
+    func tokens(afterRevoking name: [UInt8]) -> [AccessToken]? {
+        guard let index = tokens.firstIndex(where: { $0.isNamed(name) }) else { return nil }
+        var rest = tokens
+        let old = rest.remove(at: index)
+        // A node may still have it in its file.
+        if old.origin == .imported { rest.append(old.revoked) }
+        return rest
+    }
+
     func token(of author: Author) -> AccessToken? { byFingerprint[author.fingerprint] }
 
     /// Whether the cluster's tokens permit a request of this author. A file's token needs no entry here.

@@ -35,6 +35,14 @@ extension MemberSurvey {
         raft.membership.roster.protection.union(own.protection?.options ?? []).serveOptions
     }
 
+    /// The members whose last report names a tokens file other than this node's.
+    public var holdersOfOtherTokensFiles: [NodeID] {
+        raft.membership.all.filter { id in
+            guard id != raft.id, let hash = contacts[id]?.report?.protection?.fileHash else { return false }
+            return !hash.isEmpty && hash != own.protection?.fileHash
+        }
+    }
+
     /// `isComplete`: all members have reported.
     func recordProtection(_ reports: [NodeReport], isComplete: Bool, in roster: inout Roster) {
         let isOpen =

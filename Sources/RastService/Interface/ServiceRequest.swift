@@ -94,6 +94,8 @@ public enum AdminCommand: Sendable {
     case createToken(AccessToken)
     indirect case updateToken(TokenUpdate)
     case revokeToken(name: [UInt8])
+    /// Also revokes the cluster's token of the same name.
+    case revokeFileToken(AccessToken)
     indirect case revert(KeyRange, to: PastPoint, IdempotencyKey?)
     indirect case undo(Undo, IdempotencyKey?)
     indirect case forget(KeyRange)
@@ -106,7 +108,8 @@ public enum AdminCommand: Sendable {
         case .compact: .pastRevisions
         case .createToken, .revokeToken, .revert, .forget, .importKeys: .tokens
         case .undo: .undo
-        case .updateToken: .tokenUpdates
+        case .updateToken(let update): update.changesSingleGrants ? .singleGrantUpdates : .tokenUpdates
+        case .revokeFileToken: .fileTokenRevocations
         case .setQuota: .quotas
         }
     }
@@ -117,6 +120,7 @@ public enum AdminCommand: Sendable {
         case .createToken(let token): Command.appendCreate(token, at: time, to: &out)
         case .updateToken(let update): Command.append(update, at: time, to: &out)
         case .revokeToken(let name): Command.appendRevoke(token: name, at: time, to: &out)
+        case .revokeFileToken(let token): Command.appendRevoke(fileToken: token, at: time, to: &out)
         case .revert(let range, let point, let key):
             Command.appendRevert(range, to: point, idempotencyKey: key, at: time, to: &out)
         case .undo(let undo, let key): Command.append(undo, idempotencyKey: key, at: time, to: &out)

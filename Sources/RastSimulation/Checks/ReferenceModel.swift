@@ -100,6 +100,9 @@ struct ReferenceModel {
             for token in before.tokens?.valid ?? [] where !names.contains(token.name) {
                 revocations[token.name] = store.revision
             }
+            for token in store.tokens?.tokens ?? [] where token.origin == .revoked {
+                revocations[token.name] = revocations[token.name] ?? store.revision
+            }
             revocations["none"] = revocations["none"] ?? store.revision
         }
         guard store.revision > before.revision else { return }

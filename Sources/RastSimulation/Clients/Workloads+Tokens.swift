@@ -40,7 +40,14 @@ extension Workloads {
         guard plan.sendsTokens, plan.seed % 10 != 6 else { return }
         tokenClients = (0..<4).map { TokenClient(index: $0, random: world.random.fork()) }
         tokenPlan.step = plan.hasTokensFile ? .importLeaver : .importFirst
+        guard revokesWithoutImport else { return }
+        tokenPlan.issued = [SimulatedToken(name: "leaver", secret: "leaver")]
+        tokenClients[0].token = tokenPlan.issued.first
+        tokenPlan.step = .revoke
     }
+
+    /// Whether the admin revokes the token `leaver` while it is only in the nodes' file.
+    private var revokesWithoutImport: Bool { plan.hasTokensFile && plan.seed % 20 == 11 }
 
     /// Idempotency keys belong to a token, so a write must not be repeated across the cluster's first one.
     var awaitsFirstToken: Bool { tokenPlan.step == .importFirst }
@@ -93,15 +100,17 @@ extension Workloads {
         guard case .response(let response) = end, response.status < 429, let token = client.token else {
             return
         }
+        let lacksFile = client.connection.map(network.lacksTokensFile) == true
         guard client.index == 0 else {
             oracle.model.advance(through: oracle.table)
-            if response.status == 401, client.isNodeInformed, oracle.model.revocations[token.name] == nil {
+            let needsFile = revokesWithoutImport && token.name == "leaver"
+            let isKnown = client.isNodeInformed && !(needsFile && lacksFile)
+            if response.status == 401, isKnown, oracle.model.revocations[token.name] == nil {
                 throw Violation("access: the valid token \(token.name) gets \(response.text)")
             }
             return try check(Revision(response.number("rast-revision") ?? 0), seenWith: token)
         }
         let body = JSONMembers(response.body)
-        let lacksFile = client.connection.map(network.lacksTokensFile) == true
         switch (tokenPlan.step, response.status) {
         case (.importFirst, 201), (.revoke, 200), (.revoke, 404):
             if tokenPlan.step == .revoke { world.counts.count(.tokenRevoked) }
@@ -111,6 +120,8 @@ extension Workloads {
                 SimulatedToken(name: token.name, secret: body.text("token") ?? token.secret))
             (tokenPlan.step, pause) = (.revoke, client.random.draw(0...4_000))
         case (_, 307): return
+        // The leader lacks the file, and the follower reports that its token stays valid.
+        case (.revoke, 409) where revokesWithoutImport && body.text("code") == "token_exists": return
         case (_, 401) where lacksFile, (_, 409) where lacksFile: return
         case _ where body.text("code") == "format_not_active": return
         default: throw Violation("access: the admin gets \(response.text)")

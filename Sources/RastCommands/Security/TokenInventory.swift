@@ -1,0 +1,118 @@
+// Collects every token that a member accepts: those of the cluster, and those in the members' files.
+internal import RastBlockingClient
+internal import RastJSON
+internal import RastKeyValue
+
+/// A node lists the cluster's tokens, and those of its own `--tokens` file. Usually all members have the same
+/// file, so one list is complete. Otherwise the node's `/status` names the members with another file, and
+/// each of them is asked too.
+///
+/// Nodes up to 0.6.0 list no file, and their status lacks `otherTokensFiles`. If such a node answers, a newer
+/// member is asked in its place.
+struct TokenInventory {
+    struct Item {
+        let token: AccessToken
+        /// The members whose files have the token, if the first node's file does not.
+        var holders: [UInt64] = []
+    }
+
+    private(set) var items: [Item]
+    /// The members with another file that have not listed it.
+    private(set) var unreadFiles: [UInt64] = []
+    /// The node has a file, and no member is new enough to list it.
+    private(set) var lacksAllFiles = false
+    /// Whether one revocation ends a name on all members, also if it is in a file.
+    private(set) var revokesFileTokens = false
+
+    private static let timeoutNanoseconds: UInt64 = 3_000_000_000
+    private static let fileRevocationsFormat: UInt64 = 8
+
+    /// Begins with the list and the status of one node.
+    init(_ tokens: [AccessToken], status first: ClientResponse) {
+        items = tokens.map { Item(token: $0) }
+        let endpoint = first.endpoint
+        var status = first
+        let nodes = Dictionary(
+            status.members.compactMap { member in endpoint.referral(to: member.url).map { (member.id, $0) } }
+        ) { first, _ in first }
+        if !Self.listsFile(status) {
+            let others = nodes.sorted { $0.key < $1.key }.map(\.value)
+            guard let newer = others.lazy.compactMap(Self.answers).first else {
+                lacksAllFiles = JSONValue(status.body)?["access"]?["tokensFile"] != nil
+                return
+            }
+            status = newer.status
+            items = newer.tokens.map { Item(token: $0) }
+        }
+        let document = JSONValue(status.body)
+        let holders = document?["access"]?["otherTokensFiles"]?.elements?.compactMap(\.number) ?? []
+        let format = document?["cluster"]?["format"]?["active"]?.number ?? 1
+        revokesFileTokens = holders.isEmpty && format >= Self.fileRevocationsFormat
+        for id in holders {
+            guard let other = nodes[id].flatMap(Self.answers) else {
+                unreadFiles.append(id)
+                continue
+            }
+            for token in other.tokens where token.origin == .file { add(token, of: id) }
+        }
+    }
+
+    func fileItems(named name: String) -> [Item] {
+        items.filter { $0.token.origin == .file && $0.token.name == name }
+    }
+
+    /// Says which files are missing from the list; nil if it is complete.
+    var gap: String? {
+        if lacksAllFiles { return "the nodes run an older version, which does not list its tokens file" }
+        if unreadFiles.isEmpty { return nil }
+        return "the tokens file of \(memberNames(unreadFiles)) differs, and could not be listed"
+    }
+
+    static func tokens(in response: ClientResponse) -> [AccessToken]? {
+        guard response.isSuccess, let tokens = JSONValue(response.body)?["tokens"]?.elements else {
+            return nil
+        }
+        return tokens.compactMap { try? AccessToken.read(Array(response.body[$0.range]), as: .listed) }
+    }
+
+    private mutating func add(_ token: AccessToken, of member: UInt64) {
+        let text = token.encoded(as: .listed)
+        let same = items.firstIndex { $0.token.name == token.name && $0.token.encoded(as: .listed) == text }
+        guard let same else { return items.append(Item(token: token, holders: [member])) }
+        if !items[same].holders.isEmpty { items[same].holders.append(member) }
+    }
+
+    private static func listsFile(_ status: ClientResponse) -> Bool {
+        JSONValue(status.body)?["access"]?["otherTokensFiles"] != nil
+    }
+
+    /// Nil unless this very node answers, and lists its file.
+    private static func answers(of node: Endpoint) -> (status: ClientResponse, tokens: [AccessToken])? {
+        let requests = [ClientRequest(.get, path: "/status"), ClientRequest(.get, path: "/cluster/tokens")]
+        let results = ClusterClient.send(all: requests, to: node, timeoutNanoseconds: timeoutNanoseconds)
+        guard let status = try? results[0].get(), listsFile(status),
+            let list = try? results[1].get(), let listed = tokens(in: list)
+        else { return nil }
+        return (status, listed)
+    }
+}
+
+/// Such as `member 2`, or `members 2, 3`.
+func memberNames(_ ids: [UInt64]) -> String {
+    "\(ids.count == 1 ? "member" : "members") \(ids.map { "\($0)" }.joined(separator: ", "))"
+}
+
+extension TokenInventory.Item {
+    var encoded: [UInt8] {
+        JSONWriter.line { json in
+            token.write(to: &json, as: .listed)
+            if !holders.isEmpty { json.array("members", holders) { $0.field(nil, $1) } }
+        }
+    }
+
+    var rightsText: String {
+        guard token.origin == .file else { return token.rightsText }
+        let note = holders.isEmpty ? "(tokens file)" : "(tokens file of \(memberNames(holders)))"
+        return token.rightsText.isEmpty ? note : "\(token.rightsText) \(note)"
+    }
+}

@@ -2946,6 +2946,7 @@ components:
             requiresTokens: { type: boolean }
             tokens: { $ref: '#/components/schemas/Count', description: The number of the cluster's tokens. }
             serveOptions: { type: array, items: { type: string }, description: 'The security options of the members, with placeholders.' }
+            fromInit: { type: boolean, description: This node has the files of `rast init`. }
             otherTokensFiles:
               type: array
               items: { type: integer, format: int64 }

@@ -25,11 +25,15 @@ final class AtomicFile {
 
     /// Writes a small file. A new one gets `mode`, and an existing one keeps its own.
     static func replace(_ path: String, with text: String, mode: mode_t) throws(StartFailure) {
+        try replace(path, with: Array(text.utf8), mode: mode)
+    }
+
+    static func replace(_ path: String, with bytes: [UInt8], mode: mode_t) throws(StartFailure) {
         let file = try AtomicFile(path)
         do throws(StartFailure) {
             if fchmod(file.descriptor, mode) != 0 { throw failure("Cannot set the mode of \(path)", errno) }
             try file.keepOwnerAndMode()
-            try file.write(Array(text.utf8)[...])
+            try file.write(bytes[...])
             try file.commit()
         } catch {
             file.discard()

@@ -34,6 +34,10 @@ public enum RecoveryError: Error, Hashable, Sendable, CustomStringConvertible {
         switch self {
         case .disk(let failure):
             "\(failure.message); nothing was changed: \(failure.whatToDo), and start again"
+        // That file has the same name as the file of the options, so the message does not name it.
+        case .node(let found, let expected, .identity):
+            "the data directory belongs to node \(found), and this is node \(expected): start it with the "
+                + "right id or data directory, or move data that you no longer need out of the directory"
         case .node(let found, let expected, let file):
             "\(file) belongs to node \(found), and this is node \(expected): "
                 + "start it with the right id or data directory"

@@ -60,7 +60,7 @@ extension Service {
             tokens: state.tokens?.valid.count ?? 0,
             fileHash: file.fileHash, isFileRefused: file.isFileRefused,
             otherFileHolders: replica.survey.holdersOfOtherTokensFiles.map(\.rawValue),
-            serveOptions: replica.survey.serveOptions)
+            serveOptions: replica.survey.serveOptions, isFromInit: replica.protection.isFromInit)
     }
 
     private func peer(_ id: NodeID) -> PeerStatus? { peers.first { $0.id == id } }

@@ -37,6 +37,10 @@ extension Service {
     }
 
     private var suspectedWarnings: [NodeWarning] {
+        replica.protection.isFromInit ? detectedWarnings.map(\.fittedToInit) : detectedWarnings
+    }
+
+    private var detectedWarnings: [NodeWarning] {
         let lost = [lostFilesWarning].compactMap { $0 }
         if isBrieflyUnhealthy { return lost + replica.clusterWarnings }
         var own = lost + replica.ownWarnings

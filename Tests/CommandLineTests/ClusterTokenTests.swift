@@ -81,7 +81,8 @@ extension CLI {
                     """
                     export RAST_CERT=client.pem RAST_KEY=client-key.pem
                     rast transfer-leader 1 --timeout 30s &>/dev/null
-                    until rast token list | grep -o 'admin (tokens file of member 3)'; do sleep 0.2; done
+                    until rast token list 2>/dev/null | grep -o 'admin (tokens file of member 3)'
+                    do sleep 0.2; done
                     rast token create both --admin >/dev/null
                     rast token revoke both 2>error; echo $? $(grep -o 'needs format 8' error)
                     rast token revoke own 2>error; echo $? $(grep -o 'file of member 3' error)
@@ -123,7 +124,7 @@ extension CLI {
             try shell.run("cat error", 0, "removed: it's/:rw -x/:r =lock/deploy:rw lock-queue/deploy/:rw")
             try shell.run(
                 #"eval "$(sed -n 's/^rast: to restore this: //p' error)""#, 0,
-                "shared/:r =lock/deploy:rw lock-queue/deploy/:rw it's/:rw -x/:r")
+                "shared/:r it's/:rw -x/:r =lock/deploy:rw lock-queue/deploy/:rw")
             let removals = #"--remove-lock deploy --remove-grant=-x/:r --remove-grant "it's/""#
             #expect(try grants(after: "\(removals) --add-grant shared/:w") == "shared/:rw\n")
             try shell.run(

@@ -54,7 +54,7 @@ extension CLI {
             shell.profile += " RAST_TOKEN_FILE=root.token"
             try shell.run(
                 "rast token create shop --grant shop:rw --grant :r --to shop", 0, "use \"shop/\"", "all keys")
-            try shell.run("rast lock --token-file shop shop/deploy -- true", 1, "--lock")
+            try shell.run("rast lock --token-file shop shop/deploy -- true", 1, "--add-lock")
             try shell.run("rast token update shop --grant shop/:rw --lock shop/", 0, "lock-queue/shop/:rw")
             try shell.run("rast lock --token-file shop shop/deploy -- true")
             try shell.run("rast put --token-file shop shopping 1", 1, "may not")

@@ -11,10 +11,11 @@ public struct AccessStatus: Sendable, Equatable {
     /// The members that have another tokens file.
     let otherFileHolders: [UInt64]
     let serveOptions: String
+    let isFromInit: Bool
 
     public init(
         requiresTokens: Bool = false, tokens: Int = 0, fileHash: [UInt8] = [], isFileRefused: Bool = false,
-        otherFileHolders: [UInt64] = [], serveOptions: String = ""
+        otherFileHolders: [UInt64] = [], serveOptions: String = "", isFromInit: Bool = false
     ) {
         self.requiresTokens = requiresTokens
         self.tokens = tokens
@@ -22,6 +23,7 @@ public struct AccessStatus: Sendable, Equatable {
         self.isFileRefused = isFileRefused
         self.otherFileHolders = otherFileHolders
         self.serveOptions = serveOptions
+        self.isFromInit = isFromInit
     }
 
     func write(to json: inout JSONWriter) {
@@ -29,6 +31,7 @@ public struct AccessStatus: Sendable, Equatable {
         json.field("tokens", tokens)
         json.array("serveOptions", serveOptions.split(separator: " ")) { $0.field(nil, String($1)) }
         json.array("otherTokensFiles", otherFileHolders) { $0.field(nil, $1) }
+        if isFromInit { json.field("fromInit", true) }
         if fileHash.isEmpty { return }
         json.object("tokensFile") {
             $0.field("sha256", utf8: fileHash)

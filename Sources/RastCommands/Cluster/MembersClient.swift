@@ -28,10 +28,18 @@ struct MembersClient {
         learnEndpoints(from: try client.send(ClientRequest(.get, path: "/status")))
     }
 
-    /// The security options that the members have, as words with placeholders.
-    mutating func serveOptions() -> [String] {
+    /// How to start a new member beside these, which depends on how the cluster was set up.
+    mutating func startAdvice(
+        for new: PlannedMember, id: UInt64, joining members: [NodeStatus.MemberReport]
+    ) -> String {
         let status = (try? client.send(ClientRequest(.get, path: "/status"))).flatMap { JSONValue($0.body) }
-        return status?["access"]?["serveOptions"]?.elements?.compactMap(\.bytes).map { printable($0) } ?? []
+        let access = status?["access"]
+        if access?["fromInit"]?.boolean == true {
+            return
+                "If it has no files yet, `rast init DIR --update HOSTS` writes them."
+        }
+        let options = access?["serveOptions"]?.elements?.compactMap(\.bytes).map { printable($0) } ?? []
+        return new.startAdvice(id: id, joining: members, options: options)
     }
 
     /// An id that no member has or had.

@@ -40,6 +40,7 @@ struct StatusCommand: ParsableCommand {
     @OptionGroup(title: "Security") var credentials: CredentialOptions
 
     func run() throws {
+        if endpoints == nil, try credentials.context(for: nil) == nil { InstalledNode.useBackupSettings() }
         let nodes = try credentials.endpoints(endpoints)
         let time = try ClientOptions.nanoseconds(timeout)
         guard watch else {

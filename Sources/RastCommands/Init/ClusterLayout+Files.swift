@@ -11,7 +11,9 @@ extension ClusterLayout {
     func write() throws {
         try createFolders(folder, mode: 0o755)
         guard try CertificateFolder(folder).isEmpty() else {
-            throw StartFailure("\(folder) is not empty: specify a new folder. Nothing was changed.")
+            throw StartFailure(
+                "\(folder) is not empty: specify a new folder, or change its cluster with --update. "
+                    + "Nothing was changed.")
         }
         try createFolders(adminFolder, mode: 0o700)
         let admin = try CertificateFolder(adminFolder)
@@ -26,15 +28,16 @@ extension ClusterLayout {
         }
         let backupToken = try tokens.create(AccessToken(name: "backup", hash: [], mayBackUp: true)) ?? ""
         try AtomicFile.replace(admin.file("prometheus.yaml"), with: scrapeJob, mode: 0o644)
-        for (id, address) in nodes {
+        for (position, node) in nodes.enumerated() {
             try admin.issue(
-                .node(hosts: [address.host]), name: "node\(id)", days: CertificateFolder.certificateDays,
+                .node(hosts: [node.address.host]), name: node.name, days: Self.certificateDays(at: position),
                 .refuse)
-            try writeNode(id, at: address, backupToken: backupToken)
+            try writeNode(node, backupToken: backupToken)
         }
     }
 
-    private func writeNode(_ id: Int, at address: HostPort, backupToken: String) throws {
+    private func writeNode(_ node: ClusterNode, backupToken: String) throws {
+        let id = node.id
         func write(_ file: String, _ text: String, isPrivate: Bool) throws {
             try AtomicFile.replace("\(nodeFolder(id))/\(file)", with: text, mode: isPrivate ? 0o600 : 0o644)
         }
@@ -46,27 +49,36 @@ extension ClusterLayout {
         for file in ["ca.pem", "node\(id).pem"] { try copy(file, isPrivate: false) }
         for file in ["tokens.json", "node\(id)-key.pem"] { try copy(file, isPrivate: true) }
         try write("backup.env", backupSettings(token: backupToken), isPrivate: true)
-        try write("rast.json", options(of: id, at: address), isPrivate: false)
+        try AtomicFile.replace(
+            "\(nodeFolder(id))/rast.json", with: initialOptions(of: node).text, mode: 0o644)
     }
 
-    private func options(of id: Int, at address: HostPort) -> String {
-        // Debian resolves a machine's own name to a loopback address.
-        let isBindable = address.literal != nil || Self.isLoopback(address)
-        let peers = nodes.map { "\($0.id)=https://\($0.address)" }.joined(separator: ",")
-        // The wait for the quorum fits into the unit's TimeoutStopSec.
-        return """
-            {
-              "cluster-name": \(Self.json(name)),
-              "id": \(id),
-              "listen": \(Self.json(isBindable ? "\(address)" : "*:\(address.port)")),
-              "peers": \(Self.json(peers)),
-              "data": \(Self.json(runsInPlace ? "data" : "/var/lib/rast")),
-              "certs": \(Self.json(installFolder)),
-              "tokens": \(Self.json("\(installFolder)/tokens.json")),
-              "wait-for-quorum": "1m"
-            }
+    func initialOptions(of node: ClusterNode) -> NodeOptions {
+        var options = NodeOptions()
+        options["cluster-name"] = name
+        options.set(NodeOptions.Entry(name: "id", json: Array("\(node.id)".utf8)))
+        options["listen"] = node.defaultListen
+        setMembers(in: &options, of: node)
+        options["data"] = runsInPlace ? "data" : "/var/lib/rast"
+        options["certs"] = installFolder
+        options["tokens"] = "\(installFolder)/tokens.json"
+        // The wait fits into the unit's TimeoutStopSec.
+        options["wait-for-quorum"] = "1m"
+        return options
+    }
 
-            """
+    /// Every voter gets all voters as `peers`, and none gets `join`. So any of them can begin a restore.
+    func setMembers(in options: inout NodeOptions, of node: ClusterNode) {
+        let voters = nodes.filter(\.isVoter)
+        if node.isVoter {
+            options.setList("peers", to: voters.map { "\($0.id)=\($0.peerURL)" })
+            options["join"] = nil
+            options["role"] = nil
+        } else {
+            options["peers"] = nil
+            options.setList("join", to: voters.map(\.peerURL))
+            options["advertise"] = node.url
+        }
     }
 
     private func backupSettings(token: String) -> String {
@@ -78,8 +90,10 @@ extension ClusterLayout {
         """
     }
 
+    var scrapeTargets: String { "[\(nodes.map { Self.json("\($0.address)") }.joined(separator: ", "))]" }
+
     /// The alert rules select the jobs whose names begin with `rast`.
-    private var scrapeJob: String {
+    var scrapeJob: String {
         """
         # Add this job to prometheus.yml, and put ca.pem and prometheus.token beside that file.
         scrape_configs:
@@ -89,7 +103,7 @@ extension ClusterLayout {
             tls_config: {ca_file: ca.pem}
             authorization: {credentials_file: prometheus.token}
             static_configs:
-              - targets: [\(nodes.map { Self.json("\($0.address)") }.joined(separator: ", "))]
+              - targets: \(scrapeTargets)
 
         """
     }

@@ -6,8 +6,8 @@ extension ClusterLayout {
     var instructions: String {
         let context = Self.word(shortName)
         return """
-            # The files are written. The folder admin has the key of the CA and the admin token.
-            # Keep a safe copy of it, and give it to no node.
+            # The files are written. Keep a safe copy of \(Self.word(folder)): a backup contains none of them.
+            # The folder admin has the key of the CA and the admin token, so give it to no node.
 
             \(runsInPlace ? localSteps : remoteSteps)
 
@@ -20,36 +20,53 @@ extension ClusterLayout {
             """
     }
 
-    private var localSteps: String {
-        let starts = nodes.map {
-            "(cd \(Self.word(nodeFolder($0.id))) && exec rast serve --config rast.json 2>>rast.log) &"
-        }
-        return (["# Start each node within its folder:"] + starts).joined(separator: "\n")
+    static let enableCommand = "sudo systemctl enable --now rast rast-backup.timer"
+
+    func localStart(of node: ClusterNode) -> String {
+        "(cd \(Self.word(nodeFolder(node.id))) && exec rast serve --config rast.json 2>>rast.log) &"
     }
 
-    /// sudo may ask for a password, so it cannot read the files from ssh's input. No command is recursive,
-    /// because the folder may have files of other programs.
-    private var remoteSteps: String {
-        let copies = nodes.map {
-            "(cd \(Self.word(nodeFolder($0.id))) && tar -cf - *) | ssh \($0.address.host) "
-                + "'umask 077; cat >rast-node.tar'"
-        }
+    /// sudo may ask for a password, so it cannot read the files from ssh's input.
+    /// `files` are words of a shell.
+    func copyCommand(for node: ClusterNode, files: String) -> String {
+        "(cd \(Self.word(nodeFolder(node.id))) && tar -cf - \(files)) | ssh \(node.address.host) "
+            + "'umask 077; cat >rast-node.tar'"
+    }
+
+    /// Unpacks the copied files on a host. No command is recursive, because the folder may have files of
+    /// other programs.
+    func installCommands(changing files: [String], isFirst: Bool) -> [String] {
         let target = Self.word(installFolder)
-        var install = [
-            "sudo tar -xf rast-node.tar --no-same-owner --backup=numbered -C \(target) && rm rast-node.tar",
-            "sudo chown rast: \(target)/node*-key.pem \(target)/tokens.json",
+        var commands = [
+            "sudo tar -xf rast-node.tar --no-same-owner --backup=numbered -C \(target) && rm rast-node.tar"
         ]
-        if installFolder != Self.packageFolder {
-            install.insert("sudo mkdir -p \(target)", at: 0)
-            install.append("sudo ln -sfb \(target)/rast.json \(target)/backup.env \(Self.packageFolder)/")
+        // The node must be able to read its secrets. Only root reads backup.env.
+        let keys =
+            files.contains { $0.hasPrefix("node") && $0.hasSuffix("-key.pem") } ? ["node*-key.pem"] : []
+        let others = files.filter {
+            !$0.hasPrefix("node") && !["backup.env", "ca.pem", "rast.json"].contains($0)
         }
+        let owned = (keys + others.map(Self.word)).map { "\(target)/\($0)" }
+        if !owned.isEmpty { commands.append("sudo chown rast: \(owned.joined(separator: " "))") }
+        if isFirst, installFolder != Self.packageFolder {
+            commands.insert("sudo mkdir -p \(target)", at: 0)
+            commands.append("sudo ln -sfb \(target)/rast.json \(target)/backup.env \(Self.packageFolder)/")
+        }
+        return commands
+    }
+
+    private var localSteps: String {
+        (["# Start each node within its folder:"] + nodes.map(localStart)).joined(separator: "\n")
+    }
+
+    private var remoteSteps: String {
+        let install = installCommands(changing: ["node1-key.pem", "tokens.json"], isFirst: true)
         return """
             # Here, copy the files to the hosts:
-            \(copies.joined(separator: "\n"))
+            \(nodes.map { copyCommand(for: $0, files: "*") }.joined(separator: "\n"))
 
             # On each host, install the package of rast without starting it. Then run there:
-            \(install.joined(separator: " &&\n  ")) &&
-              sudo systemctl enable --now rast rast-backup.timer
+            \((install + [Self.enableCommand]).joined(separator: " &&\n  "))
             """
     }
 

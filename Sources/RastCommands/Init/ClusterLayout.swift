@@ -1,4 +1,4 @@
-// The checked arguments of `rast init`: the nodes of a new cluster, and the places of their files.
+// The nodes of a cluster from `rast init`, and the places of their files.
 internal import RastClientCore
 internal import RastJSON
 internal import RastProgramSupport
@@ -9,18 +9,31 @@ struct ClusterLayout {
     /// Ends with a slash, and does not begin with a dash.
     let folder: String
     let name: String
-    let nodes: [(id: Int, address: HostPort)]
+    var nodes: [ClusterNode]
     /// The folder of a node's files on its host: an absolute path, or a dot.
     let installFolder: String
 
     /// The systemd units read their files there.
     static let packageFolder = "/etc/rast"
 
+    private static let daysBetweenExpiries = 7
+
+    /// A new cluster.
     init(folder: String, hosts: [String], name: String?, installFolder: String) throws(UsageError) {
         guard !folder.isEmpty, SocketAddress(ip: HostPort(folder)?.host ?? folder, port: 0) == nil else {
             throw UsageError("A folder is expected before the hosts: rast init DIR HOST1 HOST2 HOST3")
         }
-        self.folder = (folder.hasPrefix("-") ? "./" : "") + folder + (folder.hasSuffix("/") ? "" : "/")
+        var nodes: [ClusterNode] = []
+        for host in hosts.flatMap({ Notation.list($0) }) {
+            nodes.append(ClusterNode(id: nodes.count + 1, address: try Self.address(host)))
+        }
+        guard !nodes.isEmpty else { throw UsageError("HOST is missing: rast init DIR HOST1 HOST2 HOST3") }
+        try Self.check(nodes.map(\.address))
+        try self.init(folder: folder, name: name, installFolder: installFolder, nodes: nodes)
+    }
+
+    init(folder: String, name: String?, installFolder: String, nodes: [ClusterNode]) throws(UsageError) {
+        self.folder = Self.normalized(folder: folder)
         self.name = name ?? String(folder.split(separator: "/").last { $0 != "." && $0 != ".." } ?? "rast")
         try checkClusterName(self.name, for: name == nil ? "The name of DIR" : "--name")
         let path =
@@ -35,12 +48,21 @@ struct ClusterLayout {
                     + "control characters.")
         }
         self.installFolder = path
-        nodes = try Self.addresses(hosts.flatMap { Notation.list($0) }).enumerated().map { ($0 + 1, $1) }
+        self.nodes = nodes
+    }
+
+    static func normalized(folder: String) -> String {
+        (folder.hasPrefix("-") ? "./" : "") + folder + (folder.hasSuffix("/") ? "" : "/")
+    }
+
+    /// Certificates end a week apart. If nobody renews them, one node fails before the cluster does.
+    static func certificateDays(at position: Int) -> Int {
+        CertificateFolder.certificateDays - daysBetweenExpiries * min(position, 52)
     }
 
     var runsInPlace: Bool { installFolder == "." }
     var adminFolder: String { "\(folder)admin" }
-    var endpoints: String { nodes.map { "https://\($0.address)" }.joined(separator: ",") }
+    var endpoints: String { nodes.map(\.url).joined(separator: ",") }
     /// The name of the context and of the scrape job.
     var shortName: String {
         let words = name.split { !$0.isLetter && !$0.isNumber && !"_.".contains($0) }
@@ -52,11 +74,11 @@ struct ClusterLayout {
 
     var warnings: [String] {
         var warnings: [String] = []
-        if nodes.count < 3 {
-            warnings.append(
-                "a cluster of \(nodes.count) stops if one node fails. List three hosts after DIR.")
-        } else if nodes.count.isMultiple(of: 2) {
-            warnings.append("\(nodes.count) nodes tolerate no more failures than \(nodes.count - 1).")
+        let voters = nodes.count(where: \.isVoter)
+        if voters < 3 {
+            warnings.append("a cluster of \(voters) stops if one node fails. List three hosts after DIR.")
+        } else if voters.isMultiple(of: 2) {
+            warnings.append("\(voters) nodes tolerate no more failures than \(voters - 1).")
         }
         if !runsInPlace, Set(nodes.map(\.address.host)).count < nodes.count {
             warnings.append("nodes on the same host cannot share \(installFolder): use `--install-to .`")
@@ -64,22 +86,17 @@ struct ClusterLayout {
         return warnings
     }
 
-    private static func addresses(_ hosts: [String]) throws(UsageError) -> [HostPort] {
-        guard !hosts.isEmpty else { throw UsageError("HOST is missing: rast init DIR HOST1 HOST2 HOST3") }
-        var addresses: [HostPort] = []
-        for host in hosts {
-            let address = try Self.address(host)
-            if addresses.contains(address) { throw UsageError("The host \(address) appears twice.") }
-            addresses.append(address)
+    static func check(_ addresses: [HostPort]) throws(UsageError) {
+        for (index, address) in addresses.enumerated() where addresses[..<index].contains(address) {
+            throw UsageError("The host \(address) appears twice.")
         }
         if let local = addresses.first(where: isLoopback), !addresses.allSatisfy(isLoopback) {
             throw UsageError("The other hosts cannot reach \(local): give that machine's name or address.")
         }
-        return addresses
     }
 
     /// Equal addresses get the same spelling.
-    private static func address(_ text: String) throws(UsageError) -> HostPort {
+    static func address(_ text: String) throws(UsageError) -> HostPort {
         let bare = text.lowercased().trimmingPrefix("https://")
         // ssh would read a host that begins with a dash as an option.
         guard let address = ["\(bare)", "\(bare):8001", "[\(bare)]:8001"].compactMap({ HostPort($0) }).first,

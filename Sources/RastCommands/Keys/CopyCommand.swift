@@ -96,6 +96,7 @@ struct CopyArguments: ParsableArguments {
         let json = #"{"revision":\#(revision),"keys":\#(count),"overwritten":\#(overwritten)}"#
         try writeLine(output == .json ? json : "\(revision)")
         printError("\(verb == .move ? "moved" : "copied") \(amount).")
+        if verb == .move, prefix { FolderRules.warnOfRemaining(in: source, with: &client) }
         UndoLine.print(for: [revision], options, with: &client)
     }
 

@@ -131,10 +131,18 @@ struct CreateNodeCommand: ParsableCommand {
         }
         let name = name ?? first.replacing("*", with: "wildcard").filter { $0 != "[" && $0 != "]" }
         _ = try options.issue(.node(hosts: hosts), name: name)
+        if let cluster = ClusterLayout.folder(ofAdminFile: "\(options.dir)/ca.pem") {
+            return try writeLine(
+                """
+                This folder belongs to `rast init`, which installs the certificates named nodeN:
+                  rast init \(KeySelection.pasted(ClusterLayout.normalized(folder: cluster))) --update
+                To add a node, also list all hosts there.
+                """)
+        }
         try writeLine(
             """
-            Copy these two files and ca.pem to a folder of the node, and use it with:
-              rast serve --certs \(shellWord(options.dir)) …
+            Copy these two files and ca.pem, but never ca-key.pem, to a folder of the node. Use it with:
+              rast serve --certs FOLDER …
             """)
     }
 }

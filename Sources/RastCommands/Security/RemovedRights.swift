@@ -1,5 +1,5 @@
 // The rights that an update has taken from a token, and the command that gives them back.
-internal import RastBlockingClient
+internal import RastClientCore
 internal import RastKeyValue
 
 struct RemovedRights {

@@ -88,6 +88,7 @@ private struct CreateToken: ParsableCommand {
         } else if let secret {
             try writeLine(secret)
         }
+        if let file = options.file { ClusterFolder.copyTokens(ifOriginal: file) }
         if token.grants.isEmpty, !admin, !backup {
             printError("\"\(name)\" has no --grant: it can read only /status and /metrics.")
         }
@@ -180,6 +181,7 @@ private struct RemoveToken: ParsableCommand {
     func run() throws {
         if let file = options.file {
             try TokenFileEditor(path: file).remove(name: name)
+            ClusterFolder.copyTokens(ifOriginal: file)
             printError(
                 "To end an imported copy too, and to keep this in backups, also revoke it without --file.")
             return
@@ -194,9 +196,12 @@ private struct RemoveToken: ParsableCommand {
         if let refusal { throw refused(refusal) }
         guard let gap = before.gap else { return }
         let doubt = "a token of this name in a file may stay valid: \(gap)."
-        if before.lacksAllFiles { return printError("warning: \(doubt)") }
+        // The exit status stays that of the release which these nodes run.
+        if before.predatesFileLists { return printError("warning: \(doubt)") }
         throw failed(
-            "The token is revoked, but \(doubt) Give all members the same file, and revoke it again.")
+            "The token is revoked, but \(doubt) Give all members the same version and file, and check "
+                + "`rast token list`."
+        )
     }
 
     /// Fails if a member still accepts a token of this name. The leader knows only its own file.

@@ -1,5 +1,6 @@
 // Collects every token that a member accepts: those of the cluster, and those in the members' files.
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastJSON
 internal import RastKeyValue
 
@@ -19,8 +20,10 @@ struct TokenInventory {
     private(set) var items: [Item]
     /// The members with another file that have not listed it.
     private(set) var unreadFiles: [UInt64] = []
-    /// The node has a file, and no member is new enough to list it.
-    private(set) var lacksAllFiles = false
+    /// The node has a file, and no member that is new enough to list it has answered.
+    private var lacksAllFiles = false
+    /// No member is known to be newer than 0.6.0.
+    private(set) var predatesFileLists = false
     /// Whether one revocation ends a name on all members, also if it is in a file.
     private(set) var revokesFileTokens = false
 
@@ -37,8 +40,11 @@ struct TokenInventory {
         ) { first, _ in first }
         if !Self.listsFile(status) {
             let others = nodes.sorted { $0.key < $1.key }.map(\.value)
-            guard let newer = others.lazy.compactMap(Self.answers).first else {
-                lacksAllFiles = JSONValue(status.body)?["access"]?["tokensFile"] != nil
+            guard let newer = others.compactMap(Self.answers).first else {
+                let old = JSONValue(status.body)
+                lacksAllFiles = old?["access"]?["tokensFile"] != nil
+                let formats = old?.list("members").compactMap { $0["format"]?.number } ?? []
+                predatesFileLists = formats.allSatisfy { $0 < Self.fileRevocationsFormat }
                 return
             }
             status = newer.status
@@ -63,7 +69,7 @@ struct TokenInventory {
 
     /// Says which files are missing from the list; nil if it is complete.
     var gap: String? {
-        if lacksAllFiles { return "the nodes run an older version, which does not list its tokens file" }
+        if lacksAllFiles { return "the node runs an older version, which does not list its tokens file" }
         if unreadFiles.isEmpty { return nil }
         return "the tokens file of \(memberNames(unreadFiles)) differs, and could not be listed"
     }
@@ -88,11 +94,15 @@ struct TokenInventory {
 
     /// Nil unless this very node answers, and lists its file.
     private static func answers(of node: Endpoint) -> (status: ClientResponse, tokens: [AccessToken])? {
-        let requests = [ClientRequest(.get, path: "/status"), ClientRequest(.get, path: "/cluster/tokens")]
-        let results = ClusterClient.send(all: requests, to: node, timeoutNanoseconds: timeoutNanoseconds)
-        guard let status = try? results[0].get(), listsFile(status),
-            let list = try? results[1].get(), let listed = tokens(in: list)
-        else { return nil }
+        let time = timeoutNanoseconds
+        let status = try? ClusterClient.send(
+            ClientRequest(.get, path: "/status"), to: node, timeoutNanoseconds: time
+        ).get()
+        guard let status, listsFile(status) else { return nil }
+        var request = ClientRequest(.get, path: "/cluster/tokens")
+        request.add("redirect", "no")
+        let list = try? ClusterClient.send(request, to: node, timeoutNanoseconds: time).get()
+        guard let listed = list.flatMap(tokens(in:)) else { return nil }
         return (status, listed)
     }
 }

@@ -1,8 +1,9 @@
 // `rast token update`: changes the rights or the expiry of a token.
 internal import ArgumentParser
 internal import RastBlockingClient
+internal import RastClientCore
 internal import RastKeyValue
-internal import RastStartup
+internal import RastProgramSupport
 
 struct UpdateTokenCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -63,6 +64,7 @@ struct UpdateTokenCommand: ParsableCommand {
         let old = try editor.read().first { $0.name == name }
         let new = try editor.update(name: name, try withRemovals(update, from: old))
         try report(from: old ?? new, to: new, target: ["--file", file])
+        ClusterFolder.copyTokens(ifOriginal: file)
         printError(
             "If it was imported, the cluster's copy takes precedence: update that too, without --file.")
     }

@@ -1,4 +1,5 @@
 // Creates, updates and revokes the cluster's tokens (http-api.md §11).
+internal import RaftCore
 internal import RastAPI
 internal import RastAccess
 internal import RastHTTP

@@ -1,5 +1,5 @@
 // Records the protection of each member, and warns about differences between them (rule 39).
-internal import RaftCore
+public import RaftCore
 public import RastKeyValue
 public import RastWire
 
@@ -9,6 +9,8 @@ public struct OwnProtection: Sendable {
     public var report = ProtectionReport()
     /// The content of `--tokens`. The host keeps it current.
     public var fileTokens: TokenSet?
+    /// The node has the files of `rast init`, so advice names that command. The host sets it.
+    public var isFromInit = false
     public private(set) var requiresTokens = false
     /// This node came with an empty disk to members that require tokens, and its record does not say so yet.
     private var hasJoinedClosed = false

@@ -170,8 +170,8 @@ struct VitalSurvey {
         return NodeWarning(
             .certificateExpires, member.id,
             "On node \(member.id), \(subject) \(end > seconds ? "expires" : "expired") at \(date).",
-            "Renew the certificate. No restart is needed.",
-            command: "rast cert list DIR")
+            "Renew the certificate, and copy it to the node. No restart is needed.",
+            command: "rast cert create-node DIR --name NAME --force")
     }
 
     private func handshake(_ member: MemberVitals) -> NodeWarning? {

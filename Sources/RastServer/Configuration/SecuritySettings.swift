@@ -37,6 +37,8 @@ public struct SecuritySettings: Equatable, Sendable {
     /// Whether clients may use plain HTTP though the node has a certificate.
     public var allowsPlainHTTP = false
     public var areMetricsOpen = false
+    /// Whether the files have the names and places that `rast init` gives them. It only changes advice.
+    public var isFromInit = false
 
     public init() {}
 

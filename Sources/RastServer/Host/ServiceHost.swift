@@ -64,6 +64,7 @@ struct ServiceHost: ~Copyable {
             seed: .random(in: 0 ... .max))
         replica.protection.report = configuration.protection(with: credentials.current)
         replica.protection.fileTokens = credentials.current.tokens
+        replica.protection.isFromInit = configuration.security.isFromInit
         replica.gauges.certificatePaths = credentials.current.certificateTerms
         replica.progress.stopwatch = { monotonicNanoseconds() }
         let now = monotonicNanoseconds()

@@ -61,6 +61,9 @@ struct ServeSecurityOptions: ParsableArguments {
         settings.peerNames = peerAllowName.flatMap { Notation.list($0, itemsHaveSpaces: true) }
         settings.peerSecretFile = peerSecretFile
         settings.tokensFile = tokens
+        settings.isFromInit =
+            files?.certificate.hasSuffix("/node\(id).pem") == true
+            && tokens == certs.map { "\($0)/tokens.json" }
         settings.auditFile = auditLog?.argument
         settings.allowsInsecurePeers = insecurePeers
         settings.allowsPlainHTTP = allowPlainHttp

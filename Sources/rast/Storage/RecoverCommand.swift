@@ -80,14 +80,18 @@ struct RecoverCommand: ParsableCommand {
             }
             return try writeOutput(result)
         }
-        let protection = kept.members?.roster.protection ?? []
-        let options = protection.serveOptions
         try writeLine(
             """
 
             Node \(survivor.node) is the only member of the new cluster \(cluster), at revision \(revision).
             A copy of the old data is in \(survivor.copyPath).
             Empty the directories of the other nodes, and start all with the same --peers as before.
+            """)
+        if let installed = InstalledNode(data: data) { return try writeLine("  \(installed.startCommand)") }
+        let protection = kept.members?.roster.protection ?? []
+        let options = protection.serveOptions
+        try writeLine(
+            """
             Or start this node without --peers, and then new members with empty directories:
               rast serve --id \(survivor.node) --data \(shellWord(data)) --listen HOST:PORT\(options)
               rast serve --join URL --role voter --data DIR --listen HOST:PORT\(options)

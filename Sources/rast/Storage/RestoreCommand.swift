@@ -43,8 +43,10 @@ struct RestoreCommand: ParsableCommand {
     var file: String
     @Option(help: .value("dir", "The new data directory."), completion: .directory)
     var data: String
-    @Option(help: .value("id", "The id of the new node."))
-    var id = "1"
+    @Option(
+        help: .value(
+            "id", "The id of the new node (default: that of the `rast init` node with this DIR, or else 1)."))
+    var id: String?
     @Option(
         help: ArgumentHelp(
             """
@@ -56,7 +58,8 @@ struct RestoreCommand: ParsableCommand {
     var output = OutputFormat.text
 
     func run() throws {
-        let node = try RastServer.NodeConfiguration.nodeID(id, for: "--id")
+        let installed = InstalledNode(data: data)
+        let node = try RastServer.NodeConfiguration.nodeID(id ?? installed?.id ?? "1", for: "--id")
         if file.isEmpty { throw UsageError("FILE expects a file name.") }
         // Check --bump before the long read.
         _ = try newRevision(after: .empty)
@@ -93,9 +96,13 @@ struct RestoreCommand: ParsableCommand {
             )
             try writeLine("Restored from the backup \(source.origin).")
             let hasTokens = backup.store.tokens != nil
-            try writeLine(
-                RestoreInstructions(node: node, data: data, protection: protection, hasTokens: hasTokens).text
-            )
+            let instructions = RestoreInstructions(
+                node: node, data: data, protection: protection, hasTokens: hasTokens)
+            try writeLine(installed.map(instructions.text(for:)) ?? instructions.text)
+        }
+        if let installed, installed.id != "\(node)" {
+            printError(
+                "warning: \(installed.optionsFile) has the id \(installed.id), so that node will not start.")
         }
     }
 

@@ -42,6 +42,17 @@ struct RestoreInstructions {
             """
     }
 
+    /// The options of such a node list its peers already.
+    func text(for installed: InstalledNode) -> String {
+        """
+
+        Start this node, and then the others with empty data directories. They copy all data from it:
+          \(installed.startCommand)
+        Do not restore the backup there: each restored node is a cluster of its own.\
+        \(hasTokens ? Protection.restoredTokensAdvice : "")
+        """
+    }
+
     /// The data directory of another node: `data/2` next to `data/1`.
     private func directory(of id: NodeID) -> String {
         if id == node { return data }
@@ -53,6 +64,9 @@ struct RestoreInstructions {
 }
 
 extension Protection {
+    fileprivate static let restoredTokensAdvice =
+        "\nThe tokens were restored too: remove any that you have revoked since."
+
     /// Explains the security options in printed commands.
     func advice(hasTokens: Bool) -> String {
         let options =
@@ -60,8 +74,6 @@ extension Protection {
             ? "No security options are recorded. If the old nodes had any, add them."
             : "The security options are those of the old nodes: replace the uppercase placeholders with "
                 + "your files."
-        return options
-            + (hasTokens
-                ? "\nThe tokens were restored too: remove any that you have revoked since." : "")
+        return options + (hasTokens ? Self.restoredTokensAdvice : "")
     }
 }

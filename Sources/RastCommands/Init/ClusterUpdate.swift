@@ -1,0 +1,271 @@
+// Computes the files of `rast init --update` from the originals in the cluster's folder (production.md).
+internal import Glibc
+internal import RastAccess
+internal import RastClientCore
+internal import RastKeyValue
+internal import RastProgramSupport
+internal import RastSystem
+internal import RastTLS
+
+/// The folder is the only description of a cluster, so each fact in it has one original:
+///
+/// - The CA, `tokens.json` and the nodes' certificates are in `admin`. Each `nodeN` has copies.
+/// - A node's id and address are in its `rast.json`. They determine `peers` and `join`, the endpoints in
+///   `backup.env`, and the targets in `prometheus.yaml`.
+///
+/// All other options and lines belong to the operator, and stay. A new node gets those that most of the
+/// present nodes have.
+///
+/// This type only reads. ``FolderHistory`` applies its ``changes``, and ``UpdateSteps`` turns them into
+/// commands. A file whose content stays is no change, so a second update finds nothing to do.
+struct ClusterUpdate {
+    let old: ClusterLayout
+    let plan: MemberPlan
+    private(set) var new: ClusterLayout
+    private(set) var changes = FolderChanges()
+    private(set) var warnings: [String] = []
+    /// The name of the admin token that ends, and its successor.
+    private(set) var rotation: (oldName: String, token: AccessToken)?
+
+    private static let secondsPerDay: Int64 = 86_400
+    private static let renewalWarningDays: Int64 = 30
+
+    /// `pastIDs`: those of nodes that no longer have a folder.
+    init(_ old: ClusterLayout, hosts: [String] = [], replicas: [String] = [], pastIDs: [Int] = []) throws {
+        let issuedIDs = try names(inFolder: old.adminFolder).filter { $0.hasSuffix(".pem") }
+            .compactMap { ClusterNode.id(inName: $0.dropLast(".pem".count)) }
+        let folderIDs = try names(inFolder: old.folder).compactMap { ClusterNode.id(inName: $0) }
+        let usedIDs = old.nodes.map(\.id) + pastIDs
+        var lastID = (usedIDs + issuedIDs + folderIDs).max() ?? 0
+        // The operator may have begun to add a node by hand, with its certificate.
+        var preparedIDs = issuedIDs.filter { $0 > usedIDs.max() ?? 0 }
+        plan = try MemberPlan(present: old.nodes, hosts: hosts, replicas: replicas) { address in
+            let prepared = preparedIDs.firstIndex { id in
+                (try? Certificate.all(inFile: "\(old.adminFolder)/node\(id).pem"))?.first?.hosts
+                    .contains(address.host) == true
+            }
+            if let prepared { return preparedIDs.remove(at: prepared) }
+            lastID += 1
+            return lastID
+        }
+        self.old = old
+        new = old
+        new.nodes = plan.nodes
+    }
+
+    /// The names of the files that change in a node's folder.
+    func changedFiles(of node: ClusterNode) -> [String] {
+        let prefix = "\(node.name)/"
+        return changes.written.filter { $0.path.hasPrefix(prefix) }
+            .map { String($0.path.dropFirst(prefix.count)) }.sorted()
+    }
+
+    /// Derives every file. `renews`: also certificates that fit their hosts are issued again.
+    mutating func deriveAll(renews: Bool) throws {
+        for node in plan.leaving {
+            let paths = [node.name, "admin/\(node.name).pem", "admin/\(node.name)-key.pem"]
+            changes.removed += paths.filter { CertificateFolder.exists(old.folder + $0) }
+        }
+        // Nodes would refuse an invalid file.
+        _ = try Certificate.all(inFile: "\(old.adminFolder)/ca.pem")
+        try copyTokens()
+        for (position, node) in new.nodes.enumerated() {
+            try deriveCertificate(of: node, at: position, renews: renews)
+            for file in ["ca.pem", "\(node.name).pem"] { try copy(file, to: node, mode: 0o644) }
+            try copy("\(node.name)-key.pem", to: node, mode: 0o600)
+            try deriveOptions(of: node)
+            try deriveBackupSettings(of: node)
+            if node.options.entries.isEmpty { try inheritFiles(for: node) }
+        }
+        try deriveScrapeJob()
+        if plan.changesAddresses { warnings += new.warnings }
+    }
+
+    // Tokens ------------------------------------------------------------------------------------------------
+
+    mutating func copyTokens() throws {
+        _ = try TokenFileEditor(path: "\(old.adminFolder)/tokens.json").read()
+        for node in new.nodes { try copy("tokens.json", to: node, mode: 0o600) }
+    }
+
+    /// Replaces the token of `root.token`. The new one has another name, because a revocation ends a name.
+    mutating func rotateRoot() throws {
+        var tokens = try TokenFileEditor(path: "\(old.adminFolder)/tokens.json").read()
+        let text = String(decoding: try contents("admin/root.token") ?? [], as: UTF8.self)
+        let hash = Crypto.sha256(Array(text.filter { !$0.isWhitespace && $0 != "\u{FEFF}" }.utf8))
+        guard let index = tokens.firstIndex(where: { $0.hash == hash && $0.isAdmin }) else {
+            throw StartFailure(
+                "\(old.adminFolder)/root.token is no admin token of tokens.json: put the secret of "
+                    + "one there."
+            )
+        }
+        let date = Timestamp(seconds: Int(wallClockSeconds())).description.prefix("2000-01-01".count)
+        var name = "root-\(date)"
+        while tokens.contains(where: { $0.name == name }) { name = "root-\(date)-\(randomDigits(bytes: 2))" }
+        let secret = AccessToken.secret(from: Crypto.randomBytes)
+        let token = AccessToken(name: name, hash: Crypto.sha256(secret), isAdmin: true)
+        rotation = (tokens[index].name, token)
+        tokens[index] = token
+        try write("admin/tokens.json", TokenSet.text(of: tokens), mode: 0o600)
+        try write("admin/root.token", secret + [UInt8(ascii: "\n")], mode: 0o600)
+    }
+
+    // Certificates ------------------------------------------------------------------------------------------
+
+    private mutating func deriveCertificate(of node: ClusterNode, at position: Int, renews: Bool) throws {
+        func existing(_ file: String) -> String? {
+            ["admin", node.name].map { "\(old.folder)\($0)/\(file)" }.first(where: CertificateFolder.exists)
+        }
+        let present = try existing("\(node.name).pem").flatMap { try Certificate.all(inFile: $0).first }
+        let keyFile = existing("\(node.name)-key.pem")
+        let hosts = certifiedHosts(of: node, replacing: present)
+        if let present, keyFile != nil, hosts == present.hosts, !renews {
+            if present.expires < Int64(wallClockSeconds()) + Self.renewalWarningDays * Self.secondsPerDay {
+                let date = Certificate.dateText(present.expires)
+                warnings.append("the certificate of node \(node.id) ends on \(date): add --renew.")
+            }
+            return
+        }
+        let issuer = try CertificateAuthority(
+            certificate: "\(old.adminFolder)/ca.pem", key: "\(old.adminFolder)/ca-key.pem")
+        let wanted = Certificate.validity(days: ClusterLayout.certificateDays(at: position))
+        try checkValidity(of: issuer.certificate, until: wanted.upperBound)
+        let issued = try issuer.issue(
+            .node(hosts: hosts), name: node.name,
+            validity: wanted.clamped(to: 0..<issuer.certificate.expires),
+            keyFile: keyFile)
+        if keyFile == nil { try write("admin/\(node.name)-key.pem", Array(issued.keyPEM.utf8), mode: 0o600) }
+        try write("admin/\(node.name).pem", Array(issued.certificatePEM.utf8), mode: 0o644)
+    }
+
+    /// Further names that the operator has added stay.
+    private func certifiedHosts(of node: ClusterNode, replacing present: Certificate?) -> [String] {
+        let oldHost = plan.renamed.first { $0.new.id == node.id }?.old.address.host
+        let needed = node.peerAddress.host
+        let kept = (present?.hosts ?? []).filter { $0 != oldHost || $0 == node.address.host }
+        // Clients may get another certificate, from `tls-cert`.
+        let isCovered = oldHost == nil && present?.matches(host: needed) == true
+        var missing = isCovered ? [] : [node.address.host]
+        if !isCovered, needed != node.address.host { missing.append(needed) }
+        return missing.filter { !kept.contains($0) } + kept
+    }
+
+    private mutating func checkValidity(of authority: Certificate, until end: Int64) throws {
+        guard authority.expires < end else { return }
+        let text =
+            "CA ends on \(Certificate.dateText(authority.expires)), and its certificates with it. Renew it "
+            + "with `rast cert create-ca \(KeySelection.pasted(old.adminFolder)) --force`, update with "
+            + "--renew, and give clients the new ca.pem."
+        guard authority.expires > Int64(wallClockSeconds()) else { throw StartFailure("The \(text)") }
+        warn("the \(text)")
+    }
+
+    // Options and further files -----------------------------------------------------------------------------
+
+    private mutating func deriveOptions(of node: ClusterNode) throws {
+        var options = node.options
+        if options.entries.isEmpty {
+            if old.nodes.contains(where: { $0.id == node.id }) {
+                warn("\(node.name)/rast.json was missing. If that node has left, list the present hosts.")
+            }
+            options = new.initialOptions(of: node)
+            let all = old.nodes.map(\.options.entries).filter { !$0.isEmpty }
+            for entry in all.joined() where !ClusterNode.ownOptions.contains(entry.name) {
+                if 2 * all.count(where: { $0.contains(entry) }) > all.count { options.set(entry) }
+            }
+            for entry in all.joined() where !options.entries.contains(where: { $0.name == entry.name }) {
+                guard !ClusterNode.ownOptions.contains(entry.name) else { continue }
+                warn("the nodes differ in \"\(entry.name)\", so \(node.name)/rast.json lacks that option.")
+            }
+        }
+        new.setMembers(in: &options, of: node)
+        if options != old.nodes.first(where: { $0.id == node.id })?.options {
+            try write("\(node.name)/rast.json", options.text, mode: 0o644)
+        }
+    }
+
+    /// The secret of the backup token is only in these files.
+    private mutating func deriveBackupSettings(of node: ClusterNode) throws {
+        let sources = ([node] + old.nodes).map { "\($0.name)/backup.env" }
+        guard let source = sources.first(where: { CertificateFolder.exists(old.folder + $0) }) else {
+            return warn("no node has a backup.env, so the backup timers have no token.")
+        }
+        var text = try EditedText(file: old.folder + source)
+        text.setVariable("RAST_ENDPOINTS", to: new.endpoints)
+        guard text.isChanged || source != sources[0] else { return }
+        try write(sources[0], text.bytes, mode: 0o600)
+    }
+
+    private mutating func deriveScrapeJob() throws {
+        let path = "admin/prometheus.yaml"
+        guard CertificateFolder.exists(old.folder + path) else {
+            return try write(path, Array(new.scrapeJob.utf8), mode: 0o644)
+        }
+        guard var text = try? EditedText(file: old.folder + path), text.setOnlyTargets(to: new.scrapeTargets)
+        else {
+            if plan.changesAddresses {
+                warn("\(path) was edited: change its targets to \(new.scrapeTargets).")
+            }
+            return
+        }
+        if text.isChanged { try write(path, text.bytes, mode: 0o644) }
+    }
+
+    /// Options may name further files, such as a CA of clients.
+    private mutating func inheritFiles(for node: ClusterNode) throws {
+        let sources = old.nodes.filter { !$0.options.entries.isEmpty }
+        let values = sources.flatMap { source in source.options.entries.compactMap { source.options[$0.name] }
+        }
+        let named = Set(values.compactMap { $0.split(separator: "/").last.map(String.init) })
+        let logs = sources.compactMap { $0.options["audit-log"]?.split(separator: "/").last.map(String.init) }
+        for file in named.subtracting(logs).sorted() where try contents("\(node.name)/\(file)") == nil {
+            let paths = sources.map { "\(old.folder)\($0.name)/\(file)" }
+            let copies = try paths.compactMap { path in
+                try regularFileStatus(path).map { (bytes: try fileContents(path), mode: $0.st_mode & 0o777) }
+            }
+            let usual = copies.first { copy in 2 * copies.count { $0.bytes == copy.bytes } > sources.count }
+            if let usual {
+                try write("\(node.name)/\(file)", usual.bytes, mode: usual.mode)
+            } else if !copies.isEmpty {
+                warn("the nodes differ in the file \(file), so \(node.name) lacks it.")
+            }
+        }
+    }
+
+    // Files -------------------------------------------------------------------------------------------------
+
+    /// Copies a file of the admin folder. An original that is missing is restored from its copy.
+    private mutating func copy(_ file: String, to node: ClusterNode, mode: mode_t) throws {
+        let original = "admin/\(file)"
+        let copy = "\(node.name)/\(file)"
+        guard let bytes = try contents(original) else {
+            return try write(original, try fileContents(old.folder + copy), mode: mode)
+        }
+        // Overwriting an edited copy could bring back a token that was removed there.
+        if let edited = regularFileStatus(old.folder + copy)?.st_mtim,
+            let written = regularFileStatus(old.folder + original)?.st_mtim,
+            (edited.tv_sec, edited.tv_nsec) > (written.tv_sec, written.tv_nsec),
+            try fileContents(old.folder + copy) != fileContents(old.folder + original)
+        {
+            throw StartFailure(
+                "\(old.folder)\(copy) is newer than its original \(old.folder)\(original), and differs. "
+                    + "Copy it there to keep the change, or delete it. Nothing was changed.")
+        }
+        try write(copy, bytes, mode: mode)
+    }
+
+    /// A file as this update leaves it; nil if there is none.
+    private func contents(_ path: String) throws -> [UInt8]? {
+        if let planned = changes.written.first(where: { $0.path == path }) { return planned.bytes }
+        return CertificateFolder.exists(old.folder + path) ? try fileContents(old.folder + path) : nil
+    }
+
+    private mutating func write(_ path: String, _ bytes: [UInt8], mode: mode_t) throws {
+        guard try contents(path) != bytes else { return }
+        changes.written.append(FolderChanges.NewFile(path: path, bytes: bytes, mode: mode))
+    }
+
+    private mutating func warn(_ text: String) {
+        if !warnings.contains(text) { warnings.append(text) }
+    }
+}

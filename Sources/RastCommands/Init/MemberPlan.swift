@@ -1,0 +1,82 @@
+// Decides which nodes stay, move, join and leave, so that a cluster has the hosts of `rast init --update`.
+internal import RastClientCore
+internal import RastJSON
+internal import RastProgramSupport
+internal import RastSystem
+
+struct MemberPlan {
+    /// All nodes after the update, by their ids.
+    private(set) var nodes: [ClusterNode] = []
+    private(set) var renamed: [(old: ClusterNode, new: ClusterNode)] = []
+    private(set) var joining: [ClusterNode] = []
+    private(set) var leaving: [ClusterNode] = []
+
+    /// - Parameters:
+    ///   - present: the nodes of the folder.
+    ///   - hosts: all hosts, each as `HOST` or `OLD=NEW`. Without any, the present ones stay.
+    ///   - replicas: further hosts, which do not vote.
+    ///   - newID: gives the id for a host that joins.
+    /// - Throws: for hosts that are not valid, or that leave no voter.
+    init(present: [ClusterNode], hosts: [String], replicas: [String], newID: (HostPort) -> Int) throws {
+        let named = hosts.flatMap { Notation.list($0) }
+        if named.isEmpty, !hosts.isEmpty { throw UsageError("HOST must not be empty.") }
+        if named.isEmpty { nodes = present }
+        for text in named { try add(text, isVoter: true, present, newID) }
+        for text in replicas.flatMap({ Notation.list($0) }) {
+            let address = try ClusterLayout.address(text)
+            let known = (nodes + present).first { $0.address == address }
+            if known?.isVoter == true {
+                throw UsageError("--replica expects a new host, and \(address) is a voter.")
+            }
+            if !nodes.contains(where: { $0.address == address }) {
+                try add(text, isVoter: false, present, newID)
+            }
+        }
+        try ClusterLayout.check(nodes.map(\.address))
+        guard nodes.contains(where: \.isVoter) else { throw UsageError("At least one HOST must be a voter.") }
+        nodes.sort { $0.id < $1.id }
+        leaving = present.filter { old in !nodes.contains { $0.id == old.id } }
+    }
+
+    var changesAddresses: Bool { !(renamed.isEmpty && joining.isEmpty && leaving.isEmpty) }
+
+    /// The voter whose place a new voter takes. They are paired in order.
+    func predecessor(of node: ClusterNode) -> ClusterNode? {
+        zip(joining.filter(\.isVoter), leaving.filter(\.isVoter)).first { $0.0.id == node.id }?.1
+    }
+
+    /// The nodes that leave without a successor.
+    var removed: [ClusterNode] {
+        leaving.filter { old in !joining.contains { predecessor(of: $0)?.id == old.id } }
+    }
+
+    private mutating func add(
+        _ text: String, isVoter: Bool, _ present: [ClusterNode], _ newID: (HostPort) -> Int
+    ) throws {
+        let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+        let addresses = try parts.map { try ClusterLayout.address(String($0)) }
+        let address = addresses[addresses.count - 1]
+        let same = present.last { $0.address == address }
+        let source = present.last { $0.address == addresses[0] }
+        let node: ClusterNode
+        switch (same, source) {
+        case (let same?, let source?) where same.id != source.id:
+            throw UsageError("\(address) belongs to node \(same.id), so node \(source.id) cannot take it.")
+        // A repeated rename finds the node at its new address.
+        case (let same?, _): node = same
+        case (nil, let source?):
+            node = source.moved(to: address)
+            renamed.append((source, node))
+        case (nil, nil) where addresses.count == 2:
+            let known = present.map { "\($0.address)" }.joined(separator: ", ")
+            throw UsageError("No node is at \(addresses[0]). The hosts are \(known).")
+        case (nil, nil):
+            node = ClusterNode(id: newID(address), address: address, isVoter: isVoter)
+            joining.append(node)
+        }
+        if nodes.contains(where: { $0.id == node.id }) {
+            throw UsageError("The host \(addresses[0]) appears twice.")
+        }
+        nodes.append(node)
+    }
+}

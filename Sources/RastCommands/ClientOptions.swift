@@ -163,9 +163,7 @@ func keyBytes(_ text: String, isWritten: Bool = false) throws(UsageError) -> [UI
 
 /// Warns of a prefix such as `shop`, whose slash was probably forgotten.
 func warnOfMissingSlash(after prefix: [UInt8], _ consequence: @autoclosure () -> String) {
-    guard let last = String(decoding: prefix, as: UTF8.self).last, last.isLetter || last.isNumber else {
-        return
-    }
+    guard endsWithinName(prefix) else { return }
     printError("\(consequence()): did you mean the prefix \(quoted(prefix + "/".utf8))?")
 }
 

@@ -113,7 +113,7 @@ extension CLI {
             #expect(!text.utf8.contains(0x1B))
             let objects = try shell.run(
                 #"""
-                rast put f/raw < <(printf '\377') >/dev/null
+                rast put f/raw - < <(printf '\377') >/dev/null
                 rast -o json diff f/ --from 6 | jq -c '[.key, .old.value, .new.value, .new.encoding]'
                 """#)
             #expect(

@@ -6,13 +6,10 @@ extension CLI {
     @Suite("Typing", .serialized)
     struct Typing {
         /// Runs a shell script in which `rast` is the program under test.
-        private func shell(
-            _ script: String, _ cluster: TestCluster? = nil, _ arguments: String...
-        ) throws -> ProgramRun {
+        private func shell(_ script: String, _ cluster: TestCluster? = nil) throws -> ProgramRun {
             let environment = cluster.map { ["RAST_ENDPOINTS=\($0.urls.joined(separator: ","))"] } ?? []
             let function = "rast() { '\(TestCluster.program)' \"$@\"; }\n"
-            return try ProgramRun(
-                "bash", ["-c", function + script, "bash"] + arguments, environment: environment, seconds: 60)
+            return try ProgramRun("bash", ["-c", function + script], environment: environment, seconds: 60)
         }
 
         private func expect(_ run: ProgramRun, _ end: Int32, _ output: String) {
@@ -59,13 +56,12 @@ extension CLI {
             }
         }
 
-        @Test("a missing value does not empty a key, but an empty value that is piped or named does")
+        @Test("a missing value does not empty a key, but an empty value that is named does")
         func missingValue() throws {
             try withCluster(of: 1) { cluster in
                 /// Whether a script stores an empty value. Otherwise, it must be refused.
-                func empties(_ script: String, _ argument: String = "") throws -> Bool {
-                    let run = try shell(
-                        "rast put k value >/dev/null; \(script); echo $?; rast get k", cluster, argument)
+                func empties(_ script: String) throws -> Bool {
+                    let run = try shell("rast put k value >/dev/null; \(script); echo $?; rast get k", cluster)
                     let isRefused =
                         run.output.contains("VALUE is not given") && run.output.hasSuffix("2\nvalue")
                     let isEmpty = run.output.hasSuffix("0\n")
@@ -75,20 +71,24 @@ extension CLI {
                 // Neither systemd nor a container gives a job an input.
                 #expect(try !empties("rast put k $UNSET </dev/null"))
                 #expect(try !empties("rast put k $UNSET <&-"))
+                // cron and the runners of CI give it an empty pipe.
+                #expect(try !empties(": | rast put k $UNSET"))
                 for script in [
-                    "printf '' | rast put k", "true | rast put k -", "rast put k ''",
-                    "rast put k - </dev/null",
+                    "true | rast put k -", "rast put k ''", "rast put k - </dev/null",
                     "rast put k --file - </dev/null",
                 ] {
                     #expect(try empties(script), "\(script)")
                 }
-                // cron starts each job with an empty pipe, as the leader of a session.
-                let cron = "\(cluster.folder.path)/cron"
-                try FileManager.default.copyItem(atPath: "/bin/bash", toPath: cron)
-                let start = "true | '\(cron)' -c 'setsid -w bash -c \"$0\"; exit $?' \"$1\""
-                let program = "'\(TestCluster.program)'"
-                #expect(try !empties(start, "\(program) put k $UNSET; exit $?"))
-                #expect(try empties(start, "printf '' | \(program) put k; exit $?"))
+            }
+        }
+
+        @Test("a key that takes standard input without a dash is named")
+        func implicitInput() throws {
+            try withCluster(of: 1) { cluster in
+                let loop = #"printf 'PROXY\nAPI_KEY s3cret\n' | while read k v; do rast put $k $v; done"#
+                let note = #"VALUE is not given, so "PROXY" takes 15 bytes from standard input."#
+                expect(try shell(loop, cluster), 0, "rast: \(note) - as VALUE silences this.\n2\n")
+                expect(try shell("echo 1 | rast put k -; rast get k", cluster), 0, "3\n1\n")
             }
         }
 

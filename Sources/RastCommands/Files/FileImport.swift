@@ -123,10 +123,10 @@ struct FileImport: ParsableArguments {
 
     /// A script can have an unset variable, and `app` also begins the keys of `apple/`.
     private func checkPruning(below target: [UInt8]) throws(UsageError) {
-        guard let last = String(decoding: target, as: UTF8.self).last else {
+        guard !target.isEmpty else {
             throw UsageError("--prune needs a --prefix or --select that is not empty, such as app/.")
         }
-        guard last.isLetter || last.isNumber else { return }
+        guard endsWithinName(target) else { return }
         throw UsageError(
             "--prune would also delete the keys of other folders that begin with \(quoted(target)): "
                 + "end the prefix with a separator, as in \(quoted(target + "/".utf8)).")

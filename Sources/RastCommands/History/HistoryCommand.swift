@@ -41,6 +41,7 @@ struct HistoryCommand: ParsableCommand {
     var limit: Int?
     @Flag(help: "Permanently delete the old versions. This cannot be undone.")
     var purge = false
+    @OptionGroup var neighbors: NeighborCheck
     @Option(help: "text: a table, or the number of purged values; json: the node's response.")
     var output = OutputFormat.text
     @OptionGroup var read: ReadOptions
@@ -54,6 +55,7 @@ struct HistoryCommand: ParsableCommand {
             guard limit > 0 else { throw UsageError("--limit expects a positive number, not \(limit).") }
         }
         var client = try options.client(read)
+        if purge { try neighbors.run(on: keys, reaching: .alsoDeletedKeys, with: &client) }
         var request = keys.historyRequest(purges: purge)
         if let limit { request.add("limit", "\(limit)") }
         let isForPerson = (prefix || all) && !purge && output == .text && isatty(STDOUT_FILENO) == 1

@@ -39,6 +39,7 @@ struct RevertCommand: ParsableCommand {
     var to: String?
     @Flag(help: "Print the keys that would be restored or deleted, and change nothing.")
     var dryRun = false
+    @OptionGroup var neighbors: NeighborCheck
     @Option(help: "text: the revision, or the keys of a dry run; json: the node's response.")
     var output = OutputFormat.text
     @OptionGroup(title: "Cluster") var options: ClientOptions
@@ -51,6 +52,7 @@ struct RevertCommand: ParsableCommand {
             throw UsageError("--to is missing. See the changes: \(keys.command("history"))")
         }
         var client = try options.client()
+        try neighbors.run(on: keys, reaching: .alsoDeletedKeys, isDryRun: dryRun, with: &client)
         let moment = try named ?? beforeLastChange(of: keys, with: &client)
         let response = try client.send(keys.revertRequest(to: moment, isDryRun: dryRun))
         if response.status == 410 { printError("nothing was changed.") }

@@ -18,6 +18,9 @@ struct DeleteCommand: ParsableCommand {
             every key. Standard error shows the command that undoes the deletion, except for locks and keys \
             with a TTL or lease. If it cannot be undone, --dry-run says so beforehand.
 
+            The prefix tenants/1 also selects tenants/10. A warning names such keys, and a terminal gets a \
+            question.
+
             The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
             "Outcome unknown" (exit status 3) means that no response arrived in time: the key may have been \
             deleted, or may still be.
@@ -40,6 +43,7 @@ struct DeleteCommand: ParsableCommand {
     var all = false
     @Flag(help: "With --prefix or --all: print the keys, and delete nothing.")
     var dryRun = false
+    @OptionGroup var neighbors: NeighborCheck
     @Option(help: .value("revision", "Only if the key has this revision."))
     var ifRevision: UInt64?
     @Option(help: "text: the revision, or the number of keys; json: the node's response.")
@@ -94,6 +98,7 @@ struct DeleteCommand: ParsableCommand {
         }
         if !dryRun { options.nameCluster(before: "deleting") }
         var client = try options.client()
+        try neighbors.run(on: .prefix(prefix), reaching: .presentKeys, isDryRun: dryRun, with: &client)
         if dryRun { return try showKeys(prefix, with: &client) }
         var deleted = DeletedKeys()
         defer { UndoLine.print(for: deleted.revisions, options, with: &client) }

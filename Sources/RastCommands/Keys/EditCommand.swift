@@ -82,10 +82,8 @@ struct EditCommand: ParsableCommand {
 
     /// Warns of invalid JSON. Returns whether the user at a terminal wants to edit it again.
     private func wantsCorrection(of value: [UInt8], as type: MediaType?) -> Bool {
-        guard warnOfInvalidJSON(value, as: type), isatty(STDIN_FILENO) == 1, isatty(STDERR_FILENO) == 1
-        else { return false }
-        writeText("Edit it again? Otherwise it is stored. [Y/n] ", to: STDERR_FILENO)
-        return readLine().map { !$0.lowercased().hasPrefix("n") } ?? false
+        guard warnOfInvalidJSON(value, as: type), TerminalQuestion.isPossible else { return false }
+        return TerminalQuestion.ask("Edit it again? Otherwise it is stored.", default: true)
     }
 
     /// The write that replaces the entry, `seconds` after it was read.

@@ -11,14 +11,14 @@ struct PutCommand: ParsableCommand {
         commandName: "put",
         abstract: "Store a value, and print its revision.",
         discussion: """
-            Without VALUE, or with -, the value is read from standard input. If a condition is false, \
-            nothing changes, and the exit status is 1. The key keeps its media type, unless --content-type \
-            is given, or the name of --file says otherwise. A token that may not read the key cannot \
-            preserve its type.
+            With - as VALUE, the value is read from standard input. If a condition is false, nothing \
+            changes, and the exit status is 1. The key keeps its media type, unless --content-type is \
+            given, or the name of --file says otherwise. A token that may not read the key cannot preserve \
+            its type.
 
-            `rast put KEY $UNSET` has no VALUE. To protect the key, an empty standard input that was not \
-            given on purpose (a terminal, /dev/null, a cron job) is an error with exit status 2. rast put \
-            KEY '' stores an empty value.
+            Without VALUE, as in `rast put KEY $UNSET`, standard input is read too, with a note on standard \
+            error. To protect the key, an empty input is then an error with exit status 2. rast put KEY '' \
+            stores an empty value.
 
             The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
             "Outcome unknown" (exit status 3) means that no response arrived in time: the value may have \
@@ -27,7 +27,7 @@ struct PutCommand: ParsableCommand {
             EXAMPLES:
               rast put greeting hello
               rast put config/app --file app.json       with the type application/json
-              date | rast put started --content-type text/plain
+              date | rast put started - --content-type text/plain
               rast put owner/reports "$(hostname)" --if-absent
               rast put session/7 alice --ttl 30m        expires after half an hour
               rast put greeting hi --if-revision 7      only if it has not changed since
@@ -40,7 +40,7 @@ struct PutCommand: ParsableCommand {
 
     @Argument(help: .value("key", "The key."))
     var name: String
-    @Argument(help: .value("value", "The value (default: - for standard input)."))
+    @Argument(help: .value("value", "The value, or - for standard input."))
     var value: String?
     @Option(
         help: .value("path", "Store the contents of this file; - is standard input."), completion: .file())

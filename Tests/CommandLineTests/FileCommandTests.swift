@@ -318,9 +318,9 @@ extension CLI {
             try shell.run("rast export shpo/ --format env --fail-if-empty", 1, "no key begins")
             try shell.run("rast put e/LD_SDK_KEY 1; rast export e/ --format env", 1, "--allow LD_SDK_KEY")
             try shell.run("rast put u/db/host 1; rast export u/ --format env", 1, "--upper")
-            #expect(try shell.run("rast export u/ --format env --upper") == "DB_HOST='1'\n")
+            #expect(try shell.run("rast export u/ --format env --upper") == "DB_HOST=1\n")
             try shell.run("rast put u/db-host 1; rast export u/ --format env --upper", 1, "both become")
-            #expect(try shell.run("rast export e/ --format env --allow LD_SDK_KEY") == "LD_SDK_KEY='1'\n")
+            #expect(try shell.run("rast export e/ --format env --allow LD_SDK_KEY") == "LD_SDK_KEY=1\n")
             try shell.run(
                 """
                 mkdir -p g/.github; touch g/.github/ci g/.env g/PORT~ g/.PORT.swp; echo 1 >g/PORT

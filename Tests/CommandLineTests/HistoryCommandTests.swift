@@ -290,7 +290,7 @@ extension CLI {
             try shell.run("rast put app/old 1; mkdir new; echo 2 >new/b")
             #expect(try !shell.run("rast import new --prefix app/ --prune --dry-run").contains("undo"))
             try shell.run("rast import new --prefix app/ --prune", 0, "rast undo 3 ")
-            #expect(try shell.run("rast export app/ --at 2 --format env") == "old='1'\n")
+            #expect(try shell.run("rast export app/ --at 2 --format env") == "old=1\n")
             try shell.run("rast export app/ --at 2001-01-01", 1, "oldest available revision is 1")
         }
 

@@ -296,6 +296,20 @@ struct SourceTextTests {
         }
     }
 
+    @Test(
+        "only a value that needs quotes gets them",
+        arguments: [
+            ("8080", "8080"), ("", ""), ("pg://u@h:1/d_b,a=+-.", "pg://u@h:1/d_b,a=+-."), ("a b", "'a b'"),
+            ("~", "'~'"), ("a#b", "'a#b'"), ("=ls", "'=ls'"), ("a:=ls", "'a:=ls'"), ("à", "'à'"),
+        ])
+    func quotes(value: String, spelling: String) throws {
+        let entry = FileEntry(key: [0x41], value: Array(value.utf8), line: 1)
+        var writer = EnvWriter()
+        try writer.add(entry, as: entry.key)
+        #expect(String(decoding: writer.text, as: UTF8.self) == "A=\(spelling)\n")
+        #expect(try entries(writer.text) == [entry])
+    }
+
     @Test("a mutated file gives keys, or an error with its name", arguments: 1...3 as ClosedRange<UInt64>)
     func mutations(seed: UInt64) {
         var random = SplitMix64(seed: seed)

@@ -30,7 +30,7 @@ struct ExportCommand: ParsableCommand {
     var prefix: String?
     @Option(
         name: [.long, .customLong("output")],
-        help: "jsonl (the default): an object for each key; env: NAME='value'; json, yaml: one nested object."
+        help: "jsonl (the default): an object for each key; env: NAME=value; json, yaml: one nested object."
     )
     var format: ExportFormat?
     @Flag(help: "With env: convert names such as db/host or db-host to DB_HOST.")

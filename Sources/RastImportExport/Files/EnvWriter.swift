@@ -72,8 +72,16 @@ public struct EnvWriter {
         }
     }
 
-    /// The quoted value, and the reason if some reader gets it wrong.
+    /// Whether the value needs no quotes. kubectl, `docker --env-file` and make would keep them.
+    private static func isPlain(_ value: [UInt8]) -> Bool {
+        // At the start and after a colon, zsh replaces `=name` by the path of that program.
+        value.allSatisfy { $0 < 0x80 && Unicode.Scalar($0).isWordCharacter || "./:@,+=-".utf8.contains($0) }
+            && value.first != UInt8(ascii: "=") && value.firstRange(of: ":=".utf8) == nil
+    }
+
+    /// The value with the quotes that it needs, and the reason if some reader gets it wrong.
     private static func spelling(of value: [UInt8]) -> (text: [UInt8], obstacle: String?) {
+        if isPlain(value) { return (value, nil) }
         func has(_ text: String) -> Bool { value.firstRange(of: text.utf8) != nil }
         var double = [UInt8(ascii: "\"")]
         var hasEscapedDollar = false

@@ -58,7 +58,8 @@ paths:
       description: |
         Returns the exact bytes of the value with its own `Content-Type`, or an object with both if `format=json` is
         given. A value without a stored type is `application/octet-stream`. If it is text, and `Accept` prefers
-        `text/html`, as in browsers, it is `text/plain`. `Range` and conditions with dates are ignored. The entity tag
+        `text/html`, as in browsers, it is `text/plain`. A UTF-8 text that is not ASCII gets `charset=utf-8`, if its type is
+        `text/*` or `application/*`, except JSON, and has no charset. `Range` and conditions with dates are ignored. The entity tag
         of the JSON format is weak, so it cannot be used in `If-Match`.
       parameters:
         - $ref: '#/components/parameters/Format'
@@ -86,6 +87,7 @@ paths:
             Rast-Version: { $ref: '#/components/headers/Rast-Version' }
             Rast-Lease: { $ref: '#/components/headers/Rast-Lease' }
             Rast-TTL: { $ref: '#/components/headers/Rast-TTL' }
+            Rast-Content-Type: { description: 'The stored type, if `Content-Type` has a charset added to it.', schema: { type: string } }
             Rast-Applied-Index: { $ref: '#/components/headers/Rast-Applied-Index' }
             Rast-Leader-Contact: { $ref: '#/components/headers/Rast-Leader-Contact' }
           content:
@@ -226,15 +228,23 @@ paths:
     post:
       tags: [keys]
       operationId: addToKey
-      summary: Add to a counter
+      summary: Add to a counter, or change only the expiry of a key
       description: |
-        A counter is a value in decimal digits. An absent key counts as 0, and only then gets `ttl` or `lease`. Other
-        values get `409` `not_a_number`, and sums beyond 64 bits `409` `counter_overflow`. Without `add`, the response is
-        `405`.
+        With `add`, the key is a counter: a value in decimal digits. An absent key counts as 0, and only then gets `ttl`
+        or `lease`. Other values get `409` `not_a_number`, and sums beyond 64 bits `409` `counter_overflow`.
+
+        Without `add`, the key keeps its value and type, and `ttl` or `lease` replaces its expiry. That is an ordinary
+        write, with a new revision and a `put` event. An absent key gets `404`, and a request with a body `405`. It needs
+        format 8.
+
+        Without `add`, `ttl` and `lease`, the response is `405`.
       parameters:
-        - { name: add, in: query, required: true, schema: { type: integer, format: int64 }, example: 5 }
+        - { name: add, in: query, schema: { type: integer, format: int64 }, example: 5 }
         - $ref: '#/components/parameters/Previous'
-        - $ref: '#/components/parameters/TTL'
+        - name: ttl
+          in: query
+          description: A duration as for `PUT`. Without `add`, `none` removes the key's TTL or lease.
+          schema: { $ref: '#/components/schemas/NewLifetime' }
         - $ref: '#/components/parameters/Lease'
         - $ref: '#/components/parameters/IdempotencyKey'
         - $ref: '#/components/parameters/Timeout'
@@ -243,7 +253,7 @@ paths:
         - $ref: '#/components/parameters/IfNoneMatch'
       responses:
         '200':
-          description: The counter has the new number.
+          description: The counter has the new number, or the key its new expiry.
           headers: *writtenHeaders
           content:
             application/json:
@@ -256,6 +266,7 @@ paths:
             application/json:
               schema: { $ref: '#/components/schemas/Written' }
               example: { key: visits, value: 5, revision: 5, createdRevision: 5, version: 1 }
+        '404': { $ref: '#/components/responses/KeyNotFound' }
         default: { $ref: '#/components/responses/Problem' }
     delete:
       tags: [keys]
@@ -516,6 +527,7 @@ paths:
         '307': { $ref: '#/components/responses/NotLeader' }
         '400': { $ref: '#/components/responses/BadRequest' }
         '403': { $ref: '#/components/responses/CrossOrigin' }
+        '404': { $ref: '#/components/responses/KeyNotFound' }
         '409': { $ref: '#/components/responses/NoSuchLease' }
         '411': { $ref: '#/components/responses/LengthRequired' }
         '413': { $ref: '#/components/responses/TooLarge' }
@@ -2011,8 +2023,9 @@ components:
       description: |
         The time until the key expires, from 1 s to ten years (`87600h`), with up to six decimals (`1.5s`). It begins
         when the write is applied. The key is deleted shortly after this time, and never earlier. A write without `ttl`
-        and `lease` removes an earlier expiry.
-      schema: { $ref: '#/components/schemas/Lifetime' }
+        and `lease` removes an earlier expiry. With `keep`, which needs format 8, the key keeps its TTL or lease. An absent
+        or permanent key is then permanent.
+      schema: { $ref: '#/components/schemas/PutLifetime' }
       example: 30s
     Lease:
       name: lease
@@ -2231,6 +2244,9 @@ components:
       # 1 s to ten years, in ms, s, m, h or d. A number without a unit is in seconds.
       type: string
       pattern: '^([1-9][0-9]{3,8}(\.[0-9]{1,6})?ms|(([1-9][0-9]{0,7}|[12][0-9]{8}|30[0-9]{7}|31[0-4][0-9]{6}|315[0-2][0-9]{5}|3153[0-5][0-9]{4})(\.[0-9]{1,6})?|315360000)s?|(([1-9][0-9]{0,5}|[1-4][0-9]{6}|5[01][0-9]{5}|52[0-4][0-9]{4}|525[0-5][0-9]{3})(\.[0-9]{1,6})?|5256000)m|(([1-9][0-9]{0,3}|[1-7][0-9]{4}|8[0-6][0-9]{3}|87[0-5][0-9]{2})(\.[0-9]{1,6})?|87600)h|(([1-9][0-9]{0,2}|[12][0-9]{3}|3[0-5][0-9]{2}|36[0-4][0-9])(\.[0-9]{1,6})?|3650)d|0\.[1-9][0-9]{0,5}[mhd])$'
+    # With `if`, generators take these two for plain strings.
+    PutLifetime: { type: string, if: { type: string }, then: { anyOf: [{ $ref: '#/components/schemas/Lifetime' }, { const: keep }] } }
+    NewLifetime: { type: string, if: { type: string }, then: { anyOf: [{ $ref: '#/components/schemas/Lifetime' }, { const: none }] } }
     Revision: { type: integer, format: int64, minimum: 1, maximum: 9007199254740991, description: A revision of the store. }
     Entry:
       type: object
@@ -2617,8 +2633,22 @@ components:
         createdRevision: { $ref: '#/components/schemas/NumberBounds' }
         version: { $ref: '#/components/schemas/NumberBounds' }
         value:
+          description: >-
+            Strings compare bytes, so `"9"` is greater than `"10"`, and an absent key fails. Integers compare counters, and
+            need format 8. An absent key then counts as 0, and a value that is no counter gives `409` `not_a_number`.
           anyOf:
             - $ref: '#/components/schemas/Bytes'
+            - { type: integer, format: int64 }
+            - type: object
+              minProperties: 1
+              additionalProperties: false
+              properties:
+                eq: { type: integer, format: int64 }
+                ne: { type: integer, format: int64 }
+                gt: { type: integer, format: int64 }
+                ge: { type: integer, format: int64 }
+                lt: { type: integer, format: int64 }
+                le: { type: integer, format: int64 }
             - type: object
               minProperties: 1
               additionalProperties: false
@@ -2659,12 +2689,12 @@ components:
             base64: { type: string, contentEncoding: base64 }
             contentType: { type: string, maxLength: 255 }
             previous: { type: boolean }
-            ttl: &stepTTL
+            ttl:
               description: >-
-                A duration as in `PUT /kv/{key}`, or a number of seconds. Fractions of a millisecond are dropped. Not
-                together with `lease`.
+                A duration or `keep` as in `PUT /kv/{key}`, or a number of seconds. Fractions of a millisecond are dropped.
+                Not together with `lease`.
               anyOf:
-                - { $ref: '#/components/schemas/Lifetime' }
+                - { $ref: '#/components/schemas/PutLifetime' }
                 - { type: number, minimum: 1, maximum: 315360000 }
             lease: { $ref: '#/components/schemas/LeaseID' }
           not: { required: [ttl, lease] }
@@ -2675,9 +2705,30 @@ components:
           properties:
             key: { $ref: '#/components/schemas/WrittenKey' }
             by: { type: integer, format: int64, default: 1 }
-            ttl: *stepTTL
+            ttl:
+              description: Like `lease`, it applies only to an absent key.
+              anyOf:
+                - { $ref: '#/components/schemas/Lifetime' }
+                - { type: number, minimum: 1, maximum: 315360000 }
             lease: { $ref: '#/components/schemas/LeaseID' }
           not: { required: [ttl, lease] }
+        expire:
+          type: object
+          description: >-
+            Gives a key a new expiry, and keeps its value and type. It needs format 8. If the key is absent, the whole
+            transaction fails with `404` `key_not_found`. The values of these keys may have 122 MiB together.
+          required: [key]
+          additionalProperties: false
+          if: { type: object }
+          then: { oneOf: [{ required: [ttl] }, { required: [lease] }] }
+          properties:
+            key: { $ref: '#/components/schemas/WrittenKey' }
+            ttl:
+              description: A duration, a number of seconds, or `none`.
+              anyOf:
+                - { $ref: '#/components/schemas/NewLifetime' }
+                - { type: number, minimum: 1, maximum: 315360000 }
+            lease: { $ref: '#/components/schemas/LeaseID' }
         count: { type: object, additionalProperties: false, properties: { prefix: { $ref: '#/components/schemas/Bytes' }, start: { $ref: '#/components/schemas/Bytes' }, end: { $ref: '#/components/schemas/Bytes' } } }
         get: { type: object, required: [key], additionalProperties: false, properties: { key: { $ref: '#/components/schemas/KeyText' } } }
         list:
@@ -2725,6 +2776,7 @@ components:
             properties:
               put: { $ref: '#/components/schemas/Written' }
               add: { $ref: '#/components/schemas/Written' }
+              expire: { $ref: '#/components/schemas/Written' }
               count: { type: object, required: [count], additionalProperties: true, properties: { count: { $ref: '#/components/schemas/Count' } } }
               get: { oneOf: [{ $ref: '#/components/schemas/Entry' }, { type: 'null' }] }
               list:

@@ -70,7 +70,8 @@ public enum Permission: Equatable, Sendable {
     private static func all(of step: Transaction.Step, writing use: KeyUse) -> [Permission] {
         switch step {
         case .get(let key): [.key(key, .read)]
-        case .put(let key, _, _, _), .update(let key, _, _), .delete(let key): [.key(key, use)]
+        case .put(let key, _, _, _), .update(let key, _, _), .setExpiry(let key, _), .delete(let key):
+            [.key(key, use)]
         case .add(let key, _, _): [.key(key, .readAndWrite)]
         case .list(let prefix, _): [.prefix(prefix, .read)]
         case .deleteAll(let prefix): [.prefix(prefix, use)]

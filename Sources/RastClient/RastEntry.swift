@@ -33,8 +33,9 @@ extension RastEntry {
     init(key: String, _ response: CallResponse) throws {
         guard response.isSuccess else { throw response.error }
         self.key = key
-        value = RastValue(
-            bytes: response.body, contentType: response.head.headers.first(name: "Content-Type") ?? "")
+        let headers = response.head.headers
+        let storedType = headers.first(name: "Rast-Content-Type") ?? headers.first(name: "Content-Type")
+        value = RastValue(bytes: response.body, contentType: storedType ?? "")
         revision = try response.number("ETag")
         createdRevision = try response.number("Rast-Created-Revision")
         version = try response.number("Rast-Version")

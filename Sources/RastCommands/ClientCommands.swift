@@ -5,7 +5,8 @@ package enum ClientCommands {
     package typealias Group = [any ParsableCommand.Type]
 
     package static let keys: Group = [
-        GetCommand.self, PutCommand.self, EditCommand.self, DeleteCommand.self, ListCommand.self,
+        GetCommand.self, PutCommand.self, EditCommand.self, ExpireCommand.self, DeleteCommand.self,
+        ListCommand.self,
         CopyCommand.self, MoveCommand.self, WatchCommand.self, TxnCommand.self, HistoryCommand.self,
         DiffCommand.self, UndoCommand.self, RevertCommand.self, LeaseCommand.self,
     ]

@@ -6,7 +6,7 @@ package import RastProgramSupport
 package enum CommandLineWords {
     /// Commands whose arguments are free text, and may be negative numbers.
     private static let textCommands: Set = [
-        "get", "put", "edit", "delete", "list", "watch", "history", "revert",
+        "get", "put", "edit", "expire", "delete", "list", "watch", "history", "revert",
     ]
     /// Commands whose argument is always a prefix. They accept `--prefix` too, as the commands for keys do.
     private static let prefixCommands: Set = ["list", "watch", "diff", "export", "usage", "exec", "quota"]

@@ -86,7 +86,7 @@ extension EtcdWriter {
             field(2, "deleted", UInt64(count))
             array(3, "prev_kvs", records: records)
         case .withPrevious(_, let records): for record in records { field(2, "prev_kv", later: record) }
-        case .put, .nested, .got, .listed, .added, .counted: return
+        case .put, .nested, .got, .listed, .added, .expirySet, .counted: return
         }
     }
 }
@@ -94,7 +94,7 @@ extension EtcdWriter {
 extension TransactionReply.Result {
     fileprivate var field: (number: UInt8, name: StaticString) {
         switch self {
-        case .put, .added: (2, "response_put")
+        case .put, .added, .expirySet: (2, "response_put")
         case .selected, .got, .listed, .counted: (1, "response_range")
         case .deleted: (3, "response_delete_range")
         case .nested: (4, "response_txn")
@@ -104,7 +104,7 @@ extension TransactionReply.Result {
 
     fileprivate var isChange: Bool {
         switch self {
-        case .put, .added: true
+        case .put, .added, .expirySet: true
         case .selected, .got, .listed, .counted: false
         case .deleted(let count): count > 0
         case .nested(_, let results): results.contains(where: \.isChange)

@@ -44,4 +44,6 @@ extension FormatVersion {
     package static var fileTokenRevocations: Self { Self(8) }
     /// An update of a token adds or removes single grants.
     package static var singleGrantUpdates: Self { Self(8) }
+    /// Writes that keep an expiry or change only it, and conditions on counters.
+    package static var expiryWrites: Self { Self(8) }
 }

@@ -115,7 +115,7 @@ struct TransactionTests {
         (#"{"if":[{"key":"a","version":{"is":1}}]}"#, .badJSON, "/if/0/version/is:"),
         (#"{"if":[{"key":"a","version":{"eq":1,"eq":1}}]}"#, .badJSON, "/if/0/version/eq:"),
         (#"{"if":[{"key":"a","revision":9007199254740992}]}"#, .badJSON, "/if/0/revision:"),
-        (#"{"if":[{"key":"a","value":7}]}"#, .badJSON, "/if/0/value:"),
+        (#"{"if":[{"key":"a","value":7.5}]}"#, .badJSON, "/if/0/value:"),
         (#"{"if":[{"key":"a","value":{"base64":"","eq":""}}]}"#, .badJSON, "/if/0/value/eq:"),
         (#"{"if":[{"key":"a","value":{"ne":{"base64":"/w="}}}]}"#, .badJSON, "/if/0/value/ne/base64:"),
         (#"{"if":[{"key":"a","lease":7}]}"#, .badJSON, "/if/0/lease:"),

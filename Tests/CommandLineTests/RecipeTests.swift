@@ -93,6 +93,53 @@ extension CLI {
             }
         }
 
+        /// Runs a script after the functions of a recipe, which end at its empty line.
+        private func compete(_ title: String, _ script: String) throws -> String {
+            let block = try #require(Self.blocks.first { $0.title == title })
+            let functions = block.script.components(separatedBy: "\n\n")[0]
+            var output = ""
+            try withCluster(electionTimeout: "3s") { cluster in
+                _ = try cluster.newLeader()
+                let shell = try ShellSession()
+                shell.profile = "set -u; export RAST_ENDPOINTS=\(cluster[1].url)"
+                let text = "\(functions)\n\(script)"
+                output = try shell.run(text.replacing("localhost:8001", with: cluster[1].url.dropFirst(7)))
+            }
+            return output
+        }
+
+        @Test("six clients that ask for 90 seats get 48 of 50")
+        func stock() throws {
+            let output = try compete(
+                "Take from a stock",
+                """
+                rast put seats 50 >/dev/null
+                for client in {1..6}; do for try in {1..5}; do take 3 && echo taken; done >>log & done; wait
+                wc -l <log; rast get seats
+                """)
+            #expect(output == "16\n2")
+        }
+
+        @Test("six clients all pass the semaphore, and two of them at a time")
+        func semaphore() throws {
+            let output = try compete(
+                "A semaphore",
+                """
+                for client in {1..6}; do (
+                    lease=$(grant)
+                    until acquire "$lease"; do sleep 0.1; done
+                    echo 1 >>log
+                    # The first holder waits for the second one.
+                    until [ "$(wc -l <log)" -ge 2 ]; do sleep 0.1; done
+                    sleep 0.3
+                    echo -1 >>log
+                    release "$lease"
+                ) & done; wait
+                awk '{ held += $1; if (held > most) most = held } END { print NR, most }' log
+                """)
+            #expect(output == "12 2\n")
+        }
+
         @Test("the rate limit admits slow clients, and refused calls do not extend it")
         func rate() throws {
             let block = try #require(Self.blocks.first { $0.title == "A rate limit" })

@@ -58,10 +58,11 @@ extension CLI {
 
         @Test("a missing value does not empty a key, but an empty value that is named does")
         func missingValue() throws {
-            try withCluster(of: 1) { cluster in
+            try withCluster(of: 1) { cluster throws in
                 /// Whether a script stores an empty value. Otherwise, it must be refused.
                 func empties(_ script: String) throws -> Bool {
-                    let run = try shell("rast put k value >/dev/null; \(script); echo $?; rast get k", cluster)
+                    let run = try shell(
+                        "rast put k value >/dev/null; \(script); echo $?; rast get k", cluster)
                     let isRefused =
                         run.output.contains("VALUE is not given") && run.output.hasSuffix("2\nvalue")
                     let isEmpty = run.output.hasSuffix("0\n")

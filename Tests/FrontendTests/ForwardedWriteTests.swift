@@ -70,6 +70,7 @@ struct ForwardedWriteTests {
         "the follower's own log gives the result",
         arguments: [
             ("POST /kv/n?add=7&redirect=no", "", #""value":7"#),
+            ("PUT /kv/a?ttl=keep&redirect=no", "x", #""version":1"#),
             (
                 "POST /txn?redirect=no", #"{"then":[{"put":{"key":"a","value":"x"}},{"get":{"key":"a"}}]}"#,
                 #""x""#
@@ -86,6 +87,17 @@ struct ForwardedWriteTests {
         #expect(response.status / 100 == 2)
         #expect(response.text.contains(expected), "\(response.text)")
         #expect(follower.forwardedRequests.isEmpty)
+    }
+
+    @Test("a new expiry that only the former leader has is applied once")
+    func expiry() throws {
+        LocalClient(leader).send("PUT /kv/n", "1")
+        cluster.run(milliseconds: 100)
+        client.send("POST /kv/n?ttl=1h&redirect=no")
+        deliver(try takeRequest())
+        try replaceLeader()
+        #expect(try client.response()?.text.contains(#""version":2"#) == true)
+        #expect(try client.ask("GET /kv/n?consistency=local").field("rast-ttl") != nil)
     }
 
     @Test("a write that only the former leader has goes to its successor, and is applied once")

@@ -1,4 +1,4 @@
-// Commands of the newest format stay out of the log while one member holds the format before it.
+// Commands of a new format stay out of the log while one member holds an older format.
 import RaftCore
 import RastLocalNode
 import RastReplica
@@ -32,6 +32,33 @@ struct HeldFormatTests {
         let response = try ask(line, body, fields: "Authorization: Bearer \(secret)\r\n")
         #expect(response.status == 409)
         #expect(response.text.contains("node 3 runs with --hold-format"))
+        #expect(leader.service.replica.raft.log.lastIndex == last)
+    }
+
+    @Test(
+        "the writes and conditions of format 8 are refused, and not forwarded to a leader that may be older",
+        arguments: [
+            ("PUT /kv/a?ttl=keep&", "1"), ("POST /kv/a?ttl=1h&", ""), ("POST /kv/a?ttl=none&", ""),
+            ("POST /txn?", #"{"then":[{"put":{"key":"a","value":"","ttl":"keep","previous":true}}]}"#),
+            ("POST /txn?", #"{"else":[{"put":{"keyBase64":"/w==","value":"","ttl":"keep"}}]}"#),
+            ("POST /txn?", #"{"then":[{"expire":{"key":"a","ttl":"1h"}}]}"#),
+            ("POST /txn?", #"{"if":[{"key":"a","value":{"ge":1}}],"then":[{"delete":{"key":"a"}}]}"#),
+            ("POST /txn?", #"{"if":[{"key":"a","value":1}]}"#),
+        ])
+    func eighthFormat(line: String, body: String) throws {
+        let cluster = try ThreeNodes(waits: false) {
+            if $0.node == NodeID(3) { $0.heldFormat = FormatVersion(7) }
+        }
+        cluster.run(milliseconds: 5_000)
+        let leader = try #require(cluster.leader)
+        let last = leader.service.replica.raft.log.lastIndex
+        for node in cluster.nodes {
+            let client = LocalClient(node)
+            client.send(line + "redirect=no", body)
+            cluster.run(milliseconds: 100)
+            #expect(try client.response()?.text.contains("format_not_active") == true)
+            #expect(node.forwardedRequests.isEmpty)
+        }
         #expect(leader.service.replica.raft.log.lastIndex == last)
     }
 }

@@ -38,6 +38,8 @@ struct QuotaTests {
         "no kind of write enlarges a full quota",
         arguments: [
             ("PUT /kv/d/c", ""), ("PUT /kv/d/a?ttl=1h", value), ("POST /kv/d/n?add=1", ""),
+            ("POST /kv/d/a?ttl=1h", ""), ("PUT /kv/d/a?ttl=keep", value + value),
+            ("POST /txn", #"{"then":[{"expire":{"key":"d/a","ttl":"1h"}}]}"#),
             ("POST /txn", #"{"then":[{"put":{"key":"e","value":""}},{"put":{"key":"d/c","value":""}}]}"#),
             ("POST /txn", #"{"if":[{"key":"e","exists":true}],"else":[{"put":{"key":"d/c","value":""}}]}"#),
             ("POST /import", #"{"after":9,"put":[{"key":"d/c","value":""}]}"#),

@@ -38,6 +38,35 @@ struct CommandTests {
         }
     }
 
+    @Test("the operations and conditions of format 8 have these bytes")
+    func eighthFormat() {
+        let key = [UInt8]("a")
+        let transaction = Transaction(
+            comparisons: [Comparison(key: key, .counter([.init(.ge, .min)]))],
+            then: [.put(key: key, value: [], contentType: [], lifetime: .kept)],
+            otherwise: [.setExpiry(key: key, .ttl(milliseconds: 1_000)), .setExpiry(key: [0x62], .unbounded)])
+        var command: [UInt8] = []
+        Command.append(transaction, at: .zero, to: &command)
+        #expect(
+            text(command) == #"{"at":0,"txn":{"if":[{"key":"a","counter":{"ge":"-9223372036854775808"}}],"#
+                + #""then":[{"put":{"key":"a","value":"","ttl":"keep"}}],"#
+                + #""else":[{"setExpiry":{"key":"a","ttl":1000}},{"setExpiry":{"key":"b"}}]}}"#)
+    }
+
+    @Test(
+        "forms of format 8 that no client can request are malformed",
+        arguments: [
+            #""then":[{"setExpiry":{"key":"a","ttl":"keep"}}]"#,
+            #""then":[{"setExpiry":{"key":"a","ttl":999}}]"#,
+            #""then":[{"add":{"key":"a","by":"1","ttl":"keep"}}]"#,
+            #""then":[{"put":{"key":"a","value":"","ttl":"none"}}]"#,
+            #""if":[{"key":"a","counter":{"ge":"9223372036854775808"}}]"#,
+        ])
+    func malformedEighthFormat(members: String) {
+        var store = Store()
+        #expect(store.apply(#"{"at":0,"txn":{\#(members)}}"#) == .malformed)
+    }
+
     @Test("a delete and an empty entry are one JSON object each")
     func others() {
         #expect(text(deleteCommand([UInt8]("a"), at: 7)) == #"{"at":7,"delete":{"key":"a"}}"#)

@@ -64,6 +64,7 @@ private struct Model {
         let entry = entries[comparison.key]
         switch comparison.subject {
         case .exists(let exists): return exists == (entry != nil)
+        case .counter: preconditionFailure("counters are not modelled")
         case .value(let bounds):
             guard let entry else { return false }
             return bounds.allSatisfy { bound in
@@ -106,7 +107,7 @@ private func words(_ reply: Reply) -> String {
         case .put(let record): words.append(word(record))
         case .got(let record): words.append(record.map(word) ?? "nil")
         case .listed(let records, let isMore): words += records.map(word) + ["\(isMore)"]
-        case .added, .counted, .selected, .nested, .withPrevious: words.append("\(result)")
+        case .added, .expirySet, .counted, .selected, .nested, .withPrevious: words.append("\(result)")
         case .deleted(let count): words.append("-\(count)")
         }
     }

@@ -54,7 +54,7 @@ struct TransactionTests {
             switch result {
             case .put(let record): "put \(record.revision) \(record.createdRevision) \(record.version)"
             case .got(let record): record.map { "got \($0.revision) \($0.value.count)" } ?? "nothing"
-            case .added, .counted, .selected, .nested, .withPrevious: "of format 3"
+            case .added, .expirySet, .counted, .selected, .nested, .withPrevious: "of a later format"
             case .listed(let records, let isMore): "\(records.map(\.revision.rawValue)) \(isMore)"
             case .deleted(let count): "deleted \(count)"
             }

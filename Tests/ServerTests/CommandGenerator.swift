@@ -199,7 +199,7 @@ struct CommandGenerator: RandomNumberGenerator {
             switch lifetime {
             case .unbounded: lifetime = .lease(lease(store))
             case .lease: lifetime = .ttl(milliseconds: UInt64(1_000 + below(20_000)))
-            case .ttl: lifetime = .unbounded
+            case .ttl, .kept: lifetime = .unbounded
             }
         }
         return lifetime
@@ -223,8 +223,10 @@ struct CommandGenerator: RandomNumberGenerator {
     private mutating func step(_ store: Store) -> Transaction.Step {
         switch one(of: Transaction.OperationPosition.Kind.allCases) {
         case .add: .withPrevious(.add(key: Array("n\(below(3))".utf8), amount: -7, lifetime: lifetime(store)))
+        case .setExpiry: .setExpiry(key: key(), lifetime(store))
         case .count: .count(KeyRange(prefix: key()))
         case .put where happens(20): .update(key: key() + [0xFF], value: value(), lifetime: lifetime(store))
+        case .put where happens(20): .put(key: key(), value: value(), contentType: [], lifetime: .kept)
         case .put:
             .put(key: key(), value: value(), contentType: contentType(), lifetime: lifetime(store))
         case .get: .get(key: key())
@@ -235,8 +237,9 @@ struct CommandGenerator: RandomNumberGenerator {
     }
 
     private mutating func comparison(_ store: Store) -> Comparison {
-        switch below(3) {
+        switch below(4) {
         case 0: Comparison(key: key(), .exists(happens(70)))
+        case 2: Comparison(key: Array("n\(below(3))".utf8), .counter([Comparison.Bound(.gt, -20)]))
         case 1: Comparison(key: key(), .value([Comparison.Bound(.ge, [UInt8(below(0x40))])]))
         default: Comparison(key: key(), .number(.version, [Comparison.Bound(.le, UInt64(below(5)))]))
         }

@@ -54,7 +54,15 @@ import Testing
     /// Whether the document allows a text for a parameter.
     private static func allows(_ text: String, _ parameter: YAML, _ contract: APIContract) throws -> Bool {
         guard let named = parameter["schema"] else { throw TestError(description: "no schema") }
+        return try allows(text, schema: named, contract)
+    }
+
+    private static func allows(_ text: String, schema named: YAML, _ contract: APIContract) throws -> Bool {
         let schema = try contract.resolved(named)
+        if let word = schema["const"]?.text { return text == word }
+        if case .sequence(let choices)? = schema["then"]?["anyOf"]?.content {
+            return try choices.contains { try allows(text, schema: $0, contract) }
+        }
         guard let pattern = schema["pattern"]?.text else { throw TestError(description: "no pattern") }
         let longest = schema["maxLength"]?.text.flatMap { Int($0) } ?? .max
         return try Regex(pattern).firstMatch(in: text) != nil && text.utf8.count <= longest
@@ -79,7 +87,7 @@ import Testing
             "1", "1s", "1.5s", "1.5", "0.5s", "999ms", "1000ms", "1500.25ms", "999999999ms", "1000000000ms",
             "315360000s", "315360001", "315359999.5s", "5256000m", "5256001m", "0.5m", "87600h", "87601h",
             "87600.5h", "1.123456h", "1.1234567h", "0.1h", "0", "-1s", "1d", "1.s", ".5m", "1 s", "",
-            "0.5d", "3650d", "3651d", "1w",
+            "0.5d", "3650d", "3651d", "1w", "keep", "none",
         ]
         try check("ttl", times) {
             try caller.ask("PUT", "/kv/a?ttl=\($0.replacing(" ", with: "%20"))", [1]).status

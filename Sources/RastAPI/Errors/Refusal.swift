@@ -78,6 +78,9 @@ public struct Refusal: Error, Equatable, Sendable {
     /// Tells the cases of one code apart, for programs.
     public let reason: Reason?
 
+    /// For clients that expect a folder at the path of a key, as Consul has it.
+    static let listHint = "To list the keys of a folder, use GET /kv?prefix=FOLDER/."
+
     public enum Reason: String, Sendable {
         /// `token_exists`: the cluster remembers the token as revoked.
         case revoked

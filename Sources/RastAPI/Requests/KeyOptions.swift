@@ -1,4 +1,4 @@
-// Rare parameters of a request for one key: its past, the previous value, a counter (http-api.md §2).
+// Rare parameters of a request for one key: its past, previous value, counter or expiry (http-api.md §2).
 internal import RastHTTP
 public import RastKeyValue
 
@@ -12,6 +12,8 @@ public final class KeyOptions: Sendable {
     let hasPrevious: Bool
     /// The number that is added to a counter (`add`).
     let amount: Int64?
+    /// Whether it is a POST without `add`, which changes only the expiry.
+    let isExpiryChange: Bool
     /// The lock that a run of Terraform holds (`ID`).
     let lockID: [UInt8]?
 
@@ -19,7 +21,7 @@ public final class KeyOptions: Sendable {
     static func of(_ parameters: ListParameters) -> KeyOptions? {
         let hasAny =
             parameters.point != nil || parameters.isHistory || parameters.hasPrevious
-            || parameters.amount != nil || parameters.lockID != nil
+            || parameters.amount != nil || parameters.isExpiryChange || parameters.lockID != nil
         return hasAny ? KeyOptions(parameters) : nil
     }
 
@@ -27,20 +29,31 @@ public final class KeyOptions: Sendable {
         (point, isHistory) = (parameters.point, parameters.isHistory)
         hasPrevious = parameters.hasPrevious
         amount = parameters.amount
+        isExpiryChange = parameters.isExpiryChange
         lockID = parameters.lockID
     }
 }
 
 extension Request {
-    /// Whether it is `POST /kv/{key}?add=…`. Without that parameter, a key takes no POST.
-    static func isAddition(_ route: Route, _ head: borrowing RequestHead, in bytes: Span<UInt8>) -> Bool {
+    /// Whether it is `POST /kv/{key}` with `add`, `ttl` or `lease`. Without these, a key takes no POST.
+    static func isKeyUpdate(_ route: Route, _ head: borrowing RequestHead, in bytes: Span<UInt8>) -> Bool {
         guard route == .key, head.method == .post else { return false }
+        return hasParameter(among: ["add", "ttl", "lease"], head, in: bytes)
+    }
+
+    static func hasParameter(
+        among names: [StaticString], _ head: borrowing RequestHead, in bytes: Span<UInt8>
+    ) -> Bool {
         var parameters = Parameters(head.query)
         while let parameter = parameters.next(in: bytes) {
-            if parameter.isNamed("add", in: bytes) { return true }
+            for name in names where parameter.isNamed(name, in: bytes) { return true }
         }
         return false
     }
+
+    /// Whether it changes only the expiry of a key. The store executes it as a transaction.
+    @inline(__always)
+    public var isExpiryChange: Bool { keyOptions?.isExpiryChange == true }
 
     /// The point at which a key or a list is read; nil for the present.
     public var pastPoint: PastPoint? { keyOptions?.point ?? listing?.parameters.point }
@@ -64,12 +77,14 @@ extension Request {
         }
     }
 
-    /// The transaction for a request that ``isReadingWrite``.
+    /// The transaction for a request that ``isReadingWrite`` or ``isExpiryChange``.
     public func transaction(key: [UInt8], value: [UInt8], contentType: [UInt8]) -> Transaction {
         if let listing { return Transaction(then: [.withPrevious(.deleteRange(listing.range))]) }
         var step = Transaction.Step.delete(key: key)
         if let amount = keyOptions?.amount {
             step = .add(key: key, amount: amount, lifetime: lifetime)
+        } else if isExpiryChange {
+            step = .setExpiry(key: key, lifetime)
         } else if action == .put {
             let type = contentType.span.equals(Command.contentTypeDefault) ? [] : contentType
             step = .put(key: key, value: value, contentType: type, lifetime: lifetime)
@@ -80,11 +95,24 @@ extension Request {
 }
 
 extension Refusal {
+    /// `curl -d` sends a POST, whose value must not be dropped in silence.
+    public static var valueInExpiryChange: Refusal {
+        Refusal(
+            405, .methodNotAllowed,
+            "PUT stores a value. POST with ttl or lease changes only the expiry, and takes no body.",
+            allowing: .key)
+    }
+
     public init(_ failure: OperationFailure) {
         switch failure {
         case .keyNotFound, .keyAndLeaseNotFound: self.init(404, .keyNotFound, "The key is absent.")
         case .notANumber:
             self.init(409, .notANumber, "The value is not a 64-bit integer. Nothing was changed.")
+        case .comparedNotANumber(let index):
+            self.init(
+                409, .notANumber,
+                "At /if/\(index)/value: the bound is a number, but the key's value is not a 64-bit integer. "
+                    + "Nothing was changed.")
         case .counterOverflow:
             self.init(409, .counterOverflow, "The sum overflows a 64-bit integer. Nothing was changed.")
         case .compacted: self.init(410, .compacted, "That revision is no longer in the history.")
@@ -93,7 +121,8 @@ extension Refusal {
             self.init(
                 422, .tooManyKeys,
                 "The ranges of a transaction may cover at most \(Transaction.scansMax) keys, and fewer if "
-                    + "they are read, sorted or of a past revision. Nothing was changed."
+                    + "they are read, sorted or of a past revision, or if large values get a new expiry. "
+                    + "Nothing was changed."
             )
         }
     }

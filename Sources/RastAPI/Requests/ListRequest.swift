@@ -95,6 +95,7 @@ struct ListParameters: Sendable, Equatable {
     var hasEarliest = true
     var hasPrevious = false
     var amount: Int64?
+    var isExpiryChange = false
     var lockID: [UInt8]?
     var creator: [UInt8]?
     /// For a watch: whether a prefix was given, the watched key, and the last known event.

@@ -6,9 +6,12 @@ extension Request {
     /// Checks the fields of a PUT.
     mutating func readContentFields(_ head: borrowing RequestHead, in bytes: Span<UInt8>) throws(Refusal) {
         guard head.framing != .none else {
-            throw Refusal(
-                411, .lengthRequired,
-                "A \(head.method.name) needs a body, with Content-Length or chunked; it may be empty.")
+            var detail =
+                "A \(head.method.name) needs a body, with Content-Length or chunked; it may be empty."
+            if route == .key, Request.hasParameter(among: ["ttl", "lease"], head, in: bytes) {
+                detail += " To change only the expiry, and keep the value, use POST."
+            }
+            throw Refusal(411, .lengthRequired, detail)
         }
         guard head[.contentEncoding] == nil else {
             throw Refusal(

@@ -24,7 +24,7 @@ extension Request {
         }
         var call = PeerCall.hello
         let route = try Request.route(head, in: bytes, call: &call)
-        if !route.takes(head.method), !Request.isAddition(route, head, in: bytes) {
+        if !route.takes(head.method), !Request.isKeyUpdate(route, head, in: bytes) {
             throw Request.refusal(of: head.method, at: route)
         }
         if head.method == .options {
@@ -47,7 +47,8 @@ extension Request {
         var detail = "\(route.name) supports \(route.allow)."
         if route == .key {
             detail +=
-                " PUT stores a value. POST needs the parameter add, as in ?add=1, and adds to a counter."
+                " PUT stores a value. POST needs the parameter add, as in ?add=1, and adds to a counter, or "
+                + "ttl, and changes only the expiry."
         }
         return Refusal(405, .methodNotAllowed, detail, allowing: route)
     }
@@ -208,7 +209,7 @@ extension Request {
             guard isUTF8(scratch.span) else { throw Refusal(400, .badKey, "The key is not UTF-8.") }
             count = scratch.count
         }
-        guard count > 0 else { throw Refusal(400, .badKey, "The key is empty.") }
+        guard count > 0 else { throw Refusal(400, .badKey, "The key is empty. \(Refusal.listHint)") }
         // The longer keys of etcd's clients can be read and deleted.
         let bytesMax = action == .put ? Command.shortKeyBytesMax : Command.keyBytesMax
         guard count <= bytesMax else { throw .keyTooLong(count) }

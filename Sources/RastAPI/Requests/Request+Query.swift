@@ -102,9 +102,7 @@ extension Request {
         var (wait, after): (UInt64?, Revision?)
         while let parameter = parameters.next(in: bytes) {
             guard let name = find(parameter, in: bytes) else {
-                throw Refusal(
-                    400, .unknownParameter,
-                    "\(route.name) has no parameter \"\(excerpt(parameter.name, in: bytes))\".")
+                throw refusal(ofUnknown: parameter, in: bytes)
             }
             let bit: UInt64 = 1 << UInt64(name.rawValue)
             guard seen & bit == 0 else {
@@ -137,7 +135,9 @@ extension Request {
                 try read(name, value.span)
             }
         }
-        try checkCombination(list, waits: wait != nil, head.method)
+        let method = head.method
+        list.isExpiryChange = action == .put && method == .post && list.amount == nil
+        try checkCombination(list, waits: wait != nil, method)
         if let wait {
             details = .wait(WaitRequest(milliseconds: wait, after: after))
         } else if after != nil {
@@ -164,6 +164,21 @@ extension Request {
         if list.amount != nil, method != .post {
             throw Refusal(400, .unknownParameter, "add requires POST.")
         }
+        if leaseOrTTL == Request.keptTTL, action == .put, method != .put {
+            throw Refusal.badRequest("ttl=keep requires PUT.")
+        }
+        if leaseOrTTL == Request.noTTL, action == .put, !list.isExpiryChange {
+            throw Refusal.badRequest("ttl=none requires POST without add. Otherwise, omit ttl.")
+        }
+    }
+
+    private func refusal(ofUnknown parameter: Parameter, in bytes: Span<UInt8>) -> Refusal {
+        let name = excerpt(parameter.name, in: bytes)
+        let meansList =
+            (action == .read && route == .key || action == .list)
+            && ["recurse", "recursive", "list", "prefix", "keys"].contains(name)
+        let hint = meansList ? " \(Refusal.listHint)" : ""
+        return Refusal(400, .unknownParameter, "\(route.name) has no parameter \"\(name)\".\(hint)")
     }
 
     private func find(_ parameter: Parameter, in bytes: Span<UInt8>) -> QueryParameter? {
@@ -232,6 +247,8 @@ extension Request {
                 throw Refusal.badRequest("min-revision must be a revision, a number up to 9007199254740991.")
             }
             revisionMin = Revision(revision)
+        case .ttl where value.equals("keep"): try setExpiry(Request.keptTTL)
+        case .ttl where value.equals("none"): try setExpiry(Request.noTTL)
         case .ttl:
             guard let time = milliseconds(value, atMost: Lifetime.ttlMilliseconds.upperBound),
                 Lifetime.ttlMilliseconds.contains(time)

@@ -47,6 +47,10 @@ public struct Request: Sendable {
     public internal(set) var contentType: Range<Int>?
     /// The conditions in If-Match and If-None-Match.
     public internal(set) var precondition = Precondition()
+    /// Whether no revision can meet `If-Match`, such as for a weak tag.
+    public var lacksStrongTag: Bool {
+        if case .list(let tags) = precondition.ifMatch { tags.isEmpty } else { false }
+    }
     /// The client's timeout in milliseconds.
     public internal(set) var timeoutMilliseconds = Request.timeoutMillisecondsDefault
     public internal(set) var consistency = ReadConsistency.linearizable
@@ -57,13 +61,17 @@ public struct Request: Sendable {
     /// A lease's id, or milliseconds if the highest bit is set. It is one word, because requests are copied.
     var leaseOrTTL: UInt64 = 0
     static let ttlBit: UInt64 = 1 << 63
+    /// `ttl=none` and `ttl=keep`. No TTL is that short.
+    static let noTTL = ttlBit
+    static let keptTTL = ttlBit | 1
     /// The offset and the length of the idempotency key. The length is 0 if there is none.
     var idempotencyKeyStart: UInt32 = 0
     var idempotencyKeyCount: UInt32 = 0
 
-    /// The expiry that a PUT requests for its key.
+    /// The expiry that a PUT or POST requests for its key.
     public var lifetime: Lifetime {
-        if action != .put || leaseOrTTL == 0 { return .unbounded }
+        if action != .put || leaseOrTTL == 0 || leaseOrTTL == Self.noTTL { return .unbounded }
+        if leaseOrTTL == Self.keptTTL { return .kept }
         return leaseOrTTL & Self.ttlBit == 0
             ? .lease(leaseOrTTL) : .ttl(milliseconds: leaseOrTTL & ~Self.ttlBit)
     }

@@ -5,7 +5,7 @@ internal import RastHTTP
 public enum RequestAction: Sendable, Equatable {
     /// GET or HEAD of one key.
     case read
-    /// A put is also the addition to a counter.
+    /// A put is also the addition to a counter, and the change of an expiry.
     case put, delete
     /// `/txn`: conditions and operations, applied atomically.
     case transaction

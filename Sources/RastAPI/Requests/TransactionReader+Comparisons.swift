@@ -25,7 +25,7 @@ extension TransactionReader {
             case 0: key = try self.key(body)
             case 1: subject = .exists(try boolean(body))
             case 2, 3, 4: subject = .number(Self.numbers[name - 2], try numberBounds(body))
-            case 5: subject = .value(try valueBounds(body))
+            case 5: subject = try valueBounds(body)
             case 6: subject = .number(.lease, try leaseBounds(body))
             default: range = try narrow(range ?? .all, by: name - 7, body)
             }
@@ -91,29 +91,44 @@ extension TransactionReader {
         return UInt64(id)
     }
 
-    /// Parses a value, or the bounds of one. `{"base64":"…"}` is a value.
-    private mutating func valueBounds(_ body: Span<UInt8>) throws(Refusal) -> [Comparison.Bound<[UInt8]>] {
-        switch try next(body, atMost: .max) {
-        case .string(let text): return [Comparison.Bound(.eq, text.unescaped(in: body))]
+    /// Parses a value, or the bounds of one. `{"base64":"…"}` is a value. Numbers compare counters.
+    private mutating func valueBounds(_ body: Span<UInt8>) throws(Refusal) -> Comparison.Subject {
+        let first = try next(body, atMost: .max)
+        switch first {
+        case .string(let text): return .value([Comparison.Bound(.eq, text.unescaped(in: body))])
+        case .number: return .counter([Comparison.Bound(.eq, try counter(from: first, body))])
         case .objectStart: break
-        case .objectEnd, .arrayStart, .arrayEnd, .name, .number, .boolean, .null, .end:
-            throw bad("a string, {\"base64\":\"…\"} or an object such as {\"ne\":\"x\"} was expected")
+        case .objectEnd, .arrayStart, .arrayEnd, .name, .boolean, .null, .end:
+            throw bad(
+                "a string, a number, {\"base64\":\"…\"} or an object such as {\"ne\":\"x\"} was expected")
         }
         var seen = SeenNames()
-        var bounds: [Comparison.Bound<[UInt8]>] = []
+        var texts: [Comparison.Bound<[UInt8]>] = []
+        var numbers: [Comparison.Bound<Int64>] = []
         var bytes: [UInt8]?
         while let name = try nextName(body, of: Self.relationNames + ["base64"], &seen) {
             if name == Self.relations.count {
-                guard bounds.isEmpty else { throw bad("base64 cannot be combined with relations") }
+                guard texts.isEmpty, numbers.isEmpty else {
+                    throw bad("base64 cannot be combined with relations")
+                }
                 bytes = try base64(body)
+                continue
+            }
+            guard bytes == nil else { throw bad("relations cannot be combined with base64") }
+            let token = try next(body, atMost: .max)
+            if case .number = token {
+                numbers.append(Comparison.Bound(Self.relations[name], try counter(from: token, body)))
             } else {
-                guard bytes == nil else { throw bad("relations cannot be combined with base64") }
-                bounds.append(Comparison.Bound(Self.relations[name], try blob(body)))
+                texts.append(Comparison.Bound(Self.relations[name], try blob(from: token, body)))
+            }
+            guard texts.isEmpty || numbers.isEmpty else {
+                throw bad("numbers compare counters and strings compare bytes, so they cannot be combined")
             }
         }
-        if let bytes { return [Comparison.Bound(.eq, bytes)] }
-        guard !bounds.isEmpty else { throw bad("a relation is missing, such as eq") }
-        return bounds
+        if let bytes { return .value([Comparison.Bound(.eq, bytes)]) }
+        if !numbers.isEmpty { return .counter(numbers) }
+        guard !texts.isEmpty else { throw bad("a relation is missing, such as eq") }
+        return .value(texts)
     }
 
     /// Parses operators and their operands, after the start of their object.

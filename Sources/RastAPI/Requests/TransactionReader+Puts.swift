@@ -36,7 +36,7 @@ extension TransactionReader {
             case 3: put.contentType = try contentType(body)
             case 4, 5:
                 if put.lifetime != .unbounded { throw bad("specify ttl or lease, not both") }
-                put.lifetime = try lifetime(body, isLease: name == 5)
+                put.lifetime = try lifetime(body, isLease: name == 5, or: ("keep", .kept))
             case 6: put.hasPrevious = try boolean(body)
             case 7:
                 let encoding = try string(body)

@@ -4,11 +4,13 @@ internal import RastJSON
 internal import RastKeyValue
 
 extension TransactionReader {
+    private static let stepNames: [StaticString] = ["put", "get", "list", "delete", "add", "count", "expire"]
+
     /// Parses an operation, after the start of its object.
     mutating func step(_ body: Span<UInt8>) throws(Refusal) -> Transaction.Step {
         var seen = SeenNames()
         var step: Transaction.Step?
-        while let name = try nextName(body, of: ["put", "get", "list", "delete", "add", "count"], &seen) {
+        while let name = try nextName(body, of: Self.stepNames, &seen) {
             guard step == nil else { throw bad("each operation needs its own object") }
             switch name {
             case 0: step = try put(body)
@@ -16,10 +18,13 @@ extension TransactionReader {
             case 2: step = try list(body)
             case 3: step = try delete(body)
             case 4: step = try add(body)
-            default: step = try count(body)
+            case 5: step = try count(body)
+            default: step = try expire(body)
             }
         }
-        guard let step else { throw bad("an operation was expected: put, get, list, delete, add or count") }
+        guard let step else {
+            throw bad("an operation was expected: put, get, list, delete, add, count or expire")
+        }
         return step
     }
 
@@ -35,10 +40,7 @@ extension TransactionReader {
                 key = try self.key(body)
                 try checkWritten(key ?? [])
             case 1:
-                guard case .number(let digits) = try next(body),
-                    let number = signedInteger(digits, in: body)
-                else { throw bad("a 64-bit integer was expected") }
-                amount = number
+                amount = try counter(from: try next(body), body)
             default:
                 if lifetime != .unbounded { throw bad("specify ttl or lease, not both") }
                 lifetime = try self.lifetime(body, isLease: name == 3)
@@ -46,6 +48,25 @@ extension TransactionReader {
         }
         guard let key else { throw bad("the key is missing") }
         return .add(key: key, amount: amount, lifetime: lifetime)
+    }
+
+    private mutating func expire(_ body: Span<UInt8>) throws(Refusal) -> Transaction.Step {
+        var seen = SeenNames()
+        var key: [UInt8]?
+        var lifetime: Lifetime?
+        try expectObject(body, "{\"key\":\"a\",\"ttl\":\"30s\"}")
+        while let name = try nextName(body, of: ["key", "ttl", "lease"], &seen) {
+            if name == 0 {
+                key = try self.key(body)
+                try checkWritten(key ?? [])
+            } else {
+                if lifetime != nil { throw bad("specify ttl or lease, not both") }
+                lifetime = try self.lifetime(body, isLease: name == 2, or: ("none", .unbounded))
+            }
+        }
+        guard let key else { throw bad("the key is missing") }
+        guard let lifetime else { throw bad("ttl or lease is missing") }
+        return .setExpiry(key: key, lifetime)
     }
 
     private mutating func count(_ body: Span<UInt8>) throws(Refusal) -> Transaction.Step {
@@ -58,15 +79,26 @@ extension TransactionReader {
         return .count(range)
     }
 
+    /// Parses `lease` or `ttl`. `word` is a `ttl` that this operation takes besides durations.
     mutating func lifetime(
-        _ body: Span<UInt8>, isLease: Bool
+        _ body: Span<UInt8>, isLease: Bool, or word: (text: StaticString, meaning: Lifetime)? = nil
     ) throws(Refusal) -> Lifetime {
         if isLease { return .lease(try leaseID(body)) }
         let token = try next(body)
+        if let word, case .string(let text) = token, text.equals(word.text, in: body) { return word.meaning }
         guard let time = duration(token, in: body, in: Lifetime.ttlMilliseconds) else {
-            throw bad("a duration from 1s to ten years was expected, such as \"30s\", or a number of seconds")
+            throw bad(
+                "a duration from 1s to ten years was expected, such as \"30s\", or a number of seconds"
+                    + (word.map { ", or \"\($0.text)\"" } ?? ""))
         }
         return .ttl(milliseconds: time)
+    }
+
+    func counter(from token: JSONToken, _ body: Span<UInt8>) throws(Refusal) -> Int64 {
+        guard case .number(let digits) = token, let number = signedInteger(digits, in: body) else {
+            throw bad("a 64-bit integer was expected")
+        }
+        return number
     }
 
     mutating func leaseID(_ body: Span<UInt8>) throws(Refusal) -> UInt64 {
@@ -146,7 +178,12 @@ extension TransactionReader {
 
     /// Parses bytes: a string, or an object with base64.
     mutating func blob(_ body: Span<UInt8>) throws(Refusal) -> [UInt8] {
-        switch try next(body, atMost: .max) {
+        try blob(from: try next(body, atMost: .max), body)
+    }
+
+    /// Parses bytes after their first token.
+    mutating func blob(from token: JSONToken, _ body: Span<UInt8>) throws(Refusal) -> [UInt8] {
+        switch token {
         case .string(let text): return text.unescaped(in: body)
         case .objectStart:
             var seen = SeenNames()

@@ -73,6 +73,7 @@ struct TransactionReader {
         case .delete: path += [.name("delete"), .name("key")]
         case .deleteAll: path += [.name("delete"), .name("prefix")]
         case .add: path += [.name("add"), .name("key")]
+        case .setExpiry: path += [.name("expire"), .name("key")]
         case .get, .list, .count: break
         }
         throw bad("an earlier operation writes the same key", .duplicateKey)

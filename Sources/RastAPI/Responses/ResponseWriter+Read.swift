@@ -24,21 +24,23 @@ extension ResponseWriter {
     ///   - request: the read, with its conditions and format.
     ///   - storeRevision: the revision of the store.
     ///   - staleness: for a local read, how current it is; nil for a linearizable one.
+    ///   - isFolderName: whether the key is absent, and looks like a folder or a pattern.
     ///   - out: receives the response.
     /// - Returns: the status.
     @discardableResult
     public func appendRead(
         _ record: Record?, for request: borrowing Request, storeRevision: Revision,
-        staleness: Staleness? = nil,
-        to out: inout [UInt8]
+        staleness: Staleness? = nil, isFolderName: Bool = false, to out: inout [UInt8]
     ) -> Int {
         // Conditions apply only if the response would be 200 without them (RFC 9110 §13.2.1).
         guard let record else {
-            return appendAbsent(storeRevision: storeRevision, staleness: staleness, to: &out)
+            return appendAbsent(
+                isFolderName: isFolderName, storeRevision: storeRevision, staleness: staleness, to: &out)
         }
         guard request.precondition.ifMatchHolds(current: record.revision) else {
             return appendConditionFailed(
-                current: record.revision, storeRevision: storeRevision, staleness: staleness, to: &out)
+                current: record.revision, storeRevision: storeRevision, staleness: staleness,
+                lacksStrongTag: request.lacksStrongTag, to: &out)
         }
         guard request.precondition.ifNoneMatchHolds(current: record.revision) else {
             let status = begin(304, "Cache-Control: no-cache\r\n", to: &out)
@@ -62,8 +64,8 @@ extension ResponseWriter {
         }
         let bodyBytes = options.isHead ? 0 : record.valueCount
         let capacity = Self.value.utf8CodeUnitCount + beginBytesMax + Self.fieldsBytesMax
-        // (The fields of a value without a type have up to 55 bytes, Content-Length 40.)
-        out.append(capacity: capacity + 96 + record.contentTypeCount + bodyBytes) { out in
+        // (The fields of the type have up to 115 bytes besides a stored one, Content-Length 40.)
+        out.append(capacity: capacity + 160 + 2 * record.contentTypeCount + bodyBytes) { out in
             begin(200, Self.value, to: &out)
             writeFields(
                 of: record, isWeak: false, storeRevision: storeRevision, staleness: staleness, to: &out)
@@ -112,17 +114,26 @@ extension ResponseWriter {
     /// Writes the content type, the length and the body. A browser shows a text without a type, and would
     /// download it with the default type.
     private func write(_ record: Record, prefersHTML: Bool, to out: inout BufferWriter) {
-        if record.contentTypeCount > 0 {
-            out.write("Content-Type: ")
-            record.withContentType { out.write(bytes: $0) }
-            out.write("\r\n")
-        } else if prefersHTML, record.withValue({ isText($0) }) {
-            out.write("Content-Type: text/plain; charset=utf-8\r\nVary: Accept\r\n")
+        let isTyped = record.contentTypeCount > 0
+        if !isTyped, prefersHTML, record.withValue({ isText($0) }) {
+            out.write("Content-Type: text/plain; charset=utf-8")
         } else {
-            out.write("Content-Type: application/octet-stream\r\nVary: Accept\r\n")
+            out.write("Content-Type: ")
+            write(typeOf: record, to: &out)
+            if record.needsCharset {
+                out.write("; charset=utf-8\r\nRast-Content-Type: ")
+                write(typeOf: record, to: &out)
+            }
         }
+        out.write(isTyped ? "\r\n" : "\r\nVary: Accept\r\n")
         end(bodyBytes: record.valueCount, to: &out)
         if !options.isHead { record.withValue { out.write(bytes: $0) } }
+    }
+
+    @inline(__always)
+    private func write(typeOf record: Record, to out: inout BufferWriter) {
+        guard record.contentTypeCount > 0 else { return out.write(Command.contentTypeDefault) }
+        record.withContentType { out.write(bytes: $0) }
     }
 
     private func appendObject(_ record: Record, to out: inout [UInt8]) {
@@ -153,38 +164,25 @@ extension ResponseWriter {
     }
 
     /// `404`: the key is absent.
-    private func appendAbsent(storeRevision: Revision, staleness: Staleness?, to out: inout [UInt8]) -> Int {
+    private func appendAbsent(
+        isFolderName: Bool, storeRevision: Revision, staleness: Staleness?, to out: inout [UInt8]
+    ) -> Int {
         let status = begin(
             404, "Cache-Control: no-store\r\nContent-Type: application/problem+json\r\n",
             to: &out)
         field("Rast-Revision: ", storeRevision.rawValue, to: &out)
         appendFields(of: staleness, to: &out)
-        let body: StaticString = """
-            {"type":"about:blank","title":"Not Found","status":404,"detail":"The key is absent.",\
-            "code":"key_not_found"}
-
-            """
-        end(bodyBytes: body.utf8CodeUnitCount, to: &out)
-        if !options.isHead { out.append(literal: body) }
+        let start: StaticString =
+            #"{"type":"about:blank","title":"Not Found","status":404,"detail":"The key is absent."#
+        let rest: StaticString = "\",\"code\":\"key_not_found\"}\n"
+        let hint = isFolderName ? Array(" \(Refusal.listHint)".utf8) : []
+        end(bodyBytes: start.utf8CodeUnitCount + hint.count + rest.utf8CodeUnitCount, to: &out)
+        if options.isHead { return status }
+        out.append(literal: start)
+        out.append(bytes: hint.span)
+        out.append(literal: rest)
         return status
     }
-}
-
-/// Whether a browser can show the value: UTF-8 without binary control characters, as far as its first
-/// 1,024 bytes tell.
-private func isText(_ value: Span<UInt8>) -> Bool {
-    var end = min(value.count, 1_024)
-    for offset in 0..<end where value[offset] < 0x20 {
-        switch value[offset] {
-        // Tab, line feed, form feed, carriage return, and escape in the output of terminals.
-        case 0x09, 0x0A, 0x0C, 0x0D, 0x1B: continue
-        default: return false
-        }
-    }
-    // The last character may be cut: its first byte is at most three bytes before the end.
-    let first = end - 3
-    while end < value.count, end > first, value[end] & 0xC0 == 0x80 { end -= 1 }
-    return isUTF8(value.extracting(0..<end))
 }
 
 extension [UInt8] {

@@ -10,7 +10,7 @@ extension ResponseWriter {
         append(object: PartedText(reply).joined, revision: reply.revision, to: &out)
     }
 
-    /// The response to a request that ``Request/isReadingWrite``. `key` is empty for a range.
+    /// The response to a request for keys that runs as a transaction. `key` is empty for a range.
     func append(single reply: TransactionReply, key: Span<UInt8>, to out: inout [UInt8]) -> Int {
         let status = appendHead(ofSingle: reply, to: &out)
         let body = PartedText(single: reply, key: key).joined
@@ -18,7 +18,7 @@ extension ResponseWriter {
         return status
     }
 
-    /// The response that ``appendReply(_:key:route:storeRevision:isKeyed:to:)`` writes, in parts.
+    /// The response of ``appendReply(_:key:route:storeRevision:isKeyed:lacksStrongTag:to:)``, in parts.
     public func parts(of reply: Reply, key: Span<UInt8>, route: Route, storeRevision: Revision) -> HTTPParts {
         guard case .transacted(let transaction) = reply else {
             return HTTPParts {
@@ -96,7 +96,7 @@ extension PartedText {
 
     private mutating func append(_ result: TransactionReply.Result, now: ClusterTime) {
         switch result {
-        case .put, .added, .deleted, .withPrevious:
+        case .put, .added, .expirySet, .deleted, .withPrevious:
             bytes.append(literal: result.opening)
             append(membersOf: result, isOneKey: false, now: now)
             bytes.append(literal: "}}")
@@ -125,7 +125,7 @@ extension PartedText {
     private mutating func append(membersOf result: TransactionReply.Result, isOneKey: Bool, now: ClusterTime)
     {
         switch result {
-        case .put(let record), .added(let record):
+        case .put(let record), .added(let record), .expirySet(let record):
             bytes.append(literal: "\"key\":")
             bytes.append(keyOf: record)
             if case .added = result {
@@ -152,7 +152,7 @@ extension TransactionReply.Result {
     /// The new record of a write.
     fileprivate var written: Record? {
         switch self {
-        case .put(let record), .added(let record): record
+        case .put(let record), .added(let record), .expirySet(let record): record
         case .withPrevious(let write, _): write.written
         case .got, .listed, .deleted, .counted, .selected, .nested: nil
         }
@@ -163,6 +163,7 @@ extension TransactionReply.Result {
         switch self {
         case .put: "{\"put\":{"
         case .added: "{\"add\":{"
+        case .expirySet: "{\"expire\":{"
         case .withPrevious(let write, _): write.opening
         case .got, .listed, .deleted, .counted, .selected, .nested: "{\"delete\":{"
         }
@@ -177,6 +178,7 @@ extension Transaction.OperationPosition {
             case .put: "put"
             case .get: "get"
             case .add: "add"
+            case .setExpiry: "expire"
             case .count: "count"
             case .list: "list"
             case .delete, .deleteAll: "delete"
@@ -190,7 +192,7 @@ extension Transaction.OperationPosition {
     /// The pointer to the keys that are written.
     var keysPointer: String {
         switch kind {
-        case .put, .delete, .add: text + "/key"
+        case .put, .delete, .add, .setExpiry: text + "/key"
         case .deleteAll: text + "/prefix"
         case .get, .list, .count: text
         }

@@ -12,12 +12,13 @@ extension ResponseWriter {
     ///   - route: the request's route.
     ///   - revision: the revision of the store after the write.
     ///   - isKeyed: whether the request had an idempotency key.
+    ///   - lacksStrongTag: see ``Request/lacksStrongTag``.
     ///   - out: receives the response.
     /// - Returns: the status.
     @discardableResult
     public func appendReply(
         _ reply: Reply, key: Span<UInt8>, route: Route = .key, storeRevision revision: Revision,
-        isKeyed: Bool = false, to out: inout [UInt8]
+        isKeyed: Bool = false, lacksStrongTag: Bool = false, to out: inout [UInt8]
     ) -> Int {
         let hasKey = !key.isEmpty
         var isTransaction: Bool { !hasKey && route != .list }
@@ -33,7 +34,8 @@ extension ResponseWriter {
                 return appendDeleted(key: key, count: UInt64(count), revision: revision, to: &out)
             }
         case .conditionFailed(let current):
-            return appendConditionFailed(current: current, storeRevision: revision, to: &out)
+            return appendConditionFailed(
+                current: current, storeRevision: revision, lacksStrongTag: lacksStrongTag, to: &out)
         case .transacted(let transaction) where isTransaction: return append(transaction, to: &out)
         case .transacted(let transaction): return append(single: transaction, key: key, to: &out)
         case .reverted(let reply): return append(reply, to: &out)
@@ -69,7 +71,8 @@ extension ResponseWriter {
             var again = self
             again.isReplay = true
             return again.appendReply(
-                reply, key: key, route: route, storeRevision: then, isKeyed: isKeyed, to: &out)
+                reply, key: key, route: route, storeRevision: then, isKeyed: isKeyed,
+                lacksStrongTag: lacksStrongTag, to: &out)
         case .leaseForbidden: return append(.leaseForbidden, storeRevision: revision, to: &out)
         case .tokenRefused(let refusal): return append(Refusal(refusal), to: &out)
         case .keyReused: return append(.keyReused, storeRevision: revision, to: &out)
@@ -152,9 +155,16 @@ extension ResponseWriter {
     /// `412`: If-Match or If-None-Match failed.
     @discardableResult
     public func appendConditionFailed(
-        current: Revision?, storeRevision: Revision, staleness: Staleness? = nil, to out: inout [UInt8]
+        current: Revision?, storeRevision: Revision, staleness: Staleness? = nil,
+        lacksStrongTag: Bool = false,
+        to out: inout [UInt8]
     ) -> Int {
-        let detail = current.map { "The key's revision is \($0)." } ?? "The key is absent."
+        var detail = current.map { "The key's revision is \($0)." } ?? "The key is absent."
+        if lacksStrongTag {
+            detail +=
+                " If-Match needs a revision in quotes. A weak tag, such as that of format=json, never "
+                + "matches: remove its W/."
+        }
         var fields = current.map { Array("ETag: \"\($0)\"\r\n".utf8) } ?? []
         appendFields(of: staleness, to: &fields)
         return appendProblem(

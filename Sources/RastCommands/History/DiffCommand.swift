@@ -96,7 +96,10 @@ struct DiffCommand: ParsableCommand {
             guard response.isSuccess else {
                 throw state?.refusal(response, of: keys, with: &client) ?? refused(response)
             }
-            if case .key(let key) = keys { return [key: (response.body, response.field("Content-Type"))] }
+            if case .key(let key) = keys {
+                let storedType = response.field("Rast-Content-Type") ?? response.field("Content-Type")
+                return [key: (response.body, storedType)]
+            }
             guard let page = JSONValue(response.body), let entries = page["entries"]?.elements else {
                 throw failed("\(response.endpoint): its response is not a list of keys.")
             }

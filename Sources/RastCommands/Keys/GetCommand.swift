@@ -12,11 +12,13 @@ struct GetCommand: ParsableCommand {
         abstract: "Print the value of a key.",
         discussion: """
             Writes the exact bytes, and adds a newline only on a terminal. An absent key exits with 1. The \
-            error says whether other keys begin with KEY, as in a folder.
+            error says whether other keys begin with KEY, as in a folder. With --default, an absent key is \
+            no error, so exit status 1 always means a refusal.
 
             EXAMPLES:
               rast get greeting
               rast get config/app > app.json
+              rast get config/retries --default 3
               rast get greeting --output json | jq .revision
               rast get greeting --consistency local     from any node; may be stale
               rast get greeting --wait 30s              wait for a change for up to 30 s
@@ -27,6 +29,8 @@ struct GetCommand: ParsableCommand {
 
     @Argument(help: .value("key", "The key."))
     var name: String
+    @Option(name: .customLong("default"), help: .value("value", "Print this if the key is absent."))
+    var fallback: String?
     @OptionGroup var read: ReadOptions
     @Option(
         help: .time(
@@ -44,6 +48,7 @@ struct GetCommand: ParsableCommand {
 
     func run() throws {
         let key = try keyBytes(name)
+        let fallback = try fallback.map { try argumentBytes($0, "--default") }
         var request = ClientRequest.read(keyPath(key))
         if output == .json { request.add("format", "json") }
         try refuse("--at", with: "--wait", if: at != nil && wait != nil)
@@ -62,6 +67,7 @@ struct GetCommand: ParsableCommand {
         }
         let response = try client.send(request)
         if response.status == 404, response.problem?.code == "key_not_found" {
+            if let fallback { return try write(output == .json ? entry(key, fallback) : fallback) }
             if let moment { throw failed("there was no key \(quoted(key)) at \(moment.text).") }
             let hint = FolderHint(at: key, client).map {
                 ", but \($0.text): rast list \($0.prefix)"
@@ -71,8 +77,18 @@ struct GetCommand: ParsableCommand {
         guard response.isSuccess else {
             throw moment?.refusal(response, of: .key(key), with: &client) ?? refused(response)
         }
-        try writeOutput(response.body)
+        try write(response.body)
+    }
+
+    private func write(_ bytes: [UInt8]) throws {
+        try writeOutput(bytes)
         if output == .text && isatty(1) == 1 { try writeOutput([0x0A]) }
+    }
+
+    /// The JSON of a default. It has no revision, which tells it from a stored value.
+    private func entry(_ key: [UInt8], _ value: [UInt8]) -> [UInt8] {
+        func text(_ bytes: [UInt8]) -> [UInt8] { jsonString(String(decoding: bytes, as: UTF8.self)) }
+        return jsonObject(["key": text(key), "value": text(value), "encoding": jsonString("utf-8")]) + [0x0A]
     }
 
     private static let waitNanosecondsMax: UInt64 = 600_000_000_000

@@ -1,7 +1,8 @@
-// Guards the commands that destroy by prefix against one such as `tenants/1`, which also selects `tenants/10`.
+// Guards commands that destroy by prefix against one such as `tenants/1`, which also selects `tenants/10`.
 internal import ArgumentParser
 internal import RastBlockingClient
-internal import RastStartup
+internal import RastClientCore
+internal import RastProgramSupport
 
 /// Whether a prefix ends in a letter or digit, so that longer names begin with it too.
 func endsWithinName(_ prefix: [UInt8]) -> Bool {

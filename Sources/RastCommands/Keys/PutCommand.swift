@@ -1,9 +1,7 @@
 // `rast put`: stores a value from the command line or standard input, optionally under a condition.
 internal import ArgumentParser
-internal import RaftCore
 internal import RastBlockingClient
 internal import RastClientCore
-internal import RastKeyValue
 internal import RastProgramSupport
 
 struct PutCommand: ParsableCommand {
@@ -15,6 +13,9 @@ struct PutCommand: ParsableCommand {
             changes, and the exit status is 1. The key keeps its media type, unless --content-type is \
             given, or the name of --file says otherwise. A token that may not read the key cannot preserve \
             its type.
+
+            Without --ttl, --keep-ttl or --lease, the key becomes permanent. If it had an expiry, there is a \
+            warning, which --ttl none silences.
 
             Without VALUE, as in `rast put KEY $UNSET`, standard input is read too, with a note on standard \
             error. To protect the key, an empty input is then an error with exit status 2. rast put KEY '' \
@@ -30,6 +31,7 @@ struct PutCommand: ParsableCommand {
               date | rast put started - --content-type text/plain
               rast put owner/reports "$(hostname)" --if-absent
               rast put session/7 alice --ttl 30m        expires after half an hour
+              rast put session/7 bob --keep-ttl         keeps the key's expiry
               rast put greeting hi --if-revision 7      only if it has not changed since
               rast put temperature -5
               rast put -- -dashed -value                arguments that begin with a dash
@@ -53,8 +55,10 @@ struct PutCommand: ParsableCommand {
     var ifAbsent = false
     @Option(help: .value("revision", "Only if the key has this revision."))
     var ifRevision: UInt64?
-    @Option(help: .time("Expire the key after this time, 1s to ten years (default: never)."))
+    @Option(help: .time("Expire the key after this time, 1s to ten years, or none."))
     var ttl: String?
+    @Flag(help: "Keep the key's TTL or lease.")
+    var keepTtl = false
     @Option(help: .value("id", "Delete the key when this lease ends."))
     var lease: UInt64?
     @Option(help: "text: the revision; json: the node's response.")
@@ -64,19 +68,14 @@ struct PutCommand: ParsableCommand {
     func run() throws {
         let key = try keyBytes(name, isWritten: true)
         try refuse("--ttl", with: "--lease", if: ttl != nil && lease != nil)
+        try refuse("--keep-ttl", with: "--ttl", if: keepTtl && ttl != nil)
+        try refuse("--keep-ttl", with: "--lease", if: keepTtl && lease != nil)
         try refuse("--if-absent", with: "--if-revision", if: ifAbsent && ifRevision != nil)
         try refuse("VALUE", with: "--file", if: value != nil && file != nil)
         var request = ClientRequest(.put, path: keyPath(key))
         request.sendsTimeout = true
-        if let ttl {
-            // Round up, so that a key never expires too early.
-            let milliseconds = interval(ttl).map { ($0.nanoseconds + 999_999) / 1_000_000 }
-            guard let milliseconds, Lifetime.ttlMilliseconds.contains(milliseconds) else {
-                throw UsageError(
-                    "--ttl expects a duration from 1s to ten years, such as 30m, not \"\(ttl)\".")
-            }
-            request.add("ttl", "\(milliseconds)ms")
-        }
+        if let ttl, ttl != "none" { request.add("ttl", try ttlParameter(ttl, of: "--ttl")) }
+        if keepTtl { request.add("ttl", "keep") }
         if let lease { request.add("lease", "\(lease)") }
         var type: MediaType?
         if let contentType {
@@ -89,20 +88,25 @@ struct PutCommand: ParsableCommand {
         let input = try PutInput(value: value, file: file, key: key)
         request.body = input.bytes
         let response: ClientResponse
+        var replaced: JSONValue?
         if type != nil || ifAbsent {
-            // An absent key has no type to keep.
+            // An absent key has no type to keep, and no expiry to lose.
+            if !ifAbsent, !namesExpiry { replaced = entry(in: try client.send(entryRequest(key))) }
             response = try store(request, type ?? input.type, userCondition, with: &client)
         } else {
-            response = try storeKeepingType(request, key, fileType: input.type, with: &client)
+            (response, replaced) = try storeKeepingType(request, key, fileType: input.type, with: &client)
         }
         if response.status == 412 {
             throw failed("nothing was stored: \(present(key, response)).")
         }
-        guard response.isSuccess else { throw refused(response) }
+        guard response.isSuccess else { throw keepTtl ? refused(expiryWrite: response) : refused(response) }
+        if !namesExpiry, let replaced { warnOfLostExpiry(of: key, replaced) }
         // Tools mark a folder with an empty key.
         if response.status == 201, !input.bytes.isEmpty { warnOfFolder(key) }
         try output.write(text: "\(try revision(of: response))", json: response.body)
     }
+
+    private var namesExpiry: Bool { ttl != nil || keepTtl || lease != nil }
 
     /// The condition of --if-absent or --if-revision.
     private var userCondition: WriteCondition? {
@@ -122,22 +126,24 @@ struct PutCommand: ParsableCommand {
         return response
     }
 
-    /// Stores the value with the key's media type.
+    /// Stores the value with the key's media type. Also returns the replaced entry, if it is known.
     ///
     /// A node replaces value and type together. So the type is read first, and the write has the condition
     /// that the key has not changed since. Otherwise both are repeated, so that a type which another client
     /// stores meanwhile is not lost. A key that changes each time gets the type that it had last.
     private func storeKeepingType(
         _ request: ClientRequest, _ key: [UInt8], fileType: MediaType?, with client: inout ClusterClient
-    ) throws -> ClientResponse {
+    ) throws -> (ClientResponse, replaced: JSONValue?) {
         var attempts = Self.attemptsMax
         while true {
             attempts -= 1
             let listing = try client.send(entryRequest(key))
             // A token that may only write cannot learn the type.
-            if listing.status == 403 { return try store(request, fileType, userCondition, with: &client) }
+            if listing.status == 403 {
+                return (try store(request, fileType, userCondition, with: &client), nil)
+            }
             guard listing.isSuccess else { throw refused(listing) }
-            let entry = JSONValue(listing.body)?["entries"]?.elements?.first
+            let entry = self.entry(in: listing)
             var type = entry?["contentType"]?.string.map { MediaType($0) } ?? .unspecified
             if let fileType, !type.isForm(of: fileType) { type = fileType }
             let revision = entry?["revision"]?.number
@@ -146,12 +152,16 @@ struct PutCommand: ParsableCommand {
                 request, type == .unspecified ? nil : type,
                 userCondition ?? (attempts > 0 ? unchanged : nil), with: &client)
             // With --if-revision, the condition is the user's.
-            if response.status != 412 || ifRevision != nil { return response }
+            if response.status != 412 || ifRevision != nil { return (response, entry) }
         }
     }
     private static let attemptsMax = 8
 
-    /// Lists the key with its revision and media type, without its value.
+    private func entry(in listing: ClientResponse) -> JSONValue? {
+        JSONValue(listing.body)?.list("entries").first
+    }
+
+    /// Lists the key with its revision, media type and expiry, without its value.
     private func entryRequest(_ key: [UInt8]) -> ClientRequest {
         var request = ClientRequest.read("/kv".utf8)
         request.add("start", key)

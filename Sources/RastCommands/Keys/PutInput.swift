@@ -26,7 +26,8 @@ struct PutInput {
         }
         type = nil
         if let value {
-            bytes = value == "-" ? try fileContents("-", limit: Self.limit) : try argumentBytes(value, "VALUE")
+            bytes =
+                value == "-" ? try fileContents("-", limit: Self.limit) : try argumentBytes(value, "VALUE")
             return
         }
         let isTerminal = isatty(STDIN_FILENO) == 1

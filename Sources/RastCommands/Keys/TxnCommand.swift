@@ -45,7 +45,7 @@ struct TxnCommand: ParsableCommand {
         let result = JSONValue(response.body)
         let isElse = result?["succeeded"]?.boolean == false
         let changes = (result?.list("results") ?? []).map {
-            $0["delete"]?["deleted"]?.number ?? ($0["put"] ?? $0["add"]).map { _ in 1 } ?? 0
+            $0["delete"]?["deleted"]?.number ?? ($0["put"] ?? $0["add"] ?? $0["expire"]).map { _ in 1 } ?? 0
         }
         if changes.reduce(0, +) > 1 { UndoLine.print(for: [revision], options, with: &client) }
         if isElse { throw failed("a condition is false: the \"else\" operations were applied.") }

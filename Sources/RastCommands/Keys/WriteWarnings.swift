@@ -12,6 +12,14 @@ func warnOfFolder(_ key: [UInt8]) {
     )
 }
 
+/// Warns if the entry that a permanent value has replaced had a TTL or a lease.
+func warnOfLostExpiry(of key: [UInt8], _ replaced: JSONValue) {
+    guard replaced["ttl"] != nil || replaced["lease"] != nil else { return }
+    printError(
+        "warning: \(quoted(key)) had a \(replaced["ttl"] != nil ? "TTL" : "lease"), and is now permanent. "
+            + "--keep-ttl keeps the expiry, and --ttl none silences this.")
+}
+
 /// Returns whether the value has a JSON type, and is no JSON.
 @discardableResult
 func warnOfInvalidJSON(_ value: [UInt8], as type: MediaType?) -> Bool {

@@ -14,10 +14,10 @@ struct LockCommand: ParsableCommand {
         usage: "rast lock [<options>] <name> -- <command> ...",
         discussion: """
             Creates the key lock/NAME with a lease, runs COMMAND, and releases the lock when the command \
-            ends. Waiting clients get the lock in order. The command finds a fencing token in \
-            RAST_LOCK_REVISION, which grows with each holder. Pass it to the protected resource, which \
-            should refuse a smaller token than it has seen, because requests of an earlier holder can arrive \
-            late.
+            ends. Waiting clients name the holder on standard error, and get the lock in order. The command \
+            finds a fencing token in RAST_LOCK_REVISION, which grows with each holder. Pass it to the \
+            protected resource, which should refuse a smaller token than it has seen, because requests of an \
+            earlier holder can arrive late.
 
             Signals are forwarded to the command. When it has ended, its descendants get SIGTERM, and \
             SIGKILL after --stop-timeout. The lock is held until they are gone, even if `rast lock` is \
@@ -85,6 +85,7 @@ struct LockCommand: ParsableCommand {
             // Without --wait, wrong endpoints are reported, and not tried forever.
             if wait == nil { holder.outlastedOutages = .afterFirstAnswer }
             holder.reportsOutages = !quietIfHeld
+            holder.reportsWait = !quietIfHeld
             if let revision = try holder.acquire(within: timeout, check: runner.checkStop) {
                 return try holder.run(runner, revision: revision)
             }

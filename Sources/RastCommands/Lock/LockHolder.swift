@@ -20,6 +20,8 @@ struct LockHolder {
     private let hold: UInt64
     var outlastedOutages = Outages.all
     var reportsOutages = true
+    /// Whether the holder is still to be named, when this client begins to wait.
+    var reportsWait = false
     private var outage = OutageReport()
     private var members = MemberRefresh()
     /// The revision of this client's key in the queue, while it waits.
@@ -121,12 +123,18 @@ struct LockHolder {
             let now = bootNanoseconds()
             if now >= deadline { return nil }
             if let awaited = predecessor {
+                if exchange(&reportsWait, with: false) { reportWait() }
                 refreshMembers()
                 predecessor = try waitForDeletion(of: awaited, within: deadline - now)
                 if predecessor == nil, awaited.key != key { predecessor = try findPredecessor(of: place) }
             }
             try keepAlive()
         }
+    }
+
+    private mutating func reportWait() {
+        let holder = describeHolder() ?? "another client"
+        printError("waiting for the lock \(quoted(key)), which is held by \(holder).")
     }
 
     /// The client that kept this one from the lock, in words; nil if its key names no host.

@@ -97,11 +97,12 @@ extension RestAPI {
         if key.count > Command.shortKeyBytesMax, case .deleted(0, _) = reply, route == .key {
             return call.refuse(.keyTooLong(key.count))
         }
+        let lacksStrongTag = if case .written = reply { false } else { call.request.lacksStrongTag }
         call.respond { writer, out in
             let bytes = key.bytes
             return writer.appendReply(
                 reply, key: bytes.span.extracting(key.range), route: route, storeRevision: revision,
-                isKeyed: isKeyed, to: &out)
+                isKeyed: isKeyed, lacksStrongTag: lacksStrongTag, to: &out)
         }
     }
 
@@ -128,10 +129,19 @@ extension RestAPI {
             if call.postpone() { return }
         }
         let request = call.request
+        let isFolderName = record == nil && request.route == .key && endsLikeFolder(call.key)
         call.respond {
-            $0.appendRead(record, for: request, storeRevision: revision, staleness: staleness, to: &$1)
+            $0.appendRead(
+                record, for: request, storeRevision: revision, staleness: staleness,
+                isFolderName: isFolderName, to: &$1)
         }
         if count >= TimeBudget.largeBytes { call.noteLargeResponse() }
+    }
+
+    /// Whether a key ends as `app/` or `app/*` do.
+    private static func endsLikeFolder(_ key: ByteSlice) -> Bool {
+        guard let last = key.range.last else { return false }
+        return key.bytes[last] == UInt8(ascii: "/") || key.bytes[last] == UInt8(ascii: "*")
     }
 
     /// Answers a transaction that cannot write.

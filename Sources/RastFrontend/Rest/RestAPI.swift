@@ -32,7 +32,9 @@ enum RestAPI {
     /// Begins a complete request, or repeats it after a change of the leader.
     static func begin(_ call: borrowing CallContext) {
         let action = call.request.action
-        if call.service.format < .pastRevisions, let format = requiredFormat(call) {
+        if call.service.format < .expiryWrites, let format = requiredFormat(call),
+            call.service.format < format
+        {
             return call.ask(.requireFormat(format))
         }
         if call.service.format < .undo, call.request.route == .undo { return call.ask(.requireFormat(.undo)) }
@@ -71,6 +73,7 @@ enum RestAPI {
         if call.request.action == .transaction, !call.service.isLeader {
             return (try? transaction(call))?.requiredFormat.map { FormatVersion($0) }
         }
+        if call.request.isExpiryChange || call.request.lifetime == .kept { return .expiryWrites }
         return call.request.isReadingWrite ? .pastRevisions : nil
     }
 
@@ -167,7 +170,9 @@ enum RestAPI {
         if call.request.isHistory { return purge(call) }
         let body = call.body
         let contentType = call.request.contentType.map { call.message.slice($0) } ?? ByteSlice([])
-        if call.request.isReadingWrite {
+        let isExpiryChange = call.request.isExpiryChange
+        if isExpiryChange, body.count > 0 { return call.refuse(.valueInExpiryChange) }
+        if isExpiryChange || call.request.isReadingWrite {
             let transaction = call.request.transaction(
                 key: call.key.copied, value: body.copied,
                 contentType: contentType.copied)

@@ -75,6 +75,7 @@ extension Command {
     static func append(_ lifetime: Lifetime, to out: inout [UInt8]) {
         switch lifetime {
         case .unbounded: return
+        case .kept: out.append(literal: ",\"ttl\":\"keep\"")
         case .ttl(let milliseconds):
             out.append(",\"ttl\":", milliseconds)
         case .lease(let id):

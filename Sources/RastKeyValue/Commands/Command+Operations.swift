@@ -3,6 +3,7 @@ internal import RastJSON
 
 // {"add":{"key":"a","by":"-5","ttl":1000}}
 // {"update":{"key":"a","value":"x","keepsExpiry":true}}
+// {"setExpiry":{"key":"a","ttl":1000}}
 // {"deleteRange":{"start":"a","end":"b"}}
 // {"count":{"start":"a","end":"b"}}
 // {"select":{"range":{…},"at":7,"limit":9,"candidates":10,"sort":"value","descending":true,"keys":true,…}}
@@ -64,12 +65,28 @@ extension CommandReader {
         else { throw MalformedCommand() }
         if name.equals("update", in: bytes) { return try readUpdate(of: key, bytes) }
         if name.equals("when", in: bytes) { return try readConditional(on: key, bytes) }
-        guard name.equals("add", in: bytes), isUTF8(key.span),
-            try nextName(bytes)?.equals("by", in: bytes) == true,
-            case let digits = try blob(bytes), let amount = counterValue(digits.span),
-            let lifetime = try readLifetime(try nextName(bytes), bytes)
-        else { throw MalformedCommand() }
-        return .add(key: key, amount: amount, lifetime: lifetime)
+        guard isUTF8(key.span) else { throw MalformedCommand() }
+        if name.equals("setExpiry", in: bytes) { return .setExpiry(key: key, try readNewLifetime(bytes)) }
+        guard name.equals("add", in: bytes), try nextName(bytes)?.equals("by", in: bytes) == true else {
+            throw MalformedCommand()
+        }
+        let amount = try readCounter(bytes)
+        return .add(key: key, amount: amount, lifetime: try readNewLifetime(bytes))
+    }
+
+    /// Reads a signed integer. It is a string, because a JSON number does not carry 64 bits exactly.
+    mutating func readCounter(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Int64 {
+        let digits = try blob(bytes)
+        guard let number = counterValue(digits.span) else { throw MalformedCommand() }
+        return number
+    }
+
+    /// Reads the rest of a write that cannot ask to keep an expiry.
+    private mutating func readNewLifetime(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Lifetime {
+        guard let lifetime = try readLifetime(try nextName(bytes), bytes), lifetime != .kept else {
+            throw MalformedCommand()
+        }
+        return lifetime
     }
 
     /// Reads an operation that changes keys itself.
@@ -77,7 +94,7 @@ extension CommandReader {
         try expectObject(bytes)
         let step = try readStep(bytes).copied(from: bytes)
         switch step {
-        case .put, .delete, .deleteAll, .add, .update, .deleteRange: return step
+        case .put, .delete, .deleteAll, .add, .update, .setExpiry, .deleteRange: return step
         case .get, .list, .count, .select, .nested, .withPrevious, .conditional: throw MalformedCommand()
         }
     }
@@ -101,14 +118,14 @@ extension CommandReader {
         return decoded
     }
 
-    /// Reads the last member of a write, if it has one more. Nil means that the key keeps its expiry.
+    /// Reads the last member of a write, if it has one more. Nil stands for `keepsExpiry`.
     private mutating func readLifetime(
         _ name: JSONString?, _ bytes: Span<UInt8>
     ) throws(MalformedCommand) -> Lifetime? {
         guard let name else { return .unbounded }
         var lifetime: Lifetime?
         if name.equals("ttl", in: bytes) {
-            lifetime = .ttl(milliseconds: try ttl(bytes, Lifetime.ttlMilliseconds))
+            lifetime = try readTTL(bytes)
         } else if name.equals("lease", in: bytes) {
             lifetime = .lease(try leaseID(bytes))
         } else {

@@ -89,6 +89,10 @@ extension Command {
             if let value { append(value: value.span, to: &out) }
             if let lifetime { append(lifetime, to: &out) }
             if lifetime == nil { out.append(literal: ",\"keepsExpiry\":true") }
+        case .setExpiry(let key, let lifetime):
+            out.append(literal: "{\"setExpiry\":{\"key\":")
+            out.append(jsonString: key.span)
+            append(lifetime, to: &out)
         case .deleteRange(let range), .count(let range):
             out.append(literal: step.kind == .count ? "{\"count\":{" : "{\"deleteRange\":{")
             append(range, to: &out)
@@ -136,6 +140,8 @@ extension Command {
             append(name: number.rawValue, bounds, to: &out) { $1.append(decimal: $0) }
         case .value(let bounds):
             append(name: "value", bounds, to: &out) { append(bytes: $0, to: &$1) }
+        case .counter(let bounds):
+            append(name: "counter", bounds, to: &out) { $1.append(contentsOf: "\"\($0)\"".utf8) }
         }
         out.append(UInt8(ascii: "}"))
     }

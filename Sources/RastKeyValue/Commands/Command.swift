@@ -51,6 +51,8 @@ public enum Command {
     /// The same in all formats. rast's own API writes no longer key.
     public static let shortKeyBytesMax = 1_024
     static let longKeysFormat: UInt64 = 4
+    /// The first format with writes that keep an expiry or change only it, and with conditions on counters.
+    static let expiryWritesFormat: UInt64 = 8
     /// The maximum length of a content type in bytes.
     public static let contentTypeBytesMax = 255
     /// The default content type, which commands and records omit.

@@ -91,7 +91,17 @@ extension CommandReader {
         return id
     }
 
-    mutating func ttl(
+    /// Reads the member `ttl` of a key's write: milliseconds, or `"keep"`.
+    mutating func readTTL(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Lifetime {
+        let token = try next(bytes)
+        if case .string(let text) = token, text.equals("keep", in: bytes) { return .kept }
+        guard case .number(let digits) = token, let milliseconds = unsignedInteger(digits, in: bytes),
+            Lifetime.ttlMilliseconds.contains(milliseconds)
+        else { throw MalformedCommand() }
+        return .ttl(milliseconds: milliseconds)
+    }
+
+    private mutating func ttl(
         _ bytes: Span<UInt8>, _ allowed: ClosedRange<UInt64>
     ) throws(MalformedCommand) -> UInt64 {
         let milliseconds = try number(bytes)

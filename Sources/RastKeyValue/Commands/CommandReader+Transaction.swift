@@ -181,6 +181,11 @@ extension CommandReader {
                 subject = .value(
                     try readBounds(bytes) { reader, bytes throws(MalformedCommand) in try reader.blob(bytes) }
                 )
+            } else if name.equals("counter", in: bytes) {
+                let bounds = try readBounds(bytes) { reader, bytes throws(MalformedCommand) in
+                    try reader.readCounter(bytes)
+                }
+                subject = .counter(bounds)
             } else {
                 let number = try readNumber(name, bytes)
                 let bounds = try readBounds(bytes) { reader, bytes throws(MalformedCommand) in

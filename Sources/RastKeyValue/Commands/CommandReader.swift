@@ -222,7 +222,7 @@ struct CommandReader {
             if name.equals("key", in: bytes) {
                 try set(&key, bytes)
             } else if name.equals("ttl", in: bytes), lifetime == .unbounded {
-                lifetime = .ttl(milliseconds: try ttl(bytes, Lifetime.ttlMilliseconds))
+                lifetime = try readTTL(bytes)
             } else if name.equals("lease", in: bytes), lifetime == .unbounded {
                 lifetime = .lease(try leaseID(bytes))
             } else if name.equals("value", in: bytes) {

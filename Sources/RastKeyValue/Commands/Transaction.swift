@@ -54,13 +54,18 @@ public struct Transaction: Equatable, Sendable {
         indirect case withPrevious(Step)
         /// The whole transaction fails with ``Reply/conditionFailed(current:)`` unless the key meets this.
         indirect case conditional(key: [UInt8], Precondition, Step)
+
+        // From format 8 on:
+
+        /// Writes the value and type of an existing key again, with another lifetime than ``Lifetime/kept``.
+        case setExpiry(key: [UInt8], Lifetime)
     }
 
     /// The position of an operation that failed.
     public struct OperationPosition: Hashable, Sendable {
         /// The kind of an operation.
         public enum Kind: Hashable, CaseIterable, Sendable {
-            case put, get, list, delete, deleteAll, add, count
+            case put, get, list, delete, deleteAll, add, count, setExpiry
         }
 
         /// Whether the operation is in the branch `then`, not in `otherwise`.
@@ -82,11 +87,18 @@ public struct Transaction: Equatable, Sendable {
 extension Transaction {
     /// The first format that has all its comparisons and operations; nil if all formats have them.
     public var requiredFormat: UInt64? {
+        if needsExpiryWritesFormat { return Command.expiryWritesFormat }
         if namesLongKey { return Command.longKeysFormat }
         let isBasic =
             comparisons.allSatisfy { $0.range == nil } && then.allSatisfy(\.isInAllFormats)
             && otherwise.allSatisfy(\.isInAllFormats)
         return isBasic ? nil : Command.pastRevisionsFormat
+    }
+
+    fileprivate var needsExpiryWritesFormat: Bool {
+        comparisons.contains { if case .counter = $0.subject { true } else { false } }
+            || then.contains(where: \.needsExpiryWritesFormat)
+            || otherwise.contains(where: \.needsExpiryWritesFormat)
     }
 
     /// Ranges do not count: their bounds have any length in all formats.
@@ -116,6 +128,7 @@ extension Transaction.Step {
         case .delete: .delete
         case .deleteAll, .deleteRange: .deleteAll
         case .add: .add
+        case .setExpiry: .setExpiry
         case .count: .count
         case .withPrevious(let step), .conditional(_, _, let step): step.kind
         }
@@ -124,7 +137,7 @@ extension Transaction.Step {
     /// The key that it puts, unless it is nested.
     public var putKey: [UInt8]? {
         switch self {
-        case .put(let key, _, _, _), .add(let key, _, _), .update(let key, _, _): key
+        case .put(let key, _, _, _), .add(let key, _, _), .update(let key, _, _), .setExpiry(let key, _): key
         case .withPrevious(let step), .conditional(_, _, let step): step.putKey
         case .get, .list, .delete, .deleteAll, .deleteRange, .count, .select, .nested: nil
         }
@@ -137,14 +150,14 @@ extension Transaction.Step {
         case .deleteAll(let prefix): KeyRange(prefix: prefix)
         case .deleteRange(let range): range
         case .withPrevious(let step), .conditional(_, _, let step): step.deletedRange
-        case .put, .get, .list, .add, .update, .count, .select, .nested: nil
+        case .put, .get, .list, .add, .update, .setExpiry, .count, .select, .nested: nil
         }
     }
 
     fileprivate var namesLongKey: Bool {
         switch self {
         case .put(let key, _, _, _), .get(let key), .delete(let key), .add(let key, _, _),
-            .update(let key, _, _):
+            .update(let key, _, _), .setExpiry(let key, _):
             key.count > Command.shortKeyBytesMax
         case .conditional(let key, _, let step): key.count > Command.shortKeyBytesMax || step.namesLongKey
         case .withPrevious(let step): step.namesLongKey
@@ -153,17 +166,30 @@ extension Transaction.Step {
         }
     }
 
+    fileprivate var needsExpiryWritesFormat: Bool {
+        switch self {
+        case .setExpiry: true
+        case .put(_, _, _, let lifetime): lifetime == .kept
+        case .update(_, _, let lifetime): lifetime == .kept
+        case .withPrevious(let step), .conditional(_, _, let step): step.needsExpiryWritesFormat
+        case .nested(let transaction): transaction.needsExpiryWritesFormat
+        case .get, .list, .delete, .deleteAll, .add, .deleteRange, .count, .select: false
+        }
+    }
+
     fileprivate var isInAllFormats: Bool {
         switch self {
         case .put, .get, .list, .delete, .deleteAll: true
-        case .add, .update, .deleteRange, .count, .select, .nested, .withPrevious, .conditional: false
+        case .add, .update, .setExpiry, .deleteRange, .count, .select, .nested, .withPrevious, .conditional:
+            false
         }
     }
 
     fileprivate var isReadOnly: Bool {
         switch self {
         case .get, .list, .count, .select: true
-        case .put, .delete, .deleteAll, .add, .update, .deleteRange, .withPrevious, .conditional: false
+        case .put, .delete, .deleteAll, .add, .update, .setExpiry, .deleteRange, .withPrevious, .conditional:
+            false
         case .nested(let transaction): transaction.isReadOnly
         }
     }
@@ -178,6 +204,8 @@ public struct Comparison: Equatable, Sendable {
         case number(Property, [Bound<UInt64>])
         /// All bounds must hold. For an absent key, none does.
         case value([Bound<[UInt8]>])
+        /// From format 8 on: all bounds must hold for the value as a counter. An absent key counts as 0.
+        case counter([Bound<Int64>])
     }
 
     /// The numeric properties of a key.
@@ -217,8 +245,8 @@ public struct Comparison: Equatable, Sendable {
         self.subject = subject
     }
 
-    /// Whether the comparison is true for the key's record.
-    func holds(_ record: Record?) -> Bool {
+    /// Whether the comparison is true for the key's record; nil if it needs a counter, and the value is none.
+    func holds(_ record: Record?) -> Bool? {
         switch subject {
         case .exists(let exists): return (record != nil) == exists
         case .number(let number, let bounds):
@@ -232,6 +260,10 @@ public struct Comparison: Equatable, Sendable {
                 let order = record.withValue { compareBytes($0, bound.operand.span) }
                 return bound.relation.holds(order < 0, order == 0)
             }
+        case .counter(let bounds):
+            let number: Int64? = if let record { record.withValue { counterValue($0) } } else { 0 }
+            guard let number else { return nil }
+            return bounds.allSatisfy { $0.relation.holds(number < $0.operand, number == $0.operand) }
         }
     }
 }

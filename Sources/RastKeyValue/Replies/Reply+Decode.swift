@@ -48,6 +48,8 @@ extension CommandReader {
             guard try next(bytes) == .boolean(true) else { throw MalformedCommand() }
         } else if name.equals("leaseNotFound", in: bytes) {
             reply = .leaseNotFound(at: try positionOfPut(bytes))
+        } else if name.equals("keyNotFound", in: bytes) {
+            reply = .failed(.keyNotFound, at: try positionOfPut(bytes))
         } else {
             reply = try read(name, try readNumbers(bytes), bytes)
         }
@@ -127,10 +129,12 @@ extension CommandReader {
         guard isThen || name.equals("else", in: bytes) else { throw MalformedCommand() }
         let number = try number(bytes)
         var last = try nextName(bytes)
-        let isAdd = last?.equals("add", in: bytes) == true
-        if isAdd, try boolean(bytes) { last = try nextName(bytes) }
+        var kind = Transaction.OperationPosition.Kind.put
+        if last?.equals("add", in: bytes) == true { kind = .add }
+        if last?.equals("setExpiry", in: bytes) == true { kind = .setExpiry }
+        if kind != .put, try boolean(bytes) { last = try nextName(bytes) }
         guard number < Transaction.operationsMax, last == nil else { throw MalformedCommand() }
-        return Transaction.OperationPosition(isThen: isThen, number: Int(number), isAdd ? .add : .put)
+        return Transaction.OperationPosition(isThen: isThen, number: Int(number), kind)
     }
 
     private mutating func readTransactionReply(
@@ -174,10 +178,12 @@ extension CommandReader {
                 return .withPrevious(write, records)
             }
             guard result == nil else { throw MalformedCommand() }
-            if name.equals("put", in: bytes) || name.equals("added", in: bytes) {
-                try expectObject(bytes)
-                guard let record = try readRecord(bytes) else { throw MalformedCommand() }
-                result = name.equals("put", in: bytes) ? .put(record) : .added(record)
+            if name.equals("put", in: bytes) {
+                result = .put(try readWrittenRecord(bytes))
+            } else if name.equals("added", in: bytes) {
+                result = .added(try readWrittenRecord(bytes))
+            } else if name.equals("expirySet", in: bytes) {
+                result = .expirySet(try readWrittenRecord(bytes))
             } else if name.equals("got", in: bytes) {
                 try expectObject(bytes)
                 result = .got(try readRecord(bytes))
@@ -193,6 +199,12 @@ extension CommandReader {
         }
         guard let result else { throw MalformedCommand() }
         return result
+    }
+
+    private mutating func readWrittenRecord(_ bytes: Span<UInt8>) throws(MalformedCommand) -> Record {
+        try expectObject(bytes)
+        guard let record = try readRecord(bytes) else { throw MalformedCommand() }
+        return record
     }
 
     private mutating func readRecords(_ bytes: Span<UInt8>) throws(MalformedCommand) -> [Record] {

@@ -13,6 +13,7 @@ extension Reply {
     /// {"leaseExists":true}
     /// {"leaseNotFound":true}
     /// {"leaseNotFound":{"then":1}}
+    /// {"keyNotFound":{"then":0,"setExpiry":true}}
     /// {"revoked":{"lease":"7","count":3,"revision":9}}
     /// {"reverted":[9,2,1,1,["lock"]]}
     /// ```
@@ -42,11 +43,8 @@ extension Reply {
         case .leaseExists: out.append(literal: "{\"leaseExists\":true}")
         case .leaseNotFound(nil): out.append(literal: "{\"leaseNotFound\":true}")
         case .leaseNotFound(let position?):
-            out.append(
-                literal: position.isThen ? "{\"leaseNotFound\":{\"then\":" : "{\"leaseNotFound\":{\"else\":")
-            out.append(decimal: UInt64(position.number))
-            if position.kind == .add { out.append(literal: ",\"add\":true") }
-            out.append(literal: "}}")
+            position.append(after: "{\"leaseNotFound\":", to: &out)
+        case .failed(.keyNotFound, let position?): position.append(after: "{\"keyNotFound\":", to: &out)
         case .revoked(let lease, let deleted, let revision):
             out.append("{\"revoked\":{\"lease\":\"", lease)
             out.append("\",\"count\":", UInt64(deleted))
@@ -56,6 +54,17 @@ extension Reply {
             .tokenRefused, .undoRefused, .failed, .none, .malformed:
             preconditionFailure("a reply that is never stored")
         }
+    }
+}
+
+extension Transaction.OperationPosition {
+    /// Appends a reply that has only this position. A put has no member for its kind.
+    fileprivate func append(after opening: StaticString, to out: inout [UInt8]) {
+        out.append(literal: opening)
+        out.append(isThen ? "{\"then\":" : "{\"else\":", UInt64(number))
+        if kind == .add { out.append(literal: ",\"add\":true") }
+        if kind == .setExpiry { out.append(literal: ",\"setExpiry\":true") }
+        out.append(literal: "}}")
     }
 }
 
@@ -75,6 +84,9 @@ extension TransactionReply.Result {
         switch self {
         case .put(let record):
             out.append(literal: "{\"put\":")
+            out.append(kept: record, isComplete: false)
+        case .expirySet(let record):
+            out.append(literal: "{\"expirySet\":")
             out.append(kept: record, isComplete: false)
         case .got(let record?):
             out.append(literal: "{\"got\":")

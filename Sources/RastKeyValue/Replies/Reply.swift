@@ -53,6 +53,8 @@ public enum OperationFailure: Error, Equatable, Sendable {
     /// So is the lease that it was to get. etcd's API reports one or the other, depending on the request.
     case keyAndLeaseNotFound
     case notANumber, counterOverflow
+    /// The comparison with this index needs a counter, and the value is none.
+    case comparedNotANumber(comparison: UInt16)
     /// The revision is before the history, or after the store's.
     case compacted, futureRevision
     /// The ranges of a transaction have too many keys.
@@ -71,6 +73,8 @@ public final class TransactionReply: Sendable, Equatable {
         case deleted(Int)
         /// The counter's new record.
         case added(Record)
+        /// The key's new record.
+        case expirySet(Record)
         case counted(Int)
         case selected(RangeSelection)
         case nested(succeeded: Bool, [Result])

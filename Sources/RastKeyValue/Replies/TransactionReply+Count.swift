@@ -104,6 +104,8 @@ extension TransactionReply.Result {
         typealias Reply = TransactionReply
         switch self {
         case .put(let record): return Reply.putBytes(of: record)
+        case .expirySet(let record):
+            return Reply.putBytes(of: record) + Reply.count("expire") - Reply.count("put")
         case .got(let record?): return Reply.count("{\"get\":},") + Reply.bytes(of: record, now: now)
         case .got(nil): return Reply.count("{\"get\":null},")
         case .listed(let records, _):

@@ -1,4 +1,4 @@
-// The operations of format 3: counters, queries, partial updates, previous values and nested transactions.
+// The operations since format 3: counters, queries, partial updates, previous values and nested transactions.
 internal import RastJSON
 
 extension ChangeSet {
@@ -23,7 +23,7 @@ extension ChangeSet {
             try budget.spend(8 * selection.records.count)
             pastSelections.append(selection)
         case .withPrevious(let step), .conditional(_, _, let step): try prepare(step, in: store)
-        case .put, .get, .list, .delete, .deleteAll, .add, .update, .deleteRange, .count: return
+        case .put, .get, .list, .delete, .deleteAll, .add, .update, .setExpiry, .deleteRange, .count: return
         }
     }
 
@@ -50,6 +50,14 @@ extension ChangeSet {
         let (bytes, type) = (value ?? present.value, value == nil ? present.contentType : [])
         guard let lifetime else { return try put(key.span, bytes.span, type.span, expiry: present.expiry) }
         return try put(key.span, bytes.span, type.span, lifetime)
+    }
+
+    mutating func setExpiry(of key: [UInt8], _ lifetime: Lifetime) throws(AbortReason) -> Record {
+        guard let present = tree.record(key.span) else { throw .failed(.keyNotFound) }
+        // The new record has a copy of the value. The budget allows 122 MiB, so the largest value fits.
+        try scanning { _, budget throws(OperationFailure) in try budget.spend(present.valueCount / 512) }
+        let (value, type) = (present.value, present.contentType)
+        return try put(key.span, value.span, type.span, lifetime)
     }
 
     private func absence(ofKeyWith lifetime: Lifetime?) -> AbortReason {
@@ -94,23 +102,30 @@ extension ChangeSet {
 extension Tree {
     /// Whether all comparisons hold. An empty range counts as one absent key.
     func satisfies(_ comparisons: [Comparison], _ budget: inout ScanBudget) throws(OperationFailure) -> Bool {
-        for comparison in comparisons {
-            guard let range = comparison.range else {
-                if comparison.holds(record(comparison.key.span)) { continue }
-                return false
+        for (index, comparison) in comparisons.enumerated() {
+            guard let holds = try satisfies(comparison, &budget) else {
+                throw .comparedNotANumber(comparison: UInt16(truncatingIfNeeded: index))
             }
-            var holds: Bool?
-            try forEach(in: range) { record throws(OperationFailure) in
-                holds = comparison.holds(record)
-                switch comparison.subject {
-                case .exists: return false
-                case .number: try budget.spend(1)
-                case .value: try budget.spend(1 + record.valueCount / 128)
-                }
-                return holds == true
-            }
-            guard holds ?? comparison.holds(nil) else { return false }
+            if !holds { return false }
         }
         return true
+    }
+
+    /// Nil if the comparison needs counters, and meets another value before a key that fails it.
+    private func satisfies(
+        _ comparison: Comparison, _ budget: inout ScanBudget
+    ) throws(OperationFailure) -> Bool? {
+        guard let range = comparison.range else { return comparison.holds(record(comparison.key.span)) }
+        var holds = comparison.holds(nil)
+        try forEach(in: range) { record throws(OperationFailure) in
+            holds = comparison.holds(record)
+            switch comparison.subject {
+            case .exists: return false
+            case .number, .counter: try budget.spend(1)
+            case .value: try budget.spend(1 + record.valueCount / 128)
+            }
+            return holds == true
+        }
+        return holds
     }
 }

@@ -103,6 +103,7 @@ struct ChangeSet {
         case .add(let key, let amount, let lifetime):
             return try fitting(.added(add(amount, to: key, lifetime)))
         case .update(let key, let value, let lifetime): return try fitting(.put(update(key, value, lifetime)))
+        case .setExpiry(let key, let lifetime): return try fitting(.expirySet(setExpiry(of: key, lifetime)))
         case .count(let range):
             let count = try scanning { tree, budget throws(OperationFailure) in
                 try tree.count(in: range, &budget)

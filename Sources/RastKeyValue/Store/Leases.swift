@@ -123,6 +123,7 @@ struct Leases: Sendable {
     ) -> Result<KeyExpiry, AttachError> {
         switch lifetime {
         case .unbounded: return .success(.none)
+        case .kept: return .success(current?.expiry ?? .none)
         case .ttl(let milliseconds):
             return .success(KeyExpiry(end: ClusterTime(milliseconds: now.milliseconds + milliseconds)))
         case .lease(let id):

@@ -129,7 +129,7 @@ public struct StoreGrowth: Hashable, Sendable {
 
     private static func forEachKey(of step: Transaction.Step, _ body: ([UInt8], Int) -> Void) {
         switch step {
-        case .put(let key, _, _, _), .update(let key, _, _), .add(let key, _, _):
+        case .put(let key, _, _, _), .update(let key, _, _), .add(let key, _, _), .setExpiry(let key, _):
             var growth = StoreGrowth(idempotencyKey: nil)
             growth.add(step, isIdempotent: false)
             body(key, growth.bytes)
@@ -151,6 +151,9 @@ public struct StoreGrowth: Hashable, Sendable {
             if isIdempotent { answerBytes += Self.replyBytes + Command.jsonCount(key.span) }
         case .update(let key, let value, let lifetime):
             addPut(keyCount: key.count, byteCount: value?.count ?? 0, lifetime ?? .unbounded)
+            answerBytes += Self.replyBytes + 6 * key.count
+        case .setExpiry(let key, let lifetime):
+            if lifetime != .unbounded { bytes += Self.expiryBytes(keyCount: key.count) }
             answerBytes += Self.replyBytes + 6 * key.count
         case .add(let key, _, let lifetime):
             addPut(keyCount: key.count, byteCount: "text/plain\(Int64.min)".utf8.count, lifetime)

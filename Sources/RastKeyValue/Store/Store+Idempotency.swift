@@ -81,6 +81,7 @@ extension Reply {
         case .written, .deleted, .conditionFailed, .transacted, .granted, .leaseExists, .leaseNotFound,
             .revoked, .reverted:
             true
+        case .failed(.keyNotFound, let position?): position.kind == .setExpiry
         case .tooManyKeys, .leaseFull, .answerTooLarge, .replayed, .keyReused, .keysFull, .leaseForbidden,
             .tokenRefused, .undoRefused, .failed, .none, .malformed:
             false

@@ -28,7 +28,7 @@ extension Store {
         case .deleteRange(let range): tree.count(in: range)
         case .withPrevious(let step), .conditional(_, _, let step): deletedKeyCount(by: step)
         case .nested(let inner): (inner.then + inner.otherwise).reduce(0) { $0 + deletedKeyCount(by: $1) }
-        case .put, .get, .list, .delete, .deleteAll, .add, .update, .count, .select: 0
+        case .put, .get, .list, .delete, .deleteAll, .add, .update, .setExpiry, .count, .select: 0
         }
     }
 }

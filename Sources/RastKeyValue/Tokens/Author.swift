@@ -121,7 +121,8 @@ extension Transaction {
 extension Transaction.Step {
     fileprivate var attachedLeases: [UInt64] {
         switch self {
-        case .put(_, _, _, let lifetime), .add(_, _, let lifetime), .update(_, _, let lifetime?):
+        case .put(_, _, _, let lifetime), .add(_, _, let lifetime), .update(_, _, let lifetime?),
+            .setExpiry(_, let lifetime):
             lifetime.leases
         case .withPrevious(let step), .conditional(_, _, let step): step.attachedLeases
         case .nested(let transaction): transaction.attachedLeases

@@ -11,6 +11,7 @@ extension Replica {
         idempotencyKey: IdempotencyKey? = nil,
         for ticket: Ticket, until deadline: Instant
     ) {
+        if case .kept = lifetime, refuses(.expiryWrites, ticket) { return }
         let growth = StoreGrowth(
             keyCount: key.count, contentTypeCount: contentType.count, valueCount: value.count,
             lifetime: lifetime, idempotencyKey: idempotencyKey)

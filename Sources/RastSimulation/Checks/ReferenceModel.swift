@@ -33,7 +33,7 @@ struct ReferenceModel {
     private var keysCount = 0
     /// The numbers of the applied writes of ``GreedyClient``.
     private(set) var greedyWrites: [Int] = []
-    /// Keys with this prefix have a TTL, and are never deleted by clients.
+    /// Keys with this prefix end only by their TTL: clients never delete them.
     static let ttlPrefix = Array("~passing/".utf8)
     var leases = LeaseHistory()
     var versions = VersionModel()
@@ -47,6 +47,8 @@ struct ReferenceModel {
     private var listVersions: [(since: Revision, keys: [[UInt8]])] = [(.empty, [])]
     /// By revision.
     private var changes: [[KeyChange]] = [[], []]
+    /// The cluster time of each revision.
+    private(set) var revisionTimes: [Revision: ClusterTime] = [:]
     /// The revisions that imports have passed over.
     private var skippedRevisions: Set<Int> = []
     /// By idempotency key: the cluster time at which its write took effect.
@@ -106,6 +108,7 @@ struct ReferenceModel {
             revocations["none"] = revocations["none"] ?? store.revision
         }
         guard store.revision > before.revision else { return }
+        revisionTimes[store.revision] = store.clusterTime
         problem = problem ?? QuotaCheck.problem(with: entry, from: before, to: store)
         if VersionModel.isImport(command) { return followImport() }
         checkIdempotency(command, index)

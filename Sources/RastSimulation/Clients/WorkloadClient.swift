@@ -30,7 +30,9 @@ final class WorkloadClient {
     /// A point from its last response: the time of a version, or the revision before its revert.
     var knownPoint: NamedPoint?
 
-    enum Workload { case leases, accounts, lists, localReads, contestedLeases, history, imports, quotas }
+    enum Workload {
+        case leases, accounts, lists, localReads, contestedLeases, history, imports, quotas, expiries
+    }
     let workload: Workload
 
     init(index: Int, node: Int, random: Random, workload: Workload? = nil) {
@@ -88,4 +90,5 @@ enum WorkloadRequest {
     case history(HistoryRequest)
     case importKey(SimulatedImport)
     case quota(QuotaWorkloadRequest)
+    case expiry(ExpiryWorkloadRequest)
 }

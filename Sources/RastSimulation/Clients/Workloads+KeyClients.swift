@@ -68,6 +68,7 @@ extension Workloads {
         drawHistoryClients()
         drawImportClient()
         drawQuotaClients()
+        drawExpiryClients()
         drawGRPCWatcher()
     }
 

@@ -92,6 +92,7 @@ final class Workloads: RequestOwner {
         case .quotas:
             let isFirst = client.requestNumber == 0
             return .quota(QuotaWorkloadRequest(isFirst: isFirst, latest: highestReceived, &client.random))
+        case .expiries: return .expiry(ExpiryWorkloadRequest(&client.random))
         case .localReads:
             if draw < 30 { return .putWithTTL(ttlMilliseconds: client.random.draw(1_000...3_000)) }
             // Reads the node's current revision, or the highest one that any client has received.
@@ -151,6 +152,9 @@ final class Workloads: RequestOwner {
         case .importKey(let sent):
             return network.request("POST /import?" + options, body: sent.body, as: network.admin)
         case .quota(let request): return write(request.line, request.body, as: network.admin)
+        case .expiry(let request):
+            let (line, body) = request.text(for: client)
+            return write(line, body)
         case .history(let request):
             let (line, body) = request.text(value: "\(client.index)/\(client.requestNumber)")
             switch request.action {
@@ -297,6 +301,10 @@ final class Workloads: RequestOwner {
             try check(addition: body, of: money, between: [from, to])
         case (.history(let request), _): try check(response, to: request, of: client)
         case (.quota(let request), let code): try request.check(code: code)
+        case (.expiry(let request), nil):
+            try checkOrder(of: revision, seenBy: client, isChange: true)
+            try check(request, of: client, at: revision)
+        case (.expiry(.expire), "key_not_found"): try check(absenceIn: response, of: client)
         case (.importKey(let sent), nil):
             try checkOrder(of: revision, seenBy: client, isChange: true)
             try check(sent, at: revision)

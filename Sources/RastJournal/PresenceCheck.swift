@@ -1,4 +1,4 @@
-// Notices within a second that a file of a running node was deleted, emptied or replaced (rule 33).
+// Notices within a second that a file of a running node was deleted, moved, emptied or replaced (rule 33).
 internal import RaftCore
 internal import RastWire
 
@@ -26,6 +26,9 @@ struct PresenceCheck: Sendable {
     private var nextAt: Instant?
     private var isRequested = false
     private var checkedBatch: UInt64 = 0
+    /// A file that the last check could not inspect. That proves no loss: the process may only lack descriptors.
+    /// So the node warns, and leaves it to a pass to replace the file.
+    private(set) var unchecked: ScrubFinding?
 
     init(interval: Interval?) { self.interval = interval }
 
@@ -46,7 +49,7 @@ struct PresenceCheck: Sendable {
         if case .inFlight(let files) = state { state = .completed(files, findings) }
     }
 
-    /// Begins the next check when it is due. Returns the findings of the last one, once.
+    /// Begins the next check when it is due. Returns the losses that the last one has found, once.
     mutating func advance(
         now: Instant, _ journal: Journal, _ snapshot: ScrubbedSnapshot?, _ events: inout [ScrubEvent]
     ) -> [ScrubFinding] {
@@ -63,9 +66,11 @@ struct PresenceCheck: Sendable {
         }
         guard case .completed(let files, let findings) = state else { return [] }
         state = .idle
-        return findings.filter { finding in
+        let current = findings.filter { finding in
             files.first { $0.file == finding.file }?.version == journal.version(of: finding.file, snapshot)
         }
+        unchecked = current.first { !$0.isLoss }
+        return current.filter(\.isLoss)
     }
 
     /// The log comes first. If it cannot be written again, no new `vote` appears in an emptied directory.
@@ -82,29 +87,40 @@ struct PresenceCheck: Sendable {
         }
     }
 
-    /// Runs on the reader thread. It reads no content from an idle disk.
-    static func findings(
-        among files: [ExpectedFile], on storage: some Storage
-    ) throws(DiskFailure) -> [ScrubFinding] {
-        var listed = try storage.logFiles()
-        listed += try storage.snapshotFiles()
-        for file in [File.vote, .identity] where try storage.read(file, offset: 0, count: 0) != nil {
-            listed.append((file, 0))
-        }
-        let sizes = Dictionary(listed.map { ($0.file, $0.bytes) }) { first, _ in first }
-        var findings: [ScrubFinding] = []
-        for expected in files {
-            guard let size = sizes[expected.file] else {
-                findings.append(ScrubFinding(expected.file, .missing))
-                continue
+    /// Runs on the reader thread. It reads no content from an idle disk. A failure hides no other finding.
+    static func findings(among files: [ExpectedFile], on storage: some Storage) -> [ScrubFinding] {
+        let log = Result { () throws(DiskFailure) in sizes(try storage.logFiles()) }
+        let snapshots = Result { () throws(DiskFailure) in sizes(try storage.snapshotFiles()) }
+        return files.compactMap { expected in
+            let file = expected.file
+            do throws(DiskFailure) {
+                let size: UInt64? =
+                    switch file.folder {
+                    case .log: try log.get()[file]
+                    case .snapshot: try snapshots.get()[file]
+                    case .root: try storage.read(file, offset: 0, count: 0).map { _ in 0 }
+                    }
+                guard let size else { return ScrubFinding(file, .missing) }
+                return try isComplete(expected, size: size, storage) ? nil : ScrubFinding(file, .truncated)
+            } catch {
+                return ScrubFinding(file, .unreadable(error))
             }
-            var isComplete = size >= expected.bytesMin
-            // After a truncation, the next write leaves a hole at the beginning. A copy lacks the end.
-            for offset in expected.hasGrown ? [1, expected.bytesMin - 1] : [] where isComplete {
-                isComplete = try storage.read(expected.file, offset: offset, count: 1) != [0]
-            }
-            if !isComplete { findings.append(ScrubFinding(expected.file, .truncated)) }
         }
-        return findings
+    }
+
+    private static func sizes(_ listed: [(file: File, bytes: UInt64)]) -> [File: UInt64] {
+        Dictionary(listed.map { ($0.file, $0.bytes) }) { first, _ in first }
+    }
+
+    private static func isComplete(
+        _ expected: ExpectedFile, size: UInt64, _ storage: some Storage
+    ) throws(DiskFailure) -> Bool {
+        guard size >= expected.bytesMin else { return false }
+        // After a truncation, the next write leaves a hole at the beginning. A copy lacks the end.
+        for offset in expected.hasGrown ? [1, expected.bytesMin - 1] : []
+        where try storage.read(expected.file, offset: offset, count: 1) == [0] {
+            return false
+        }
+        return true
     }
 }

@@ -31,9 +31,7 @@ public struct ScrubRead: Sendable {
             switch content {
             case .segment(let number, let end): return try verifySegment(number, end: end, storage)
             case .snapshot(let snapshot, let sum): return try verify(snapshot, after: sum, storage)
-            case .directory(let files):
-                // A pass reports files that cannot be read.
-                return .listed((try? PresenceCheck.findings(among: files, on: storage)) ?? [])
+            case .directory(let files): return .listed(PresenceCheck.findings(among: files, on: storage))
             case .vote(let count):
                 let bytes = try read(2 * pageBytes, at: 0, storage)
                 for start in [0, pageBytes] {
@@ -116,7 +114,7 @@ public enum ScrubResult: Sendable {
     /// This many bytes are valid. `rest` is nil at the end of the file.
     case valid(bytes: Int, rest: ScrubRead?)
     case invalid(ScrubFinding)
-    /// The folders were listed, and these files are lost.
+    /// The folders were listed, and these files are lost or cannot be inspected.
     case listed([ScrubFinding])
 }
 

@@ -107,6 +107,9 @@ public struct Scrubber: Sendable {
     /// Whether a file was deleted or emptied, and only memory has its content.
     public var hasLostFiles: Bool { repairs.contains(where: \.isLost) || reported.contains(where: \.isLoss) }
 
+    /// The reason why the last check could not tell whether all files exist.
+    public var uncheckedFile: ScrubFinding? { presence.unchecked }
+
     /// Begins a check that all files exist, ahead of its time.
     public mutating func checkPresence() { presence.request() }
 

@@ -1,4 +1,4 @@
-// Files that were deleted under a running node: the warning, and the last check before a stop (rule 33).
+// Files that were deleted or moved under a running node: the warning, and the last check before a stop (rule 33).
 internal import RaftCore
 internal import RastJournal
 internal import RastReplica
@@ -16,8 +16,8 @@ extension Service {
     }
 
     var lostFilesWarning: NodeWarning? {
-        guard hasLostFiles else { return nil }
-        let (fact, hasFailed) = ("Files of node \(node) were deleted.", journal.failure != nil)
+        guard hasLostFiles else { return uncheckedFilesWarning }
+        let (fact, hasFailed) = ("Files of node \(node) were deleted or moved.", journal.failure != nil)
         let code: NodeWarning.Code = hasFailed ? .diskFailed : .corrupted
         let step = hasFailed ? "It cannot recreate them." : "It is recreating them from memory."
         let isAlone = replica.raft.membership.all == [node]
@@ -29,5 +29,14 @@ extension Service {
         return NodeWarning(
             code, node, fact, "\(step) \(backup)\(hasFailed ? restart : "")",
             command: "rast backup FILE --consistency local" + (isAlone ? "" : " --endpoints URL"))
+    }
+
+    private var uncheckedFilesWarning: NodeWarning? {
+        scrubber.uncheckedFile.map { finding in
+            NodeWarning(
+                .corrupted, node, "Node \(node) cannot check that its files still exist: \(finding).",
+                "Check its disk and the permissions of its data directory. Take a backup before you stop it."
+            ).onceLasting
+        }
     }
 }

@@ -30,15 +30,9 @@ extension DataDirectory: Storage {
         do throws(DiskFailure) {
             return try names(in: raw(of: folder), path(of: folder))
         } catch {
-            guard error.reason == .absent, Self.isDeleted(raw(of: folder)) else { throw error }
+            guard error.reason == .absent, (try? isInPlace(folder)) == false else { throw error }
             return []
         }
-    }
-
-    /// Whether an open file or folder has lost its last name.
-    static func isDeleted(_ raw: Int32) -> Bool {
-        var status = stat()
-        return fstat(raw, &status) == 0 && status.st_nlink == 0
     }
 
     func names(in folder: Int32, _ path: String) throws(DiskFailure) -> [String] {

@@ -9,6 +9,8 @@ internal import Synchronization
 /// An open data directory. Its descriptors keep their numbers, so any thread may read through it.
 public final class DataDirectory: Sendable {
     public let path: String
+    /// The same directory, whatever the process's working directory becomes.
+    let absolutePath: String
     let root: Descriptor
     let log: Descriptor
     let snapshot: Descriptor
@@ -17,6 +19,7 @@ public final class DataDirectory: Sendable {
     /// The modes of new files and folders.
     let access: Access
     private let lock: DirectoryLock
+    var rawLock: Int32 { lock.file.raw }
 
     /// The file `lock`. While the directory is in use, it is locked and has the process's id. A directory
     /// that is only read has no lock.
@@ -39,6 +42,7 @@ public final class DataDirectory: Sendable {
         _ warnings: OneTimeWarnings
     ) {
         self.path = path
+        absolutePath = Self.absolutePath(of: path, open: root.raw)
         self.root = root
         self.log = log
         self.snapshot = snapshot
@@ -139,22 +143,6 @@ public final class DataDirectory: Sendable {
     package func leave() { lock.clear() }
 
     // Creating --------------------------------------------------------------------------------------------
-
-    /// Creates `log` or `snapshot` again after its deletion, under the same descriptor. Returns whether it
-    /// has done so. Without the file `lock`, the directory may belong to another process by now.
-    func recreate(_ folder: Folder) -> Bool {
-        guard folder != .root, Self.isDeleted(raw(of: folder)), !Self.isDeleted(lock.file.raw) else {
-            return false
-        }
-        let name = folder == .log ? "log" : "snapshot"
-        // The next call fails if this one has, unless somebody else has created the folder.
-        _ = calls.makeFolder(name, in: root.raw, mode: access.folder)
-        let fresh = Descriptor(owning: calls.open(name, in: root.raw, O_RDONLY | O_DIRECTORY))
-        guard !fresh.isNone, !Self.isDeleted(fresh.raw),
-            Self.syncNames(of: root.raw, path, calls, warnings) == 0, dup2(fresh.raw, raw(of: folder)) >= 0
-        else { return false }
-        return fcntl(raw(of: folder), F_SETFD, FD_CLOEXEC) == 0
-    }
 
     /// As mkdir -p, and syncs each folder that got a new entry.
     private static func make(

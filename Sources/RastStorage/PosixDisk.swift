@@ -208,6 +208,10 @@ package final class PosixDisk {
     private func opened(_ file: File) throws(DiskFailure) -> Int32 {
         let (folder, name) = file.location
         let deadline = monotonicNanoseconds() + Self.shortageNanosecondsMax
+        // A file in a moved folder could be written, but no start would find it.
+        if (try? directory.isInPlace(folder)) == false, !directory.recreate(folder) {
+            throw failure("open \(path)/\(file)", ENOENT)
+        }
         while true {
             let direct = file.isLog && usesDirectIO ? Descriptor.direct : 0
             let raw = openat(
@@ -219,7 +223,9 @@ package final class PosixDisk {
                 usesDirectIO = false
                 continue
             }
-            if code == ENOENT, directory.recreate(folder) { continue }
+            if code == ENOENT, (try? directory.isInPlace(folder)) == false, directory.recreate(folder) {
+                continue
+            }
             guard SystemError("open", code: code).isShortageOfDescriptors,
                 monotonicNanoseconds() < deadline
             else { throw failure("open \(path)/\(file)", code) }

@@ -5,6 +5,8 @@ internal import RastSystem
 
 /// A data directory whose files are read by direct I/O. Used by one thread only.
 ///
+/// It shows the files that the next start would find, so a folder that was deleted or moved has none.
+///
 /// If the file system has no direct I/O, the page cache is asked to drop the file first. It may not comply.
 package final class UncachedStorage: Storage {
     private let directory: DataDirectory
@@ -17,14 +19,18 @@ package final class UncachedStorage: Storage {
 
     deinit { buffer.deallocate() }
 
-    func logFiles() throws(DiskFailure) -> [(file: File, bytes: UInt64)] { try directory.logFiles() }
+    func logFiles() throws(DiskFailure) -> [(file: File, bytes: UInt64)] {
+        try directory.isInPlace(.log) ? directory.logFiles() : []
+    }
 
     func snapshotFiles() throws(DiskFailure) -> [(file: File, bytes: UInt64)] {
-        try directory.snapshotFiles()
+        try directory.isInPlace(.snapshot) ? directory.snapshotFiles() : []
     }
 
     func read(_ file: File, offset: UInt64, count: Int) throws(DiskFailure) -> [UInt8]? {
-        if count == 0 { return try directory.read(file, offset: offset, count: 0) }
+        if count == 0 {
+            return try directory.isInPlace(file.folder) ? directory.read(file, offset: offset, count: 0) : nil
+        }
         if offset == 0 { directory.dropCache(of: file) }
         guard isDirect else { return try directory.read(file, offset: offset, count: count) }
         guard let descriptor = try directory.openToRead(file, O_NONBLOCK) else { return nil }

@@ -61,6 +61,7 @@ extension Failures {
             arguments: [
                 "rm -f log/*", "rm snapshot/* vote rast.json", "truncate -s 0 log/* snapshot/*",
                 "until rm -rf log snapshot; do :; done", "sed -i s/x/x/ log/1.ndjson",
+                "mv log old", "mv log old && cp -a old log",
             ])
         func stop(mistake: String) throws {
             try withNode(after: mistake) { cluster in
@@ -82,9 +83,14 @@ extension Failures {
             }
         }
 
-        @Test("a node without its directory takes no more writes, and advises a backup that works")
-        func wholeDirectory() throws {
-            try withNode(after: "rm lock && cd .. && until rm -rf 1; do :; done") { cluster in
+        @Test(
+            "a node without its directory takes no more writes, and advises a backup that works",
+            arguments: [
+                "rm lock && cd .. && until rm -rf 1; do :; done", "cd .. && mv 1 old",
+                "cd .. && mv 1 old && cp -a old 1",
+            ])
+        func wholeDirectory(mistake: String) throws {
+            try withNode(after: mistake) { cluster in
                 try #require(cluster.logs(1, "Then restore that backup", seconds: 30))
                 let shell = try ShellSession()
                 shell.profile = "export RAST_ENDPOINTS=\(cluster[1].url)"

@@ -103,11 +103,11 @@ private struct ScrubbedMember {
 }
 
 private struct FailingDisk: Storage {
-    func logFiles() throws(DiskFailure) -> [(file: File, bytes: UInt64)] { [] }
-    func snapshotFiles() throws(DiskFailure) -> [(file: File, bytes: UInt64)] { [] }
-    func read(_ file: File, offset: UInt64, count: Int) throws(DiskFailure) -> [UInt8]? {
-        throw DiskFailure(reason: .failed, message: "I/O error")
-    }
+    private let failure = DiskFailure(reason: .failed, message: "I/O error")
+
+    func logFiles() throws(DiskFailure) -> [(file: File, bytes: UInt64)] { throw failure }
+    func snapshotFiles() throws(DiskFailure) -> [(file: File, bytes: UInt64)] { throw failure }
+    func read(_ file: File, offset: UInt64, count: Int) throws(DiskFailure) -> [UInt8]? { throw failure }
 }
 
 @Suite("Scrub")
@@ -175,6 +175,17 @@ struct ScrubTests {
         node.failingReads = failures
         node.run(milliseconds: 4_000)
         #expect(node.repaired == (failures == 2 ? [.identity] : []) && !node.passes.isEmpty)
+    }
+
+    @Test("a check that cannot list the files says so until the next one can, and replaces nothing")
+    func uncheckedFiles() throws {
+        var node = try ScrubbedMember(interval: nil) { $0.presenceInterval = .milliseconds(100) }
+        node.failingReads = 5
+        node.run(milliseconds: 400)
+        #expect(node.scrubber.uncheckedFile?.isLoss == false)
+        node.run(milliseconds: 1_000)
+        #expect(node.scrubber.uncheckedFile == nil)
+        #expect(node.found.isEmpty)
     }
 
     @Test("the first pass follows the start soon, and reads slowly; later ones keep the interval")

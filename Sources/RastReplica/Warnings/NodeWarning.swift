@@ -42,6 +42,7 @@ public struct NodeWarning: Hashable, Sendable {
         case tokensReloadFailed = "tokens_reload_failed"
         case pastShortened = "past_shortened"
         case pastExceedsDisk = "past_exceeds_disk"
+        case pastExceedsMemory = "past_exceeds_memory"
 
         case evenVoters = "even_voters"
         case memberNotStarted = "member_not_started"
@@ -88,13 +89,13 @@ public struct NodeWarning: Hashable, Sendable {
             .handshakeRefused, .slowDisk, .cpuThrottled, .farLeader, .clockSkew, .storeNearLimit,
             .connectionsNearLimit,
             .idempotencyNearLimit, .certificateExpires, .lessProtected, .tokensDiffer, .tokensReloadFailed,
-            .pastShortened, .quotaNearLimit, .pastExceedsDisk:
+            .pastShortened, .quotaNearLimit, .pastExceedsDisk, .pastExceedsMemory:
             .warning
         case .evenVoters, .memberNotStarted, .formatHeldBack, .pastLimitsDiffer, .versionsDropped: .notice
         }
     }
 
-    var onceLasting: NodeWarning {
+    package var onceLasting: NodeWarning {
         var warning = self
         warning.mustLast = true
         return warning

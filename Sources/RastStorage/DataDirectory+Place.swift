@@ -1,0 +1,54 @@
+// Whether the open folders are still those that the next start would find (rule 33).
+//
+// A descriptor follows its folder through a move, and outlives its deletion. File systems differ in what they
+// then report for it: no links, an error, or nothing unusual. So the only question asked is whether the path
+// still leads to the open folder. An open descriptor keeps the inode's number from being reused.
+internal import Glibc
+internal import RastJournal
+internal import RastSystem
+
+extension DataDirectory {
+    /// Whether the folder was neither deleted, moved nor replaced, and neither was any folder above it.
+    func isInPlace(_ folder: Folder) throws(DiskFailure) -> Bool {
+        let name = folder == .root ? "" : folder == .log ? "/log" : "/snapshot"
+        return try Self.leads(absolutePath + name, to: raw(of: folder))
+    }
+
+    /// Creates `log` or `snapshot` again after its loss, under the same descriptor. Returns whether it has done
+    /// so. Without the file `lock`, the directory may belong to another process by now.
+    func recreate(_ folder: Folder) -> Bool {
+        guard folder != .root, (try? Self.leads(absolutePath + "/lock", to: rawLock)) == true else {
+            return false
+        }
+        let name = folder == .log ? "log" : "snapshot"
+        // The next call fails if this one has, unless somebody else has created the folder.
+        _ = calls.makeFolder(name, in: root.raw, mode: access.folder)
+        let fresh = Descriptor(owning: calls.open(name, in: root.raw, O_RDONLY | O_DIRECTORY))
+        guard !fresh.isNone, Self.syncNames(of: root.raw, path, calls, warnings) == 0,
+            dup2(fresh.raw, raw(of: folder)) >= 0, fcntl(raw(of: folder), F_SETFD, FD_CLOEXEC) == 0
+        else { return false }
+        return (try? isInPlace(folder)) == true
+    }
+
+    /// Returns `path` itself if the process may not search the folders above its working directory.
+    static func absolutePath(of path: String, open raw: Int32) -> String {
+        guard !path.hasPrefix("/"), let current = getcwd(nil, 0) else { return path }
+        defer { free(current) }
+        let absolute = "\(String(cString: current))/\(path)"
+        return (try? leads(absolute, to: raw)) == true ? absolute : path
+    }
+
+    private static func leads(_ path: String, to raw: Int32) throws(DiskFailure) -> Bool {
+        var named = stat()
+        var opened = stat()
+        while stat(path, &named) != 0 || fstat(raw, &opened) != 0 {
+            switch errno {
+            case EINTR: continue
+            // FUSE and NFS also report these for the descriptor of a deleted folder.
+            case ENOENT, ENOTDIR, ESTALE: return false
+            case let code: throw diskFailure("inspect \(path)", code)
+            }
+        }
+        return named.st_dev == opened.st_dev && named.st_ino == opened.st_ino
+    }
+}

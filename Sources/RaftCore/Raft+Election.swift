@@ -62,8 +62,8 @@ extension Raft {
     }
 
     mutating func startPreVote(_ succession: Succession?, into out: inout [RaftOutput]) {
-        // A stalled leader stays until the pre-vote succeeds, because there may be no better one.
-        let keepsLeader = isLeaderStalled && hearsLeader && succession == nil
+        // A failing leader stays until the pre-vote succeeds, because there may be no better one.
+        let keepsLeader = isLeaderFailing && hearsLeader && succession == nil
         guard mayCampaign else {
             if leader != nil, !keepsLeader { becomeFollower(of: nil, in: term, into: &out) }
             return

@@ -1,14 +1,18 @@
-// A follower supports its leader, unless that commits nothing through no fault of this follower (rule 36).
+// A follower supports its leader, unless that leader fails to serve it (rule 36).
 //
-// A faulty leader cannot judge whether the others would do better. So it only reports its stall, and a
+// A leader fails if it commits nothing through no fault of this follower, or if this follower cannot call it.
+// A faulty leader cannot judge whether the others would do better, and neither can one follower. So a
 // pre-vote decides: that succeeds if a quorum of connected voters has withdrawn its support.
 
 extension Raft {
+    /// Whether the leader's messages alone do not restart the election timeout.
+    var isLeaderFailing: Bool { isLeaderStalled || isLeaderUnreachable }
+
     /// The leader of the current term has sent a message. A candidate becomes its follower.
     mutating func noteContact(leader from: NodeID, into out: inout [RaftOutput]) {
         if leader != from { becomeFollower(of: from, in: term, into: &out) }
         lastLeaderContact = now
-        if !isLeaderStalled {
+        if !isLeaderFailing {
             supportLeader()
         } else if isWriting {
             noteReplicationProgress()
@@ -18,7 +22,7 @@ extension Raft {
     /// Entries or a snapshot are arriving, or wait for this node's disk. A slow link or disk would delay the
     /// next leader too.
     package mutating func noteReplicationProgress() {
-        if isLeaderStalled, leader != nil, !hasAcknowledgedNextEntry { supportLeader() }
+        if isLeaderStalled, !isLeaderUnreachable, leader != nil, !hasAcknowledgedNextEntry { supportLeader() }
     }
 
     /// Whether this node has done its part for the leader's next commit.

@@ -37,6 +37,7 @@ extension Raft {
         verified = .zero
         leaderCommit = .zero
         isLeaderStalled = false
+        isLeaderUnreachable = false
         recoveryIndex = .zero
         leaderContradictions = LeaderContradictions()
         rejectAcknowledgements(after: .zero, into: &out)

@@ -169,6 +169,8 @@ public struct Raft: Sendable {
     package internal(set) var leaderSupportedAt: Instant?
     /// The last heartbeat of this term's leader has reported that its entries do not commit.
     package var isLeaderStalled = false
+    /// This term's leader sends heartbeats, but has long answered no request of this node.
+    package var isLeaderUnreachable = false
     var electionDeadline = Instant(nanoseconds: 0)
     /// An election timeout has no effect before this time.
     package var campaignsFrom = Instant(nanoseconds: 0)

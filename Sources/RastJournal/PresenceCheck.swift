@@ -26,8 +26,8 @@ struct PresenceCheck: Sendable {
     private var nextAt: Instant?
     private var isRequested = false
     private var checkedBatch: UInt64 = 0
-    /// A file that the last check could not inspect. That proves no loss: the process may only lack descriptors.
-    /// So the node warns, and leaves it to a pass to replace the file.
+    /// A file that the last check could not inspect. That proves no loss: the process may only lack
+    /// descriptors. So the node warns, and leaves it to a pass to replace the file.
     private(set) var unchecked: ScrubFinding?
 
     init(interval: Interval?) { self.interval = interval }

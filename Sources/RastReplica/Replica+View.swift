@@ -70,16 +70,20 @@ extension Replica {
         let members = latestMembership
         // A leader in conflict with another cluster refuses the requests of all members.
         let mayServe = !identity.state.isInConflict
+        let stuck = stuckMembers
         return members.all.map { id in
             var view = MemberView(
                 id: id, isVoter: members.isVoter(id), isHealthy: raft.role == .leader ? false : nil)
             if id == settings.node {
                 view.isFull = raft.diskSpace != .plenty
-                if raft.role == .leader { (view.match, view.isHealthy) = (raft.durable, mayServe) }
+                if raft.role == .leader {
+                    view.match = raft.durable
+                    view.isHealthy = mayServe && !stuck.contains(id)
+                }
             } else if let peer = raft.progress(of: id) {
                 let hasStarted = peer.incarnation != nil || raft.membership.roster[id]?.hasStarted != false
                 view.isHealthy =
-                    mayServe && raft.isHeard(id) && hasStarted && !stuckMembers.contains(id)
+                    mayServe && raft.isHeard(id) && hasStarted && !stuck.contains(id)
                     && contacts[id]?.report?.alarms.isDisjoint(with: [.leaderUnreachable, .otherCluster])
                         != false
                 (view.match, view.isFull) = (peer.knownMatch, peer.isFull)

@@ -1,4 +1,4 @@
-// Files that were deleted or moved under a running node: the warning, and the last check before a stop (rule 33).
+// Files that a running node has lost: the warning, and the last check before a stop (rule 33).
 internal import RaftCore
 internal import RastJournal
 internal import RastReplica

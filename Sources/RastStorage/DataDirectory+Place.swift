@@ -14,8 +14,8 @@ extension DataDirectory {
         return try Self.leads(absolutePath + name, to: raw(of: folder))
     }
 
-    /// Creates `log` or `snapshot` again after its loss, under the same descriptor. Returns whether it has done
-    /// so. Without the file `lock`, the directory may belong to another process by now.
+    /// Creates `log` or `snapshot` again after its loss, under the same descriptor. Returns whether it has
+    /// done so. Without the file `lock`, the directory may belong to another process by now.
     func recreate(_ folder: Folder) -> Bool {
         guard folder != .root, (try? Self.leads(absolutePath + "/lock", to: rawLock)) == true else {
             return false

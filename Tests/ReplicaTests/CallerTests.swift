@@ -96,6 +96,27 @@ struct CallerTests {
         #expect(member.replica.ownWarnings.first?.step.hasPrefix("Stop the nodes of the old cluster") == true)
     }
 
+    @Test("a restored node yields to the old leader if its keys have only expired")
+    func restoredWithExpiry() {
+        var restoration = Restoration(
+            revision: Revision(6), clusterTime: .zero, appliedIndex: 2_000_000_000, hash: 0)
+        let key = Array("session".utf8)
+        _ = restoration.add(
+            key: key.span, value: key.span, contentType: Span(), revision: Revision(6),
+            createdRevision: Revision(6), version: 1, expiry: KeyExpiry(end: ClusterTime(milliseconds: 2_000))
+        )
+        let snapshot = StoredSnapshot(
+            id: EntryID(term: Term(1), index: LogIndex(2_000_000_000)), configuration: Restored.configuration,
+            sum: 0, bytes: 1)
+        var member = Member(1, of: [1], in: Self.other, store: restoration.finish(), snapshot: snapshot)
+        member.replica.wallClock = 1_800_000_000_000
+        #expect(member.replica.store.count == 1)
+        member.advance(5_000)
+        #expect(member.replica.store.count == 0)
+        member.request(by: 2, term: 1, .heartbeat(commit: .zero, round: 1))
+        #expect(member.replica.localReadObstacle == .otherCluster)
+    }
+
     @Test("a forgotten member of an earlier cluster stops no cluster that has written for an hour")
     func forgottenMember() {
         let store = Restoration(

@@ -61,7 +61,7 @@ struct HealthTests {
         }
     }
 
-    @Test("a leader whose followers answer, but take no entries, reports the stall and these members")
+    @Test("a leader whose followers answer, but take no entries, reports the stall, and blames itself")
     func stall() {
         var member = Member(1, of: [1, 2, 3])
         member.elect()
@@ -73,11 +73,31 @@ struct HealthTests {
             member.advance(100)
         }
         #expect(member.replica.ownWarnings.map(\.code.rawValue) == ["writes_stalled"])
-        #expect(member.replica.view.members.map(\.isHealthy) == [true, false, false])
-        #expect(member.replica.clusterWarnings.count { $0.code == .memberStuck } == 2)
+        #expect(member.replica.view.members.map(\.isHealthy) == [false, true, true])
+        let stuck = member.replica.clusterWarnings.filter { $0.code == .memberStuck }
+        #expect(stuck.map(\.member) == [NodeID(1)])
+        #expect(stuck.first?.command == "rast transfer-leader")
         member.acknowledge()
         member.advance(20)
         #expect(member.replica.isReady)
+    }
+
+    @Test("a voter that takes entries, but falls ever further behind, is not healthy until it has caught up")
+    func fallsBehind() {
+        var member = Member(1, of: [1, 2, 3])
+        member.elect()
+        let term = member.replica.raft.term.rawValue
+        for step in 1...200 as ClosedRange<UInt64> {
+            member.put("a", "1", ticket: step)
+            member.advance(100)
+            member.acknowledge(by: 2)
+            member.response(by: 3, term: term, .appended(match: LogIndex(1 + step / 2)))
+            for peer in [2, 3] as [UInt64] { member.response(by: peer, term: term, .heard(round: 1)) }
+            if step > 130 { #expect(member.replica.view.members.map(\.isHealthy) == [true, true, false]) }
+        }
+        member.acknowledge(by: 3)
+        member.advance(300)
+        #expect(member.replica.view.members.map(\.isHealthy) == [true, true, true])
     }
 
     @Test("from format 4 on, a member that lacks events of the history is found to differ")

@@ -94,6 +94,72 @@ import Testing
         #expect(network.members.prefix(3).map(\.replica.isReady) == [true, true, true])
     }
 
+    @Test("a leader that no follower can call is replaced within 6 s, and does not return")
+    func uncallableLeader() throws {
+        var network = try network(priorities: [9, 1, 1])
+        network.advance(2_000)
+        network.drops = { _, to, _ in to == 0 }
+        network.advance(6_000)
+        let leader = try #require(network.leader)
+        #expect(leader != 0)
+        let term = network.members[leader].replica.raft.term
+        network.advance(30_000)
+        #expect(network.members[leader].replica.raft.term == term)
+        #expect(network.members[1...2].map(\.replica.isReady) == [true, true])
+    }
+
+    @Test("if one follower cannot call the leader, the voter that serves all takes over")
+    func oneFollowerCannotCall() throws {
+        var network = try TestNetwork.led(3)
+        network.advance(2_000)
+        let term = network.members[0].replica.raft.term
+        network.drops = { from, to, _ in from == 2 && to == 0 }
+        network.advance(25_000)
+        #expect(network.leader == 1)
+        #expect(network.members[1].replica.raft.term == term.next)
+        #expect(network.members.prefix(3).map(\.replica.isReady) == [true, true, true])
+    }
+
+    @Test(
+        "a leader is replaced if forwarded writes keep failing, unless some succeed",
+        arguments: [[2], [1, 2]], [false, true])
+    func forwardingFails(at followers: [Int], isIntermittent: Bool) throws {
+        var network = try TestNetwork.led(3)
+        network.advance(2_000)
+        for step in 0..<20 where network.leader == 0 {
+            for at in followers {
+                network.members[at].replica.noteForwardingFailed()
+                if isIntermittent, step % 4 == 3 { network.members[at].replica.noteForwardingWorks() }
+            }
+            network.advance(500)
+        }
+        network.advance(1_000)
+        #expect((try #require(network.leader) == 0) == isIntermittent)
+    }
+
+    @Test("a follower that can call nobody causes no change of the leader")
+    func followerCallsNobody() throws {
+        var network = try TestNetwork.led(3)
+        network.advance(2_000)
+        let term = network.members[0].replica.raft.term
+        network.drops = { from, _, _ in from == 2 }
+        network.advance(25_000)
+        #expect(network.members[0].replica.raft.term == term)
+    }
+
+    @Test("a permit to stop needs a sync of the remaining quorum after the request", arguments: [nil, 0, 1])
+    func permitNeedsSync(hung: Int?) throws {
+        var network = try TestNetwork.led(3)
+        network.advance(2_000)
+        if let hung { network.hangDisk(of: hung) }
+        var verdict = StopVerdict.undecided
+        for _ in 0..<60 {
+            verdict = network.members[2].replica.askToStop()
+            network.advance(100)
+        }
+        #expect(verdict == hung.map { .needed(inPlaceOf: [NodeID(UInt64($0) + 1)]) } ?? .permitted)
+    }
+
     @Test("earlier faults of the voter that reaches both ends of a cut link do not delay its leadership")
     func cutLinkAfterFaults() throws {
         var network = try TestNetwork.led(3)
@@ -135,7 +201,7 @@ import Testing
         var network = try network(priorities: [1, 1, 9])
         network.drops = { from, to, _ in from == 2 && to == voter }
         network.advance(12_000)
-        #expect(network.leader == 0)
+        #expect(network.leader == 1 - voter)
     }
 
     @Test("an idle leader stops measuring a disk that stays slow")

@@ -31,21 +31,36 @@ struct PastLimitTests {
         }
     }
 
-    @Test("versions and history fit the memory of each member, and the leader names the smallest one")
+    @Test("a member with little memory drops no versions, and all members name it and the flags to set")
     func smallMemory() throws {
-        var net = network { if $0.node == NodeID(3) { $0.pastMemoryBytes = 200_000 } }
+        var net = network {
+            guard $0.node == NodeID(3) else { return }
+            $0.pastMemoryBytes = 200_000
+            $0.versionBytesMax = 100_000
+            $0.store = Store.HistoryLimits(historyEvents: 500, historyBytes: 30_000)
+        }
         for number in 0..<100 {
             try net.put("k\(number % 20)", String(repeating: "v", count: 5_000))
             net.advance(20)
         }
         net.advance(1_100)
-        let store = net.members[2].replica.store
-        #expect(store.versions.bytes + store.history.memoryBytes <= 200_000)
-        let warning = net.members[try #require(net.leader)].replica.clusterWarnings.first {
-            $0.code == .pastShortened
+        for member in net.members {
+            #expect(member.replica.store.versions.displacedCount == 0)
+            #expect(member.replica.store.history.count == 100)
+            let warning = member.replica.clusterWarnings.first { $0.code == .pastExceedsMemory }
+            #expect(warning?.member == NodeID(3))
+            #expect(
+                warning?.step.hasSuffix("--versions-bytes 100000 --history-events 500 --history-bytes 30000.")
+                    == true)
         }
-        #expect(warning?.member == NodeID(3))
-        #expect(warning?.step.contains("--versions-bytes 100000") == true)
+    }
+
+    @Test("small disks at half of the voters shorten nothing", arguments: [2, 4])
+    func halfSmallDisks(count: Int) throws {
+        var net = TestNetwork(UInt64(count))
+        for at in 0..<count / 2 { net.members[at].replica.diskCapacity(0) }
+        net.advance(40_000)
+        #expect(net.members[try #require(net.leader)].replica.store.historyLimits == .standard)
     }
 
     private func smallThirdNode(_ options: inout Replica.Options) {

@@ -15,4 +15,22 @@ extension Store {
         store.storedReplies = IdempotencyTable()
         return store
     }
+
+    /// Whether an event or a version shows that a client has changed a key since ``forNewCluster(at:)``.
+    ///
+    /// An expiry does not count, because it needs no client. It leaves an event and a gap, but no version.
+    /// O(1), plus the expiries at the beginning of the history.
+    public var recallsClientWrite: Bool {
+        var isFound = false
+        versions.forEachList(in: .all) { _ in
+            isFound = true
+            return false
+        }
+        if isFound { return true }
+        history.forEach(after: .end(of: history.floor)) { event in
+            isFound = event.kind != .expire
+            return !isFound
+        }
+        return isFound
+    }
 }

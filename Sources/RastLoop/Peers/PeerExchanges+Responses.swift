@@ -51,6 +51,9 @@ extension PeerExchanges {
                     return false
                 }
                 guard let flight = links[link].takeFlight(at: now) else { return false }
+                if links[link].carriesWrites, response.head.status == 200 {
+                    service.replica.noteForwardingWorks()
+                }
                 let isStranger = !links[link].isIdentified && identify(link, response.head)
                 let isMember = take(response.head, response.body, to: flight.owner, link, &service)
                 links[link].consume(response.body.upperBound)

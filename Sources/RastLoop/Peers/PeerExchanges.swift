@@ -33,6 +33,8 @@ public struct PeerExchanges: ~Copyable {
     private var timers = Timers()
     /// Forwarded requests whose connection was lost, until the service learns of it.
     private var lostRequests: [(number: UInt64, wasSent: Bool)] = []
+    /// The link for forwarded writes has failed, and the replica does not know it yet.
+    private var hasFailedToForward = false
     /// Links that have something to send.
     private var touched: [Int] = []
     /// When connections that no request needs are made again.
@@ -167,6 +169,9 @@ public struct PeerExchanges: ~Copyable {
     /// The connection is lost. Requests in flight get no response.
     mutating func disconnect(_ link: Int) {
         if links[link].purpose.isForwarding { lostRequests += links[link].clientsInFlight }
+        if links[link].carriesWrites, links[link].isConnecting || !links[link].isIdle {
+            hasFailedToForward = true
+        }
         let hadRequests = links[link].disconnect(at: now, jitter: jitter.next(), backOffMax: backOffMax)
         if hadRequests, case .replica = links[link].purpose { reportLoss(link, at: retryAt(link)) }
     }
@@ -243,6 +248,7 @@ public struct PeerExchanges: ~Copyable {
 
     /// Replies to clients whose requests were on a connection that was lost.
     public mutating func reportLostRequests(to service: inout Service) {
+        if exchange(&hasFailedToForward, with: false) { service.replica.noteForwardingFailed() }
         if lostRequests.isEmpty { return }
         for request in lostRequests { service.notForwarded(request.number, wasSent: request.wasSent) }
         lostRequests.removeAll()

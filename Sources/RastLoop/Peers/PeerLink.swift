@@ -155,6 +155,7 @@ struct PeerLink: ~Copyable {
     }
 
     var isOpen: Bool { if case .open = state { true } else { false } }
+    var carriesWrites: Bool { purpose == .forwarding(isUrgent: false) }
     var isConnecting: Bool { if case .connecting = state { true } else { false } }
     var isIdle: Bool { flights.isEmpty }
     /// The latest round trip in nanoseconds.

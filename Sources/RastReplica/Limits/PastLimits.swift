@@ -26,8 +26,6 @@ public struct PastLimits: Sendable {
     fileprivate static let unlimited = 1 << 50
     /// A smaller past frees no space that is worth its loss.
     fileprivate static let spaceBytesMin = 2 << 20
-    /// A peer's report must not lead to a history without events.
-    fileprivate static let memoryBytesMin = 16 << 10
 
     init(_ settings: Replica.Options, _ store: borrowing Store) {
         (versionBytes, history) = (settings.versionBytesMax, settings.store)
@@ -38,23 +36,28 @@ public struct PastLimits: Sendable {
     /// The most voters within ``ReplicaTimes/absence``.
     public var seatCount: Int { seats.highest }
 
-    /// Takes the configured limits, and lowers them to fit disks and memory. Each may then have half.
-    fileprivate mutating func fit(
-        _ versions: Int, _ events: Store.HistoryLimits, into space: Int, memory: Int?
-    ) {
+    /// Takes the configured limits, and lowers them to fit the disks.
+    fileprivate mutating func fit(_ versions: Int, _ events: Store.HistoryLimits, into space: Int) {
         if space < spaceBytes || space / 3 > spaceBytes / 2 {
             spaceBytes = max(space / 8 * 7, Self.spaceBytesMin)
         }
-        (versionBytes, history, configuredHistory) = (versions, events, events)
-        let total = min(spaceBytes, memory ?? .max)
-        guard versions + events.memoryBytes > total else { return }
+        configuredHistory = events
+        (versionBytes, history) = Self.limits(versions, events, within: spaceBytes)
+    }
+
+    /// These limits, or lower ones that take `total` bytes together. Each may then have half.
+    package static func limits(
+        _ versions: Int, _ events: Store.HistoryLimits, within total: Int
+    ) -> (versionBytes: Int, history: Store.HistoryLimits) {
+        guard versions + events.memoryBytes > total else { return (versions, events) }
+        var history = events
         let share = max(total / 2, total - versions)
         if events.memoryBytes > share {
             let eventBytes = Store.HistoryLimits(historyEvents: 1, historyBytes: 0).memoryBytes
             history.historyEvents = min(events.historyEvents, share / 2 / eventBytes)
             history.historyBytes = min(events.historyBytes, share - history.historyEvents * eventBytes)
         }
-        versionBytes = min(versions, total - history.memoryBytes)
+        return (min(versions, total - history.memoryBytes), history)
     }
 }
 
@@ -143,21 +146,11 @@ extension Replica {
                 || raft.progress(of: id).map { now - $0.lastHeard < ReplicaTimes.absence } ?? true
         }
         let vacant = [Int](repeating: PastLimits.unlimited, count: vacancies)
-        let majorityRank = (members.count + vacancies) / 2
+        // Half of the voters lower no limit. So a second or fourth voter drops nothing by joining.
+        let majorityRank = (members.count + vacancies - 1) / 2
         let counted = present.count + vacancies > majorityRank ? present : members
         let sizes = vacant + counted.map { pastReport(of: $0)?.diskBytes ?? PastLimits.unlimited }
         return sizes.isEmpty ? PastLimits.unlimited : sizes.sorted(by: >)[majorityRank]
-    }
-
-    /// The member with the least memory, if that cannot hold a past of this size. Every member applies the
-    /// same limits, and one that runs out of memory crashes.
-    private func smallestMember(below bytes: Int) -> (id: NodeID, memoryBytes: Int)? {
-        guard logFormat >= .pastMemoryReports else { return nil }
-        let members: [(id: NodeID, memoryBytes: Int)] = raft.membership.all.compactMap { id in
-            pastReport(of: id)?.memoryBytes.map { (id, max($0, PastLimits.memoryBytesMin)) }
-        }
-        // The defaults differ a little between equal machines.
-        return members.filter { $0.memoryBytes < bytes / 8 * 7 }.min { $0.memoryBytes < $1.memoryBytes }
     }
 
     /// Called once a second, after a measurement of the disk, and when this node becomes the leader.
@@ -168,18 +161,14 @@ extension Replica {
         let versions = hasReports ? majorityVersionBytes : settings.versionBytesMax
         let space = majorityDiskBytes
         let history = hasReports ? majorityHistory : settings.store
-        let smallest = smallestMember(below: versions + history.memoryBytes)
-        past.fit(versions, history, into: space, memory: smallest?.memoryBytes)
-        let shortOfMemory = smallest.flatMap { $0.memoryBytes < space ? $0.id : nil }
+        past.fit(versions, history, into: space)
         let count = store.versions.displacedCount
         past.displaced = (count, count > past.displaced.count ? now : past.displaced.at)
-        let remedy =
-            shortOfMemory.map { "give node \($0) more memory" }
-            ?? (past.versionBytes < versions ? "free some disk space" : "raise --versions-bytes")
-        let shortened = shortenedWarning(from: versions, to: space, shortOfMemory: shortOfMemory)
+        let remedy = past.versionBytes < versions ? "free some disk space" : "raise --versions-bytes"
+        let shortened = shortenedWarning(from: versions, to: space)
         past.warnings =
-            [differentLimitsWarning, shortened, displacedWarning(remedy: remedy)]
-            .compactMap(\.self) + smallDiskWarnings(beside: space)
+            [differentLimitsWarning, shortened, displacedWarning(remedy: remedy)].compactMap(\.self)
+            + smallDiskWarnings(beside: space) + smallMemoryWarnings
     }
 
     /// Proposes this leader's limits of the store, if that has others: they are part of the state (rule 20).
@@ -220,21 +209,13 @@ extension Replica {
     }
 
     /// Only once the lowered limits are about to matter.
-    private func shortenedWarning(from versions: Int, to space: Int, shortOfMemory: NodeID?) -> NodeWarning? {
+    private func shortenedWarning(from versions: Int, to space: Int) -> NodeWarning? {
         let (events, limits) = (store.history, past.history)
         guard raft.role == .leader,
             past.versionBytes < versions && store.versions.bytes > past.versionBytes / 2
                 || limits != past.configuredHistory
                     && (events.count > limits.historyEvents / 2 || events.bytes > limits.historyBytes / 2)
         else { return nil }
-        if let id = shortOfMemory {
-            return NodeWarning(
-                .pastShortened, id,
-                "Node \(id) has too little memory for versions and history, so all members keep less.",
-                "Add memory to it, or set --versions-bytes \(past.versionBytes) "
-                    + "--history-events \(limits.historyEvents) --history-bytes \(limits.historyBytes) "
-                    + "on all members.")
-        }
         let small = raft.membership.voters.sorted().filter { pastReport(of: $0)?.diskBytes ?? .max <= space }
         return NodeWarning(
             .pastShortened, nil,
@@ -256,6 +237,24 @@ extension Replica {
                 .pastExceedsDisk, id,
                 "The disk of node \(id) is too small for versions and history: it may fill up.",
                 "Free some space, or lower --versions-bytes and --history-bytes on all members.")
+        }
+    }
+
+    /// The members whose memory cannot hold the past that the majority keeps. They lower no limit, because
+    /// that would drop the versions of all members for good. So the warning comes before the past has grown.
+    private var smallMemoryWarnings: [NodeWarning] {
+        let bytes = past.versionBytes + past.history.memoryBytes
+        return raft.membership.all.sorted().compactMap { id in
+            // The defaults differ a little between equal machines.
+            guard let report = pastReport(of: id), let memory = report.memoryBytes, memory < bytes / 8 * 7
+            else { return nil }
+            return NodeWarning(
+                .pastExceedsMemory, id,
+                "Node \(id) may run out of memory: it has \(readable(bytes: memory)) for versions and "
+                    + "history, and the cluster keeps up to \(readable(bytes: bytes)).",
+                "Add memory to it. Or let all members keep less, which drops older versions: set "
+                    + "--versions-bytes \(report.versionBytes) --history-events \(report.historyEvents) "
+                    + "--history-bytes \(report.historyBytes).")
         }
     }
 

@@ -36,8 +36,8 @@ public struct Contact: Sendable {
     var nextAskAt = Instant(nanoseconds: 0)
     /// On the leader: the end of its log at an earlier time, until the peer has reached it.
     private(set) var lag: (goal: LogIndex, since: Instant)?
-    /// On the leader: the peer's last entry, and since when it has needed a later one.
-    private(set) var progress: (match: LogIndex, since: Instant)?
+    /// The time that the peer has needed for the goal before that one.
+    private var lastLag = Interval(nanoseconds: 0)
 
     init(_ id: NodeID, named: String?) {
         self.id = id
@@ -55,6 +55,11 @@ public struct Contact: Sendable {
 
     func isSilent(at now: Instant, for time: Interval) -> Bool {
         unansweredSince.map { now - $0 >= time } ?? false
+    }
+
+    /// On the leader: whether entries take longer than this to reach the peer, even if it keeps taking some.
+    func lags(at now: Instant, byMoreThan time: Interval) -> Bool {
+        lag.map { max(now - $0.since, lastLag) > time } ?? false
     }
 
     /// Whether the peer's requests still arrive, long after it has stopped answering those of this node.
@@ -85,11 +90,13 @@ public struct Contact: Sendable {
     /// `match` is nil unless this node leads the peer.
     mutating func noteMatch(_ match: LogIndex?, of last: LogIndex, at now: Instant) {
         guard let match else {
-            (lag, progress) = (nil, nil)
+            lag = nil
+            lastLag = Interval(nanoseconds: 0)
             return
         }
-        if match >= lag?.goal ?? .zero { lag = (last, now) }
-        if match != progress?.match || match == last { progress = (match, now) }
+        guard match >= lag?.goal ?? .zero else { return }
+        lastLag = match == last ? Interval(nanoseconds: 0) : now - (lag?.since ?? now)
+        lag = (last, now)
     }
 
     mutating func answered() {

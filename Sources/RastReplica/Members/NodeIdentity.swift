@@ -204,8 +204,7 @@ extension Replica {
     }
 
     var isRestored: Bool { raft.log.lastIndex >= .restoredMin }
-    /// A restored store begins without history and versions.
-    var hasWrittenSinceRestore: Bool { isRestored && (store.history.count > 0 || store.versions.bytes > 0) }
+    var hasWrittenSinceRestore: Bool { isRestored && store.recallsClientWrite }
 
     /// Whether this node may still stay out of its cluster: it has other voters, and has known no leader.
     private var mayYield: Bool { lastLeader == nil && !isAlone }

@@ -7,9 +7,11 @@ struct StopPermits: Sendable {
     fileprivate struct Request: Sendable {
         let id: NodeID
         let incarnation: Incarnation
-        /// The others count once they have answered a later round, and hold these entries.
+        /// The others count once they have answered a later round, and have synced ``probe``.
         var round: UInt64
-        var commit: LogIndex
+        /// An empty entry that was appended after the request. An earlier one would not show a disk that has
+        /// hung since.
+        var probe: LogIndex?
         var askedAt: Instant
         /// It stays set, because the response with the permit may still arrive.
         var isGranted = false
@@ -41,7 +43,7 @@ extension Replica {
 
         let known = leading.stopPermits.requests.first { $0.id == id && $0.incarnation == incarnation }
         var request =
-            known ?? .init(id: id, incarnation: incarnation, round: round, commit: raft.commit, askedAt: now)
+            known ?? .init(id: id, incarnation: incarnation, round: round, askedAt: now)
         request.askedAt = now
         defer {
             leading.stopPermits.requests.removeAll { $0.id == id || !members.contains($0.id) }
@@ -53,13 +55,14 @@ extension Replica {
         let present = others.filter { members.isVoter($0) && staysRunning($0) }
         // A member that returns must catch up with the entries of that time.
         if !keepQuorum(present, without: id, leaves: leaves) {
-            (request.round, request.commit) = (round, raft.commit)
+            request.round = round
+            request.probe = nil
+        } else if request.probe == nil {
+            request.probe = appendProbe()
         }
         // Disks usually fill together, and a full one is no better than the others.
         let isFull = id == settings.node ? raft.diskSpace != .plenty : raft.progress(of: id)?.isFull == true
-        let healthy = present.filter {
-            isFull || isHealthy($0, after: request.round, holding: request.commit)
-        }
+        let healthy = present.filter { isFull || hasSynced($0, for: request) }
         guard keepQuorum(healthy, without: id, leaves: leaves) else {
             let missing = others.filter { !healthy.contains($0) }
             return missing.isEmpty ? nil : missing
@@ -68,6 +71,12 @@ extension Replica {
         guard leaves else { return [] }
         requestUnattended(.remove(id))
         return nil
+    }
+
+    private func hasSynced(_ id: NodeID, for request: StopPermits.Request) -> Bool {
+        guard let probe = request.probe else { return false }
+        if id == settings.node { return raft.durable >= probe }
+        return isHealthy(id, after: request.round, holding: probe)
     }
 
     /// Whether these voters are a majority, also after the promotion of learners that stop.

@@ -36,9 +36,15 @@ extension Replica {
             raft.needsDiskTime(of: id)
                 || (id == settings.node ? gauges.seemsSlow : alarms(of: id).contains(.slowSync))
         }
-        guard leading.probes.spend(on: suspects), mayProposeUpkeep, !raft.lacksDiskSpace,
-            let place = proposeEntry()
-        else { return }
+        if leading.probes.spend(on: suspects), !raft.lacksDiskSpace { appendProbe() }
+    }
+
+    /// Appends an empty entry, which every member must sync. Returns its index, unless this node cannot
+    /// propose.
+    @discardableResult
+    mutating func appendProbe() -> LogIndex? {
+        guard mayProposeUpkeep, let place = proposeEntry() else { return nil }
         append(at: place) { Command.appendNone(at: $0, to: &$1) }
+        return place.index
     }
 }

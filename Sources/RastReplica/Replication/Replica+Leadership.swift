@@ -38,11 +38,27 @@ extension Replica {
         guard let report = contacts[id]?.report, report.incarnation == incarnation,
             let offer = report.leadership, offer.isReady
         else { return nil }
-        // Both sides measure by announcements, so that leadership cannot move in a circle.
-        let own = silentPeers.filter(raft.membership.isVoter)
-        let theirs = (contacts[id]?.vitals?.silent ?? own).filter(raft.membership.isVoter)
+        let own = unservedVoters(under: settings.node, silentPeers: silentPeers)
+        // A new leader needs new connections, so a refused handshake counts too.
+        let unreached = contacts[id]?.vitals.map { $0.silent + $0.refused } ?? silentPeers
+        let theirs = unservedVoters(under: id, silentPeers: unreached)
         guard theirs.allSatisfy(own.contains) else { return nil }
         return Candidacy(
             id, priority: offer.priority - settings.leaderPriority, reachesMore: theirs.count < own.count)
+    }
+
+    /// The voters that could not serve clients under this leader: it cannot call them, or they cannot call
+    /// it.
+    ///
+    /// All sides measure by announcements, so that leadership cannot move in a circle.
+    private func unservedVoters(under leader: NodeID, silentPeers silent: [NodeID]) -> [NodeID] {
+        raft.membership.all.filter { voter in
+            guard voter != leader, raft.membership.isVoter(voter) else { return false }
+            if silent.contains(voter) { return true }
+            // The last report of a silent voter is outdated.
+            guard let contact = contacts[voter], !contact.isSilent(at: now, for: settings.electionTimeout)
+            else { return false }
+            return contact.vitals?.silent.contains(leader) == true
+        }
     }
 }

@@ -17,10 +17,13 @@ struct ReplicationHealth: Sendable {
     private var commit = (index: LogIndex.zero, since: Instant(nanoseconds: 0))
     /// On a follower: the oldest commit index of the leader that is not applied, and when it was heard.
     private var awaited: (commit: LogIndex, since: Instant)?
+    /// On a follower: when its connection for forwarded writes has failed, since its last response.
+    fileprivate var forwardingFailures: (first: Instant, last: Instant)?
 
     /// The role or the term has changed.
     mutating func reset(leads: Bool, at now: Instant) {
         (isStalled, isUnopposed, commit.since, changedAt) = (false, true, now, now)
+        forwardingFailures = nil
         if leads { (isBehind, awaited) = (false, nil) }
     }
 
@@ -75,6 +78,31 @@ extension Replica {
         return knownLeader.flatMap { contacts[$0] }?.isSilent(at: now, for: patience) == true
     }
 
+    /// The connection for forwarded writes could not be made, or has ended with requests in flight.
+    ///
+    /// Announcements do not show that if a firewall only drops new connections, or a path only large packets.
+    public mutating func noteForwardingFailed() {
+        let first = failsToForward(for: .milliseconds(0)) ? health.forwardingFailures?.first : nil
+        health.forwardingFailures = (first ?? now, now)
+    }
+
+    /// The leader has responded to a forwarded write.
+    public mutating func noteForwardingWorks() { health.forwardingFailures = nil }
+
+    /// Whether forwarded writes have kept failing for this time, and still do.
+    func failsToForward(for time: Interval) -> Bool {
+        guard let (first, last) = health.forwardingFailures else { return false }
+        return last - first >= time && now - last < settings.lagMax
+    }
+
+    /// Whether calls to the leader have failed for as long as a stall may last. Less is not worth an
+    /// election.
+    var hasGivenUpOnLeader: Bool {
+        guard now - health.changedAt >= settings.lagMax else { return false }
+        return failsToForward(for: settings.lagMax)
+            || knownLeader.flatMap { contacts[$0] }?.isSilent(at: now, for: settings.lagMax) == true
+    }
+
     /// Whether the cluster has admitted another disk for this member. A peer may know a later admission.
     var hasOutdatedDisk: Bool {
         guard raft.votingStatus == .healthy, isRunning else { return false }
@@ -83,13 +111,18 @@ extension Replica {
             && contacts.all.compactMap(\.report?.configuration).max() == known.index
     }
 
-    /// On the leader: members that need entries, and have taken none for too long.
+    /// On the leader: members that get their entries too late, or not at all.
+    ///
+    /// If that applies to two voters or more, and to all that respond, the cause is what they share. Then
+    /// this node stands in their place.
     var stuckMembers: [NodeID] {
-        contacts.all.compactMap { contact in
-            guard let since = contact.progress?.since, now - since > settings.lagMax,
-                raft.progress(of: contact.id)?.isFull == false, !leading.snapshots.sends(to: contact.id)
-            else { return nil }
-            return contact.id
-        }
+        let lagging = contacts.all.filter { contact in
+            contact.lags(at: now, byMoreThan: settings.lagMax)
+                && raft.progress(of: contact.id)?.isFull == false
+                && !leading.snapshots.sends(to: contact.id)
+        }.map(\.id)
+        let followers = raft.membership.voters.filter { $0 != settings.node && raft.isHeard($0) }
+        guard followers.count > 1, followers.allSatisfy(lagging.contains) else { return lagging }
+        return [settings.node]
     }
 }

@@ -16,9 +16,7 @@ extension Replica {
         guard isRunning, knownConfiguration.index > .zero else { return vitalSurvey.warnings }
         let (survey, members) = (survey, latestMembership)
         let stuck = stuckMembers.filter { raft.membership.isVoter($0) && survey.isAnswering($0) }.map {
-            NodeWarning(
-                .memberStuck, $0, "Voter \($0) responds, but does not replicate the log.",
-                "Check its log, disk and network.")
+            NodeWarning.stuck($0, under: settings.node)
         }
         let mayChange = knownLeader != nil && !cannotCallLeader
         let absent = members.all.compactMap { id in
@@ -125,6 +123,18 @@ extension MemberSurvey {
 }
 
 extension NodeWarning {
+    fileprivate static func stuck(_ voter: NodeID, under leader: NodeID) -> NodeWarning {
+        guard voter == leader else {
+            return NodeWarning(
+                .memberStuck, voter, "Voter \(voter) responds, but does not keep up with leader \(leader).",
+                "Check its log and disk, and the bandwidth and the MTU between them.")
+        }
+        return NodeWarning(
+            .memberStuck, voter, "The voters respond to leader \(voter), but none keeps up with its log.",
+            "Unless their disks are slow, the leader's network link is narrow or loses packets. "
+                + "Then transfer leadership, and repair that link.", command: "rast transfer-leader")
+    }
+
     static func linkDown(from caller: NodeID, to member: NodeID, at url: String?) -> NodeWarning {
         NodeWarning(
             .linkDown, member,

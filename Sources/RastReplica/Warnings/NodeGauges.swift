@@ -88,9 +88,12 @@ extension Replica {
         wallClock.flatMap { gauges.dueCertificate(at: Int64($0 / 1_000)) }
     }
 
-    /// The peers that leave this node's announcements unanswered.
+    /// The peers that leave this node's announcements, or its forwarded writes, unanswered.
     var silentPeers: [NodeID] {
-        contacts.all.filter { $0.isSilent(at: now, for: settings.electionTimeout) }.map(\.id)
+        let time = settings.electionTimeout
+        return contacts.all.filter {
+            $0.isSilent(at: now, for: time) || $0.id == raft.leader && failsToForward(for: time)
+        }.map(\.id)
     }
 
     var ownVitals: Vitals {

@@ -67,7 +67,9 @@ extension Replica {
                 text + " This node has accepted writes since its restore, and keeps serving.",
                 Self.oldClusterStep)
         }
-        let correction = other.calledAt == nil ? "correct --join" : "stop that cluster if it is outdated"
+        let caller = other.url == nil ? "its nodes" : "the node at \(url)"
+        let correction =
+            other.calledAt == nil ? "correct --join" : "if that cluster is outdated, stop \(caller)"
         guard isBlocking || identity.state.isInConflict else {
             return NodeWarning(
                 .otherCluster, node, text, "This node keeps serving its own cluster: \(correction).")

@@ -184,7 +184,7 @@ extension Handover.Reason {
     fileprivate var explanation: String {
         switch self {
         case .fullDisk: "this node's disk is full"
-        case .capacity: "it reaches a voter that this node cannot"
+        case .capacity: "it can serve a voter that is cut off from this node"
         case .slowDisk: "this node's disk is slow, and syncs much later than that node's"
         case .priority: "it has a higher --leader-priority"
         }

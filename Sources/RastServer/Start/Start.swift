@@ -56,8 +56,9 @@ public func serve(
         if node.core.service.end == .withoutData { try startWithoutData(directory, log, writer) }
         if node.core.service.hasLostFiles {
             throw StartFailure(
-                "Files in \(directory.path) were deleted or moved, and this node could not write them again. If a "
-                    + "majority is healthy, start it with an empty directory. Otherwise restore a backup.")
+                "Files in \(directory.path) were deleted or moved, and this node could not write them "
+                    + "again. If a majority is healthy, start it with an empty directory. Otherwise restore "
+                    + "a backup.")
         }
     } catch  where !(error is StartFailure || error is UsageError) {
         throw StartFailure("Cannot continue: \(error).")

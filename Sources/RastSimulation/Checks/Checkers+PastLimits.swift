@@ -26,7 +26,7 @@ extension Checkers {
         if hasSmallDisk(node) { process.replica.diskCapacity(UInt64(Self.smallDiskBytes)) }
         if plan.seed >> 2 & 3 == 2, !plan.isOperated { fillDiskBriefly(of: process) }
         guard !world.hasFaults, process.leads,
-            nodes.allSatisfy({ $0.permanentFaults.isEmpty && $0.memory == nil }),
+            nodes.allSatisfy({ !$0.hasFailedForGood }),
             let problem = problem(withPastLimitsOf: process)
         else {
             process.wrongPastLimitsSince = nil
@@ -51,7 +51,7 @@ extension Checkers {
     /// A leader may lower a limit of the store only if a majority wants that. Called after each iteration.
     func checkLoweredLimits(_ node: Machine) throws(Violation) {
         guard let process = node.process else { return }
-        guard process.leads, !hasSmallDisks, node.memory == nil, process.replica.logFormat >= .folderVersions,
+        guard process.leads, !hasSmallDisks, process.replica.logFormat >= .folderVersions,
             process.replica.store.revision > .empty
         else {
             process.pastLimits = nil
@@ -88,7 +88,7 @@ extension Checkers {
         let flags = seated.compactMap { $0.process.map { PastLimitValues($0.replica.settings) } }
         guard flags.count == ids.count, leader.replica.logFormat >= .folderVersions else { return nil }
         if hasSmallDisks, !members.rising.isEmpty { return nil }
-        guard seated.count(where: { !hasSmallDisk($0) }) > seated.count / 2 else {
+        guard seated.count(where: hasSmallDisk) <= seated.count / 2 else {
             let bytes = past.versionBytes + past.history.memoryBytes
             return bytes <= Self.smallDiskBytes / 4
                 ? nil : "keeps \(bytes) bytes, which no majority can store"

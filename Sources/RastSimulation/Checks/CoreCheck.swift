@@ -29,6 +29,10 @@ final class CoreCheck {
     /// The highest term with a leader, and since when.
     private var term: (number: Int, since: UInt64) = (0, 0)
     private var electionCount = 0
+    /// The last term in which a warning has explained an outage at the limit, and in which an operator has
+    /// acted.
+    private var blamedTerm = 0
+    private var replacedTerm = 0
     /// By node: when it was last served, or was cut off from a leader that served others.
     private var excusedAt: [UInt64]
 
@@ -89,7 +93,7 @@ final class CoreCheck {
         for node in nodes {
             node.memory = NodeMemory(
                 for: store, hasSmallStore: world.random.happens(600_000),
-                hasSmallPast: world.random.happens(200_000))
+                hasSmallPast: world.random.happens(350_000))
             faults.processes.crash(node, isPower: false)
         }
     }
@@ -117,9 +121,12 @@ final class CoreCheck {
     /// A sound node has no corrupted file, and as much memory as a majority. Mostly the leader stays outside.
     private func chooseCore(of members: Membership, beside leader: Machine) {
         let storeBytes = members.reached(0) { id in nodes.first { $0.id == id }?.memory?.storeBytes ?? 0 }
+        // Half of the voters lower no limit of the past.
+        let pasts = nodes.filter { members.isVoter($0.id) }.map { $0.memory?.pastBytes ?? 0 }.sorted(by: >)
+        let pastBytes = pasts[(pasts.count - 1) / 2]
         var sound = nodes.filter {
             members.isVoter($0.id) && ($0.isHealthy || !$0.isChecked)
-                && $0.memory?.storeBytes ?? 0 >= storeBytes
+                && $0.memory?.storeBytes ?? 0 >= storeBytes && $0.memory?.pastBytes ?? 0 >= pastBytes
         }
         for at in sound.indices { sound.swapAt(at, world.random.index(at + 1)) }
         if world.random.happens(800_000) {
@@ -169,9 +176,12 @@ final class CoreCheck {
         for node in core {
             let servedAt = isCutFromLeader(node) ? lastServedAt : workloads.probers[node.index].servedAt
             excusedAt[node.index] = max(excusedAt[node.index], servedAt, stageBegan)
-            if world.now - excusedAt[node.index] > Self.outageMax {
+            if world.now - excusedAt[node.index] > Self.stepTime * 4 { noteBlame(for: node) }
+            guard world.now - excusedAt[node.index] > Self.outageMax else { continue }
+            guard let leader, isAtLimit(node, under: leader) else {
                 throw violation("node \(node.id) serves nothing")
             }
+            try replace(leader, for: node)
         }
         if electionCount > 1 + Self.termsMaxPerFaultyNode * (nodes.count - core.count) {
             throw violation("\(electionCount) leaders are elected")
@@ -198,11 +208,42 @@ final class CoreCheck {
         stage = .flooded(FloodCheck(at: core, workloads))
     }
 
+    /// The limit of rule 36: only large packets are dropped between a working leader and this node.
+    private func isAtLimit(_ node: Machine, under leader: Machine) -> Bool {
+        [faults.network.link(leader, node), faults.network.link(node, leader)].contains {
+            $0.packetBytesMax != .max
+        }
+    }
+
+    private func noteBlame(for node: Machine) {
+        guard let leader, isAtLimit(node, under: leader) else { return }
+        let warnings = [node, leader].flatMap { $0.process?.service.warnings ?? [] }
+        let isNamed = warnings.contains {
+            $0.code == .linkDown && $0.member == leader.id || $0.code == .memberStuck && $0.member == node.id
+        }
+        if isNamed { blamedTerm = term.number }
+    }
+
+    /// At the limit, a warning must name the faulty link, and one transfer of leadership must end the outage.
+    private func replace(_ leader: Machine, for node: Machine) throws(Violation) {
+        guard blamedTerm == term.number else {
+            throw violation("no warning explains the outage of node \(node.id)")
+        }
+        guard exchange(&replacedTerm, with: term.number) != term.number else {
+            throw violation("leader \(leader.id) stays after a transfer")
+        }
+        let successor = core.max {
+            $0.process?.replica.applied ?? .zero < $1.process?.replica.applied ?? .zero
+        }
+        world.line(leader, "is asked to transfer leadership")
+        leader.iterate { $0.replica.transferLeadership(to: successor?.id) }
+        for node in core { excusedAt[node.index] = world.now }
+    }
+
     /// With two faulty nodes, each leader may have to leave one node out, and cannot know which is sound.
     private func isCutFromLeader(_ node: Machine) -> Bool {
         guard let leader, nodes.count - core.count > 1 else { return false }
-        return faults.network.isCut(leader, node)
-            || faults.network.isCut(node, leader)
+        return faults.network.link(leader, node).isBlocking || faults.network.link(node, leader).isBlocking
     }
 
     /// The nodes of the core are ready, and blame none of them for the others' faults.
@@ -223,9 +264,9 @@ final class CoreCheck {
 
     private func violation(_ text: String) -> Violation {
         let others = nodes.filter { !isInCore($0.id) }.map { node in
-            "node \(node.id)\(node === leader ? " leads, and" : "") has "
-                + node.permanentFaults.map { "\($0)" }.joined(separator: " and ")
+            "node \(node.id)\(node === leader ? " leads, and" : "") \(node.condition)"
         }
-        return Violation("core: \(text), while \(others.joined(separator: "; "))")
+        return Violation(
+            "core: \(text), while \((others + faults.network.linkFaults).joined(separator: "; "))")
     }
 }

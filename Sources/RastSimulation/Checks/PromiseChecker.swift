@@ -44,6 +44,10 @@ final class PromiseChecker {
     private var observations: [Observation]
     private var pausesWatches = false
     var pausesWrites = false
+    /// Whether leases get a key. Its expiry changes the store, though no client writes.
+    var attachesKeys = false
+    /// The clients do not write through this machine.
+    var avoided: Machine?
     private let world: SimulatedWorld
     private let network: SimulatedNetwork
 
@@ -98,7 +102,7 @@ final class PromiseChecker {
     private func call() {
         guard world.isSteady else { return }
         world.after(world.random.draw(1...400 * millisecond)) { [self] in call() }
-        let running = network.nodes.filter { $0.process != nil }
+        let running = network.nodes.filter { $0.process != nil && $0 !== avoided }
         guard !running.isEmpty, !pausesWrites else { return }
         let machine = running[world.random.index(running.count)]
         let generation = machine.generation
@@ -110,6 +114,9 @@ final class PromiseChecker {
                 else { return }
                 if leases.contains(lease) { world.fail("lease: \(lease) is granted a second time") }
                 leases.append(lease)
+                if attachesKeys {
+                    network.call("PUT /kv/leased/\(lease)?lease=\(lease)", to: machine) { _ in }
+                }
             }
         }
         increment(at: machine) { _, _ in }
@@ -202,7 +209,7 @@ final class PromiseChecker {
             if world.now - (seen.inTouchSince ?? world.now) <= Self.contactTime, let process = machine.process
             {
                 seen.hasNewerWrites =
-                    process.replica.applied >= .restoredMin && process.replica.store.history.count > 0
+                    process.replica.applied >= .restoredMin && Self.hasPut(in: process.replica.store.history)
             }
             let isMember = cluster != nil && machine.cluster == cluster
             let isUnfit = isMember && (isStalled || machine.process?.replica.applied ?? .zero < oldCommit)
@@ -211,6 +218,15 @@ final class PromiseChecker {
             if commits.count % 2 == 0 { probe(machine) }
         }
         network.nodes.forEach(checkPeers)
+    }
+
+    private static func hasPut(in history: EventHistory) -> Bool {
+        var isFound = false
+        history.forEach(after: .end(of: history.floor)) { event in
+            isFound = event.kind == .put
+            return !isFound
+        }
+        return isFound
     }
 
     /// A node notices that a peer has ended, unless the network has changed below its connections.

@@ -74,14 +74,14 @@ extension FaultInjector {
         for client in workloads.clients where !availability.reachable.contains(client.node) {
             client.node = availability.anyNode(&client.random)
         }
-        traceCuts()
+        traceLinks()
     }
 
     private func endLastingFault() throws(Violation) {
         try noteFailover()
         availability.isActive = false
         availability.reachable = []
-        let isHealed = nodes.contains { $0.cutLinks != 0 }
+        let isHealed = !network.linkFaults.isEmpty
         endFaults()
         if isHealed, workingLeader != nil { availability.termAtEnd = oracle.table.highestTerm }
     }

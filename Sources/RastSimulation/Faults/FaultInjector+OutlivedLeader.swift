@@ -112,6 +112,6 @@ extension FaultInjector {
         partitionCount += 1
         restoreLinks()
         cutLinks { !reaches($0, $1) }
-        traceCuts()
+        traceLinks()
     }
 }

@@ -188,12 +188,16 @@ final class FaultInjector {
     func cutLinks(where isCut: (_ from: Int, _ to: Int) -> Bool) {
         for from in nodes.indices {
             for to in nodes.indices where from != to && isCut(from, to) {
-                nodes[from].cutLinks |= 1 << to
+                nodes[from].links[to].condition.loss = LinkCondition.totalLoss
             }
         }
     }
 
-    func restoreLinks() { for node in nodes { node.cutLinks = 0 } }
+    func restoreLinks() {
+        for from in nodes {
+            for to in nodes { network.set(.sound, from: from, to: to) }
+        }
+    }
 
     private func partition() {
         guard nodes.count > 1 else { return }
@@ -213,28 +217,17 @@ final class FaultInjector {
         guard nodes.count > 1 else { return }
         world.counts.count(.partitionedOneWay)
         let node = world.random.index(nodes.count)
-        let isDeaf = world.random.happens(500_000)
-        cutLinks { from, to in (isDeaf ? to : from) == node && world.random.happens(800_000) }
+        while !degradeLinks(of: nodes[node]) {}
         healLater()
     }
 
     private func healLater(after time: ClosedRange<UInt64> = 50 * millisecond...4_000 * millisecond) {
         partitionCount += 1
-        traceCuts()
+        traceLinks()
         world.queue.add(.heal(partitionCount), at: world.after(world.random.draw(time)))
     }
 
-    func traceCuts() {
-        world.trace.begin(world.now)
-        world.trace.text("cut:")
-        for from in nodes.indices {
-            for to in nodes.indices where network.isCut(nodes[from], nodes[to]) {
-                world.trace.text(" ", UInt64(from) + 1)
-                world.trace.text("→", UInt64(to) + 1)
-            }
-        }
-        world.trace.end()
-    }
+    func traceLinks() { world.line(nil, "links: \(network.linkFaults.joined(separator: "; "))") }
 
     func heal(_ number: UInt64) {
         guard number == partitionCount else { return }

@@ -64,6 +64,11 @@ final class SimulatedConnection {
     /// The acceptor's end.
     var pipe: MemoryPipe { ends[1] }
 
+    /// The sender and the receiver of an end's bytes; nil for the connection of a client.
+    func way(from end: Int) -> (Machine, Machine)? {
+        dialer.map { end == 0 ? ($0, acceptor) : (acceptor, $0) }
+    }
+
     var link: Int? { if case .link(let link) = owner { link } else { nil } }
 
     /// The dialer has closed it.

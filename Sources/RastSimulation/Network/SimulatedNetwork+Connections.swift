@@ -83,9 +83,11 @@ extension SimulatedNetwork {
             guard !source.written.isEmpty || isEnding, !connection.ends[1 - end].hasClientEnded else {
                 continue
             }
-            let rate = connection.dialer == nil ? Self.fullBandwidth : bytesPerSecond
+            let rate = connection.way(from: end).map(bandwidth) ?? Self.fullBandwidth
             var count = min(source.written.count, Self.windowBytes, Int(rate / 10))
-            if !world.isSteady, count > 1, world.random.happens(50_000) {
+            // TCP fills its packets, so no split gets a large request through a path for small ones.
+            let takesAnySize = connection.way(from: end).map(link)?.packetBytesMax ?? .max == .max
+            if !world.isSteady, takesAnySize, count > 1, world.random.happens(50_000) {
                 count = 1 + world.random.index(count)
             }
             connection.flows[end].isSending = true
@@ -124,7 +126,7 @@ extension SimulatedNetwork {
             return nil
         }
         let acceptor = connection.acceptor
-        if end == 0, dropsRequest(ofBytes: count, from: dialer) { connection.isDead = true }
+        if count > connection.way(from: end).map(link)?.packetBytesMax ?? .max { connection.isDead = true }
         if isBlocked(dialer, acceptor) || (end == 0 ? isLost(dialer, acceptor) : isLost(acceptor, dialer)) {
             // A few losses last for ever, as when a firewall forgets. Few packets carry snapshots.
             let chance: UInt64 = connection.carries(.snapshots) ? 500_000 : 50_000
@@ -150,7 +152,7 @@ extension SimulatedNetwork {
             try notify(1 - end, of: connection)
         }
         let isNear = remote.map { $0 !== connection.dialer && $0 !== connection.acceptor } ?? false
-        let delay = connection.dialer == nil || isNear ? 0 : distance
+        let delay = connection.way(from: end).map { link($0, $1).delay + (isNear ? 0 : distance) } ?? 0
         if delay == 0, connection.flows[end].arrivesAt < world.now { return try arrive() }
         connection.flows[end].arrivesAt = max(connection.flows[end].arrivesAt, world.now + delay)
         world.after(connection.flows[end].arrivesAt - world.now, arrive)

@@ -28,11 +28,12 @@ extension SimulatedNetwork {
 
     func dial(_ url: String?, for attempt: LinkAttempt, from node: Machine) {
         let target = resolve(url).map { misdirect($0, from: node) }
+        let firewall = target.map { link(node, $0).newConnections } ?? .pass
         let isSilent =
-            dropsRequest(ofBytes: 0, from: node)
+            firewall == .drop
             || target.map { isCut(node, $0) || isCut($0, node) || isBlocked(node, $0) } == true
         let result = ProcessInput { [self] process in
-            guard !isSilent, let target, target.isListening else {
+            guard !isSilent, firewall == .pass, let target, target.isListening else {
                 return process.exchanges.failed(attempt, isRefused: !isSilent && target != nil)
             }
             let isHindered = target === unannounced && PeerExchanges.carries(.announcements, on: attempt.link)
@@ -44,7 +45,8 @@ extension SimulatedNetwork {
             if target !== node { node.connections.append(connection) }
             _ = process.exchanges.opened(attempt, connection.ends[0].transport, nil)
         }
-        let time = isSilent ? node.process?.exchanges.dialTime ?? 0 : 2 * world.drawMessageTime()
+        let delay = target.map { link(node, $0).delay + link($0, node).delay } ?? 0
+        let time = isSilent ? node.process?.exchanges.dialTime ?? 0 : 2 * world.drawMessageTime() + delay
         processes.deliver(result, to: node, after: time)
     }
 

@@ -81,7 +81,8 @@ extension SimulatedNetwork {
     ) {
         let isMisaddressed =
             plan.hasMemberChanges && node.process?.peers.contains { $0?.url == nodes[to].url } != true
-        if isMisaddressed || dropsRequest(ofBytes: bytes.count, from: node) || isLost(node, nodes[to]) {
+        let isTooLarge = bytes.count > link(node, nodes[to]).packetBytesMax
+        if isMisaddressed || isTooLarge || isFirewalled(node, nodes[to]) || isLost(node, nodes[to]) {
             if world.random.happens(500_000), plan.faults.contains(.laneLost) {
                 world.counts.count(.laneLost)
                 let time = world.random.draw(millisecond...600 * millisecond)
@@ -106,8 +107,9 @@ extension SimulatedNetwork {
     private func delay(ofBytes count: Int, _ from: Int, _ to: Int, _ channel: PeerChannel) -> UInt64 {
         let way = ((from * nodes.count) + to) * PeerChannel.allCases.count + Int(channel.rawValue)
         lastMessages[way].leaves =
-            max(lastMessages[way].leaves, world.now) + transmissionTime(ofBytes: count, at: bytesPerSecond)
-        var time = lastMessages[way].leaves + world.drawMessageTime()
+            max(lastMessages[way].leaves, world.now)
+            + transmissionTime(ofBytes: count, at: bandwidth(nodes[from], nodes[to]))
+        var time = lastMessages[way].leaves + world.drawMessageTime() + link(nodes[from], nodes[to]).delay
         if world.hasFaults, world.random.happens(world.profile.delay) {
             world.counts.count(.messageDelayed)
             let longest: UInt64 = world.random.happens(250_000) ? 3_000 : 400
@@ -168,7 +170,9 @@ extension SimulatedNetwork {
             throw Violation("wire: node \(node.id) accepts a corrupted \(row.route)")
         }
         try check(answer: body, to: row, from: node)
-        guard !isLost(node, nodes[row.from]) else { return }
+        guard body.count <= link(node, nodes[row.from]).packetBytesMax, !isLost(node, nodes[row.from]) else {
+            return
+        }
         let flipped = row.route.hasEnvelope ? corrupted(body) : nil
         if let flipped, let read = try? Envelope.answer(row.route, flipped.span),
             read.cluster == oracle.clusterID

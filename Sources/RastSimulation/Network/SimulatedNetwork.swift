@@ -76,15 +76,19 @@ final class SimulatedNetwork {
     /// Whether no packet passes in this direction.
     func isCut(_ from: Machine, _ to: Machine) -> Bool {
         if fencesClones, clones.count(where: { $0 === from || $0 === to }) == 1 { return true }
-        return from.cutLinks >> to.index & 1 == 1 || (from === isolated) != (to === isolated)
+        return link(from, to).isCut || (from === isolated) != (to === isolated)
     }
 
     /// Whether one packet is lost.
     func isLost(_ from: Machine, _ to: Machine) -> Bool {
-        if isCut(from, to) { return true }
+        if isCut(from, to) || world.random.happens(link(from, to).loss) { return true }
         guard world.hasFaults, world.random.happens(world.profile.drop) else { return false }
         world.counts.count(.messageDropped)
         return true
+    }
+
+    func bandwidth(_ from: Machine, _ to: Machine) -> UInt64 {
+        min(bytesPerSecond, link(from, to).bytesPerSecond)
     }
 
     func transmissionTime(ofBytes count: Int, at rate: UInt64) -> UInt64 {

@@ -289,9 +289,12 @@ extension Operator {
         let rest = members.filter { $0 !== machine }
         let runningCount = [0, 1, rest.count][world.random.index(3)]
         for other in rest.dropFirst(runningCount) { stop(other) }
-        if runningCount <= 1 { checker.expect(restored: cluster.high) } else { disturb(sparing: machine) }
+        if runningCount <= 1 { checker.expect(restored: cluster.high) }
+        // The operator may have taken a partition for the loss of the other members.
+        let isCutOff = runningCount > 1 && !disturb(sparing: machine) && plan.faults.contains(.partitioned)
         wait(1_500...4_000)
         then { machine.start() }
+        if isCutOff { isolate(machine) }
         // A minority of the old cluster cannot serve, so it stops nothing.
         if runningCount <= 1, machine.flags.peers.isEmpty { expectWrites() } else { wait(2_000...6_000) }
         if runningCount == 0, machine.flags.peers.isEmpty { joinWithOldData(rest, at: machine) }

@@ -62,6 +62,7 @@ final class Operator {
             then { [self] in
                 reactionTime = world.now - began
                 cluster.workloads.callsEnd = .max
+                checker.attachesKeys = true
                 world.queue.add(.startCalls, at: world.now)
                 makeMistakes()
             }
@@ -278,6 +279,19 @@ final class Operator {
             }
         }
         return true
+    }
+
+    /// Cuts a machine off from its peers, and mostly from the clients too. Waits until that has ended.
+    func isolate(_ machine: Machine) {
+        then { [self] in
+            world.counts.count(.partitioned)
+            network.isolated = machine
+            checker.avoided = happens(700_000) ? machine : nil
+        }
+        wait(1_000...6_000)
+        then { [self] in network.isolated = nil }
+        wait(1_000...3_000)
+        then { [self] in checker.avoided = nil }
     }
 
     /// The names of the members lead to each other's machines, or one of them to a stranger.

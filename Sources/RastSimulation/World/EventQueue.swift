@@ -37,7 +37,6 @@ enum SimulationEvent {
     case outlivedLeader
     /// The operator changes members or versions.
     case operatorStep
-    case repeatFault(Int, PermanentFault)
 }
 
 /// An event within a node's process. It waits while the process is paused, and is never lost.

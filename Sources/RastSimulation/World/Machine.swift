@@ -34,11 +34,13 @@ final class Machine {
     var failure: String?
     /// Those that it has accepted, and those that it has made.
     var connections: [SimulatedConnection] = []
-    /// One bit for each machine that its packets do not reach.
-    var cutLinks: UInt64 = 0
+    /// By the index of their receiver.
+    var links = [OutgoingLink](repeating: OutgoingLink(), count: countMax)
     var disk = SimulatedDisk()
     var installation = Installation()
-    var permanentFaults: [PermanentFault] = []
+    var condition = MachineCondition.sound
+    /// Its condition, or that of its links, is faulty until the end of the run.
+    var hasFailedForGood = false
     /// Nil while it has no limit.
     var memory: NodeMemory?
     var random: Random
@@ -158,6 +160,8 @@ final class Machine {
     /// By term: the candidate that it voted for.
     var votes: [NodeID?] = []
 
+    /// The members, a spare machine, and a clone of each.
+    private static let countMax = 20
     static let chunkBytes = 16 << 10
     static let longEntryKeys = 40
 

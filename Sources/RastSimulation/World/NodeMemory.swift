@@ -18,8 +18,16 @@ struct NodeMemory {
         store.dataMemoryBytes > storeBytes + (8 << 10) || Self.pastBytes(of: store) > pastBytes / 4 * 5
     }
 
+    /// A server's default limits fit its memory too.
     func limit(_ options: inout Replica.Options) {
-        (options.storeBytesMax, options.pastMemoryBytes) = (storeBytes, pastBytes)
+        options.storeBytesMax = storeBytes
+        options.pastMemoryBytes = pastBytes
+        guard pastBytes < 1 << 30 else { return }
+        // Each limit may follow another majority, so each has a fixed part.
+        options.versionBytesMax = min(options.versionBytesMax, pastBytes / 2)
+        let history = PastLimits.limits(0, .standard, within: pastBytes / 2).history
+        options.store.historyEvents = min(options.store.historyEvents, history.historyEvents)
+        options.store.historyBytes = min(options.store.historyBytes, history.historyBytes)
     }
 
     private static func pastBytes(of store: borrowing Store) -> Int {

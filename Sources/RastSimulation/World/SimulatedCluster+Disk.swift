@@ -15,7 +15,7 @@ extension SimulatedCluster {
         }
         guard !node.isDiskBusy, let operation = node.operations.first else { return }
         node.isDiskBusy = true
-        if node.permanentFaults.contains(.hungDisk) { return }
+        if node.condition.writesHang { return }
         var time = world.drawDiskTime()
         if case .rename = operation.action { time /= 4 }
         if world.hasFaults, node.random.happens(world.profile.slowSync) {
@@ -64,7 +64,7 @@ extension SimulatedCluster {
     }
 
     private func drawFailure(_ node: Machine, _ operation: DiskOperation) -> DiskFailure? {
-        if case .prepare = operation.action, node.permanentFaults.contains(.fullDisk) {
+        if case .prepare = operation.action, node.condition.isDiskFull {
             return Self.failure(.full)
         }
         guard world.hasFaults else { return nil }
@@ -168,7 +168,7 @@ extension SimulatedCluster {
 
     /// Schedules the end of a read from the node's disk, or of the worker's next operation.
     func scheduleAfterDiskTime(_ event: ProcessEvent, on node: Machine) {
-        if node.permanentFaults.contains(.hungDisk) { return }
+        if node.condition.readsHang { return }
         schedule(event, on: node, after: world.drawDiskTime())
     }
 

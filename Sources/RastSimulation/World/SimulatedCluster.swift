@@ -149,7 +149,6 @@ final class SimulatedCluster: NodeProcesses {
         case .outlivedLeader: faults.continueOutlivedLeader()
         case .grow: grow()
         case .operatorStep: faults.operatorStep()
-        case .repeatFault(let index, let fault): faults.repeatFault(fault, of: nodes[index])
         }
     }
 

@@ -7,7 +7,7 @@ import Testing
 /// A fault that nobody repairs.
 enum MinorityFault: String, CaseIterable {
     case hungDiskAndCutLink, slowDisk, frozen, repeatedFreezes, repeatedCrashes
-    case mute, deaf, oneWayCut, smallPackets
+    case mute, deaf, oneWayCut, smallPackets, blockedPort
 
     /// These show their effect without a time of observation.
     static let quick: [Self] = [.hungDiskAndCutLink, .frozen, .mute, .deaf]
@@ -23,10 +23,13 @@ extension Nemesis {
         }
     }
 
+    private var hasPacketRules: Bool { cluster.networkFaults is PacketRules }
+
     private func unmetNeed(of fault: MinorityFault) -> String? {
         switch fault {
         case .hungDiskAndCutLink where disks == nil, .slowDisk where disks == nil: "Linux 5.19"
-        case .smallPackets where !(cluster.networkFaults is PacketRules): "packet rules"
+        case .smallPackets where !hasPacketRules, .blockedPort where !hasPacketRules: "packet rules"
+        case .blockedPort: oldNode == nil ? nil : "nodes that are all newer than 0.6.0"
         case .hungDiskAndCutLink, .oneWayCut, .smallPackets:
             oldNode == nil ? nil : "nodes that are all newer than 0.5.0"
         default: nil
@@ -62,7 +65,9 @@ extension Nemesis {
             }
             usleep(100_000)
         }
-        if fault == .smallPackets { try #require(cluster.networkFaults?.hits != 0, "no packet was dropped") }
+        if [.smallPackets, .blockedPort].contains(fault) {
+            try #require(cluster.networkFaults?.hits != 0, "no packet was dropped")
+        }
         print("the majority serves beside \(names): " + String(format: "longest pause %.1f s", longestPause))
 
         // The comparison of all stores needs the minority.
@@ -96,6 +101,7 @@ extension Nemesis {
         case .deaf: return patterns.deaf(id)
         case .oneWayCut: return [Link(from: id, to: draw(majority)): .cut]
         case .smallPackets: return patterns.mute(id).mapValues { _ in LinkFault(packetBytesMax: 1_420) }
+        case .blockedPort: return patterns.deaf(id).mapValues { _ in LinkFault(isPortBlocked: true) }
         }
         return [:]
     }

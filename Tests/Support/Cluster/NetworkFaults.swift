@@ -25,10 +25,13 @@ package struct LinkFault: Equatable, Sendable {
     package var bytesPerSecond: Int?
     /// Larger packets are dropped, as with a wrong MTU. Only ``PacketRules`` sees packets.
     package var packetBytesMax: Int?
+    /// Packets to the receiver's port are dropped, but not the responses on the receiver's own connections.
+    /// Only ``PacketRules`` can do that.
+    package var isPortBlocked: Bool
 
     package init(
         isCut: Bool = false, delay: Double = 0, jitter: Double = 0, lostPercent: Int = 0,
-        bytesPerSecond: Int? = nil, packetBytesMax: Int? = nil
+        bytesPerSecond: Int? = nil, packetBytesMax: Int? = nil, isPortBlocked: Bool = false
     ) {
         self.isCut = isCut
         self.delay = delay
@@ -36,6 +39,7 @@ package struct LinkFault: Equatable, Sendable {
         self.lostPercent = lostPercent
         self.bytesPerSecond = bytesPerSecond
         self.packetBytesMax = packetBytesMax
+        self.isPortBlocked = isPortBlocked
     }
 
     package static let cut = LinkFault(isCut: true)

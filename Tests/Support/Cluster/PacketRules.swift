@@ -51,6 +51,9 @@ package final class PacketRules: NetworkFaults {
             let pair = "ip saddr \(Self.host(of: link.from)) ip daddr \(Self.host(of: link.to))"
             let match = "add rule \(table) passage \(pair)"
             if fault.isCut { rules += "\(match) counter drop\n" }
+            if fault.isPortBlocked, let port = nodes.first(where: { $0.id == link.to })?.port {
+                rules += "\(match) tcp dport \(port) counter drop\n"
+            }
             if let bytes = fault.packetBytesMax { rules += "\(match) meta length > \(bytes) counter drop\n" }
             if fault.lostPercent > 0 {
                 rules += "\(match) numgen random mod 100 < \(fault.lostPercent) counter drop\n"

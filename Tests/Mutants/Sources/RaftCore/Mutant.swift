@@ -435,8 +435,14 @@ public enum Mutant: String, CaseIterable, Sendable {
     case priorityIgnored
     /// A leader admits writes up to its own limit, which a majority cannot hold (rule 34).
     case leaderStoreLimitApplies
-    /// The limits of versions and history exceed the memory of a member (rule 40).
-    case smallMemoryIgnored
+    /// The member with the least memory lowers the limits of versions and history for all (rule 40).
+    case smallestMemberLimitsPast
+    /// Followers support a leader that they cannot call (rule 36).
+    case uncallableLeaderStays
+    /// A leader does not notice that another voter could serve a follower that cannot call it (rule 45).
+    case callersIgnored
+    /// A restored node takes an expiry for a client's write, and serves beside the old leader (rule 35).
+    case expiryCountsAsWrite
     /// A follower that has synced all entries supports a leader that cannot commit them (rule 36).
     case hungLeaderStays
     /// A follower supports a stalled leader from which it gets nothing but heartbeats (rule 36).

@@ -1,0 +1,81 @@
+// The lasting faults of a machine outside a sound quorum: of its disk, its process and its links.
+internal import RaftCore
+
+/// The disk and the process of a machine, as independent properties. Times are in nanoseconds.
+struct MachineCondition: Equatable {
+    /// Each sync takes this much longer.
+    var syncTime: UInt64 = 0
+    var writesHang = false
+    var readsHang = false
+    var isDiskFull = false
+    var pausesEvery: UInt64?
+    var crashesEvery: UInt64?
+
+    static let sound = MachineCondition()
+
+    /// Draws each property by itself. Most stay sound.
+    static func drawn(from random: inout Random) -> MachineCondition {
+        var machine = MachineCondition()
+        if random.happens(100_000) { machine.syncTime = random.draw(50...2_500) * millisecond }
+        machine.writesHang = random.happens(150_000)
+        machine.readsHang = machine.writesHang && random.happens(500_000)
+        machine.isDiskFull = random.happens(100_000)
+        if random.happens(100_000) { machine.pausesEvery = random.draw(3_000...10_000) * millisecond }
+        if random.happens(100_000) { machine.crashesEvery = random.draw(3_000...10_000) * millisecond }
+        return machine
+    }
+}
+
+extension MachineCondition: CustomStringConvertible {
+    var description: String {
+        var faults: [String] = []
+        if syncTime > 0 { faults.append("syncs in \(syncTime / millisecond) ms") }
+        if writesHang { faults.append("hangs in writes") }
+        if readsHang { faults.append("hangs in reads") }
+        if isDiskFull { faults.append("has a full disk") }
+        if let pausesEvery { faults.append("pauses every \(pausesEvery / millisecond) ms") }
+        if let crashesEvery { faults.append("crashes every \(crashesEvery / millisecond) ms") }
+        return faults.isEmpty ? "is sound itself" : faults.joined(separator: ", ")
+    }
+}
+
+extension FaultInjector {
+    /// Draws the conditions of a machine and of its links, until something is faulty. They never end.
+    func failForGood(_ node: Machine) {
+        world.counts.count(.minorityFailed)
+        node.hasFailedForGood = true
+        var hasFaultyLinks = false
+        while node.condition == .sound, !hasFaultyLinks {
+            node.condition = .drawn(from: &world.random)
+            hasFaultyLinks = degradeLinks(of: node)
+        }
+        world.line(node, "fails for good, and \(node.condition)")
+        traceLinks()
+        node.syncTime = node.condition.syncTime
+        if let period = node.condition.pausesEvery { repeatFault(every: period) { [self] in pause(node) } }
+        if let period = node.condition.crashesEvery {
+            repeatFault(every: period) { [self] in processes.crash(node, isPower: false) }
+        }
+    }
+
+    /// Draws one condition for the links from a machine, and one for those to it. A fault of the machine's
+    /// own network hits all its peers, and one in between only some. Returns whether any link is faulty.
+    @discardableResult
+    func degradeLinks(of node: Machine) -> Bool {
+        var isFaulty = false
+        for isOutgoing in [true, false] where world.random.happens(350_000) {
+            let condition = LinkCondition.drawn(from: &world.random)
+            let hitsAll = world.random.happens(500_000)
+            for peer in nodes where peer !== node && (hitsAll || world.random.happens(500_000)) {
+                network.set(condition, from: isOutgoing ? node : peer, to: isOutgoing ? peer : node)
+                isFaulty = true
+            }
+        }
+        return isFaulty
+    }
+
+    private func repeatFault(every period: UInt64, _ fault: @escaping () -> Void) {
+        fault()
+        world.after(period) { [self] in repeatFault(every: period, fault) }
+    }
+}

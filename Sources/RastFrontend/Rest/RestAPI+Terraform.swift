@@ -24,7 +24,7 @@ extension RestAPI {
         refuseLock(refusal, call)
     }
 
-    /// Answers a lock that a quota refuses, and returns true. Terraform would repeat a `507`, and drop its text.
+    /// Answers a lock that a quota refuses, and returns true. Terraform would drop the text of a `507`.
     static func refusesTerraformLock(after failure: ServiceFailure, _ call: borrowing CallContext) -> Bool {
         guard case .refused(let refusal) = failure, refusal.code == .quotaExceeded,
             let request = try? terraformRequest(call), request.takesLock

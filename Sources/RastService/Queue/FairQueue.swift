@@ -3,8 +3,8 @@ internal import DequeModule
 
 /// Serves elements in the fair order of ``QueueLane``, but limits how far they overtake the oldest one.
 ///
-/// Neither order is enough alone. In the order of arrival, a small write waits for the whole backlog of a bulk
-/// job. In the fair order, a large write waits until every busy sender has written as many bytes: beside 128
+/// Neither order is enough alone. In the order of arrival, a small write waits for a bulk job's whole backlog.
+/// In the fair order, a large write waits until every busy sender has written as many bytes: beside 128
 /// writers, 1 MB waits for 128 MB, and so do the later writes of its connection.
 ///
 /// So the two orders share the service. An element *overtakes* if it leaves while an older one waits. The
@@ -71,7 +71,7 @@ public struct FairQueue<Element>: ~Copyable {
         return takeElement(at: index)
     }
 
-    /// Returns the removed elements in the order of arrival. Complexity: O(n), and O(n log n) if there are any.
+    /// Returns the removed elements in the order of arrival. Complexity: O(n log n), or O(n) without any.
     public mutating func remove(where isRemoved: (Element) -> Bool) -> [Element] {
         var removed: [Element] = []
         for index in entries.indices {

@@ -49,7 +49,8 @@ private struct FloodPlan: CustomStringConvertible {
     }
 
     var description: String {
-        "\(connectionCount) connections of \(hostCount) hosts, each with \(writesPerConnection) writes of \(shape)"
+        "\(connectionCount) connections of \(hostCount) hosts, "
+            + "each with \(writesPerConnection) writes of \(shape)"
     }
 }
 

@@ -7,12 +7,25 @@
  */
 const onlyKey = key => ({ start: key, end: `${key}\0` });
 /**
+ * Lists the changes in a range. The page does not use the field `earliest`, which is costly for the node.
+ * @param {object} range
+ * @param {number} limit
+ * @param {object} [filter]
+ * @param {object} [options]
+ */
+async function readHistory(range, limit, filter, options) {
+  const query = { ...range, history: true, limit };
+  const answer = await readKeys({ ...query, ...filter, earliest: 'no' }, 'kv', options);
+  // During an upgrade, a proxy may pass the request to an older node.
+  return answer.body?.code === 'unknown_parameter' ? readKeys(query, 'kv', options) : answer;
+}
+/**
  * The latest change in a range, without its values. Null after an error, and undefined if none is known.
  * @param {object} range
  * @returns {Promise<Change | null | undefined>}
  */
 async function readLastChange(range) {
-  const answer = await readKeys({ ...range, history: true, limit: 1 });
+  const answer = await readHistory(range, 1);
   return answer.status === 200 ? answer.body.changes[0] : null;
 }
 /**

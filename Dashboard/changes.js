@@ -7,11 +7,6 @@ function edited() {
   if (!open.isBase64) return toBytes(open.isCRLF ? value.replaceAll('\n', '\r\n') : value);
   try { return fromBase64(value.trim()); } catch { return null; }
 }
-/** The lifetime of an entry, for a write that keeps it. */
-function expiryOf(entry) {
-  if (entry.lease !== undefined) return { lease: entry.lease };
-  return entry.ttl === undefined ? {} : { ttl: `${Math.max(1, secondsLeft(entry))}s` };
-}
 /** Stores a value if the key is still at this revision. Returns the response, and the new or the present entry. */
 async function store(key, bytes, contentType, expiry, revision) {
   if (bytes.length > transactionBytesMax) return storeLarge(key, bytes, contentType, expiry, revision);
@@ -44,6 +39,8 @@ async function save(revision) {
   const bytes = edited(), contentType = $('type').value.trim() || 'application/octet-stream';
   if (!bytes) { notify('bad', 'This is not valid base64.'); return; }
   if (!may('write', key)) { notify('bad', grantsText('write')); return; }
+  if (!await allowsTypedTTL(entry) || open !== entry) return;
+  if (revision && typedTTL() && !isValueDirty() && hasExpirySteps()) { await saveTTL(entry); return; }
   const fault = jsonFault();
   if (fault && !await confirmed(`This is not valid JSON. ${fault.text}`, 'Save anyway', true)) {
     if (open === entry) goToFault();
@@ -51,14 +48,17 @@ async function save(revision) {
   }
   if (open !== entry) return;
   if (!may('read', key)) { await saveUnseen(key, bytes, contentType); return; }
-  const { answer, stored, present } = await store(key, bytes, contentType, expiryOf(entry), revision);
+  const { answer, stored, present } = await store(key, bytes, contentType, savedExpiry(entry), revision);
   if (open !== entry) return;
   if (present) { showConflict(present); return; }
   if (!stored) { showError(answer); return; }
   Object.assign(entry, stored, { key, bytes, contentType, shown: $('value').value, contact: null });
   $('type').value = contentType;
+  $('ttl').value = '';
   drafts.delete(isNew ? '' : key);
   if (isNew) showCreated(key);
+  await readExpiry(entry);
+  if (open !== entry) return;
   showView(!$('json').hidden);
   showAbout();
   notify('good', `Saved at revision ${stored.revision}.`);
@@ -70,7 +70,8 @@ async function save(revision) {
 async function saveUnseen(key, bytes, contentType) {
   const entry = open, text = `Your token may not read “${key}”. If this key exists, saving replaces its value.`;
   if (!await confirmed(text, 'Save', true)) return;
-  const answer = await transact({ then: [{ put: { key, base64: toBase64(bytes), contentType } }] });
+  const put = { key, base64: toBase64(bytes), contentType, ...savedExpiry(entry) };
+  const answer = await transact({ then: [{ put }] });
   if (open !== entry) return;
   if (answer.status !== 200) { showError(answer); return; }
   drafts.delete('');
@@ -96,7 +97,7 @@ function update(entry) {
     const { revision, version, createdRevision, lease, ttl, seen, readAt } = entry;
     Object.assign(open, { revision, version, createdRevision, lease, ttl, seen, readAt });
     showAbout();
-  } else if (isDirty()) { showConflict(entry); } else { showUpdate(entry); }
+  } else if (isValueDirty()) { showConflict(entry); } else { showUpdate(entry); }
 }
 /** Keeps the last value, for a new key with the same name. */
 function showDeleted({ seen }) {
@@ -110,7 +111,10 @@ const areEqual = (one, other) => one.length === other.length && one.every((byte,
 function showUpdate(entry) {
   const box = $('value'), { selectionStart, selectionEnd, scrollTop } = box;
   const isText = $('json').hidden && !$('views').hidden;
+  const ttl = $('ttl').value;
   edit(entry);
+  $('ttl').value = ttl;
+  showDirty();
   if (isText) showView(false);
   box.setSelectionRange(selectionStart, selectionEnd);
   box.scrollTop = scrollTop;

@@ -49,17 +49,19 @@ async function recheck() {
 }
 
 // ---- Unsaved changes ----
-const isDirty = () => !!open && ($('value').value !== open.shown || $('type').value !== typeOf(open));
+const isValueDirty = () => $('value').value !== open.shown || $('type').value !== typeOf(open);
+const isDirty = () => !!open && (isValueDirty() || !!typedTTL());
 const typeOf = entry => entry.contentType ?? 'text/plain; charset=utf-8';
 function keepDraft() {
   if (!open) return;
-  const fields = { name: $('name').value, value: $('value').value, type: $('type').value };
+  const fields = { name: $('name').value, value: $('value').value, type: $('type').value, ttl: $('ttl').value };
   if (isDirty()) drafts.set(open.key ?? '', { entry: open, ...fields }); else drafts.delete(open.key ?? '');
 }
 function restore(draft, current) {
   $('name').value = draft.name;
   $('value').value = draft.value;
   $('type').value = draft.type;
+  $('ttl').value = draft.ttl;
   showView(false);
   showDirty();
   notify('', 'Your changes are not saved yet.');
@@ -82,6 +84,7 @@ function edit(entry) {
   $('name').disabled = !isNew;
   showValue(shape(open.bytes));
   $('type').value = typeOf(entry);
+  $('ttl').value = '';
   showView(true);
   showMask();
   showAbout();
@@ -106,6 +109,7 @@ function showAbout() {
   $('read-only').hidden = !isReadOnly;
   $('save').hidden = $('upload').hidden = $('indent').disabled = isReadOnly;
   $('value').readOnly = $('type').readOnly = isReadOnly || isBusy;
+  showTTLField();
   $('delete').hidden = $('move-key').hidden = !exists || isReadOnly;
   $('copy-key').hidden = !exists || $('new').hidden;
   $('key-menu').hidden = !exists && isReadOnly;

@@ -60,10 +60,7 @@ async function readChanges(folder, limit) {
   /** @type {Map<number, Change>} */
   const found = new Map();
   for (const range of readableRanges(folder)) {
-    const query = { ...range, history: true, limit };
-    let answer = await readKeys({ ...query, expiring: 'no' }, 'kv', { patience: 30000 });
-    // During an upgrade, a proxy may pass the request to an older node.
-    if (answer.body?.code === 'unknown_parameter') answer = await readKeys(query, 'kv', { patience: 30000 });
+    const answer = await readHistory(range, limit, { expiring: 'no' }, { patience: 30000 });
     if (answer.status !== 200) return { changes: [], error: explainHistory(answer) };
     for (const change of answer.body.changes) {
       const { put, deleted, keys } = found.get(change.revision) ?? { put: 0, deleted: 0, keys: [] };

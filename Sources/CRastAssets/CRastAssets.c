@@ -28,6 +28,7 @@ static const unsigned char dashboard[] = {
 #embed "../../Dashboard/yaml.js" suffix(, )
 #embed "../../Dashboard/code.js" suffix(, )
 #embed "../../Dashboard/changes.js" suffix(, )
+#embed "../../Dashboard/expiry.js" suffix(, )
 #embed "../../Dashboard/live.js" suffix(, )
 #embed "../../Dashboard/previews.js" suffix(, )
 #embed "../../Dashboard/diff.js" suffix(, )

@@ -1,4 +1,4 @@
-// Recognises names and values that may be secrets, as the dashboard's secrets.js does.
+// Recognises names and values that may be secrets. The dashboard's secrets.js has the same labels.
 
 /// One rule for names and values. It parses no format, because a label can stand anywhere: Kubernetes writes
 /// `name: DB_PASSWORD` and the value on different lines.

@@ -13,7 +13,7 @@ package struct ValueDifference {
         (self.key, self.old, self.new) = (key, old, new)
     }
 
-    /// By the rule of the dashboard's masks.
+    /// Whether the key or one of its values has the label of a secret.
     package var looksSecret: Bool {
         [key, old, new].contains { $0.map(SecretText.isIn) == true }
     }

@@ -3,6 +3,7 @@
 import json
 import pathlib
 import re
+from typing import Any
 
 from playwright.sync_api import Page, expect
 
@@ -32,7 +33,7 @@ def run(visitor: Visitor, rast: pathlib.Path, folder: pathlib.Path) -> None:
         page = visitor.visit(1, is_open=False, is_patient=True)
         sign_in(page, token)
         for step in [first_page, recent_changes, edit, search, refused_moves, move, keyboard, masks, yaml_colours,
-                     clients, new_token, summary]:
+                     expiry, old_expiry, clients, new_token, summary]:
             step(page, store)
             expect(page.locator("img")).to_have_count(0)
             check("hunter2" not in page.content(), f"{step.__name__}: the page shows a secret")
@@ -69,6 +70,11 @@ def recent_changes(page: Page, store: Store) -> None:
     store.put({"shop/app/motd": VALUES["shop/app/motd"].replace("Welcome! DB7", "Goodbye! DB7")})
     expect(latest.locator(".diff b")).to_have_text(["Welcome", "Goodbye"])
     check(len(latest.locator(".diff").inner_text()) < 300, "a long line hides its change")
+    for number in range(24):
+        store.put({f"shop/services/web-{number}": "10.0.3.1:8080"}, ttl="1h")
+    store.put({"shop/flag": "on"})
+    expect(page.locator("#change-list .changed-key > a").nth(0)).to_have_text("shop/flag")
+    expect(page.locator("#change-list .changed-key > a").nth(1)).to_have_text("shop/app/motd")
 
 
 def edit(page: Page, store: Store) -> None:
@@ -167,7 +173,7 @@ def keyboard(page: Page, _: Store) -> None:
         ("/", "#search"), ("ArrowDown", "[data-key='shop/app/']"), ("Enter", config), ("ArrowDown", env),
         ("Tab", "#grants a"), ("Shift+Tab", env), ("Enter", "#title"), ("Shift+Tab", "#back"), ("Enter", env),
         ("End", "[data-key='shop/app/motd']"), ("Enter", "#title"), ("Tab", "#value"),
-        ("Tab", "#type"), ("Tab", "#save"),
+        ("Tab", "#type"), ("Tab", "#ttl"), ("Tab", "#save"),
     ]:
         page.keyboard.press(key)
         expect(page.locator(focused)).to_be_focused()
@@ -205,6 +211,70 @@ def yaml_colours(page: Page, store: Store) -> None:
     expect(page.locator("#code .j-word")).to_have_text(["5", "true"])
     expect(page.locator("#code .quiet")).to_have_text(["# Shop", "# primary"])
     check(page.locator("#code-lines > div").all_text_contents() == lines, "the colours have changed the text")
+
+
+def save(page: Page, value: str | None = None, ttl: str = "") -> Any:
+    """Returns the first step of the transaction that the page sends."""
+    if value is not None:
+        page.fill("#value", value)
+    page.fill("#ttl", ttl)
+    with page.expect_request("**/txn?*") as sent:
+        press(page.locator("#save"))
+    expect(page.locator("#save")).to_be_enabled()
+    expect(page.locator("#outcome")).to_contain_text("Saved")
+    return json.loads(sent.value.post_data or "")["then"][0]
+
+
+def change_expiry(page: Page, store: Store, key: str) -> list[Any]:
+    """Creates a key with a TTL, edits it, extends the TTL, and removes it. Returns the steps of the last three."""
+    def require(value: str, seconds: range | None) -> None:
+        entry = store.entries(key)[0]
+        is_right = int(entry.get("ttl", -1)) in seconds if seconds else "ttl" not in entry
+        check(is_right and entry["value"] == value, f"expected {value} with a TTL in {seconds}: {entry}")
+    go(page, "#/new")
+    page.fill("#name", key)
+    save(page, "1", "1h")
+    require("1", range(3000, 3601))
+    steps = [save(page, "2")]
+    require("2", range(3000, 3601))
+    steps.append(save(page, ttl="2d"))
+    require("2", range(172000, 172801))
+    expect(page.locator("#about")).to_contain_text(re.compile(r"expires in\s*[12] d"))
+    steps.append(save(page, ttl="none"))
+    require("2", None)
+    expect(page.locator("#about")).not_to_contain_text("expires in")
+    save(page, "3")
+    require("3", None)
+    return steps
+
+
+def expiry(page: Page, store: Store) -> None:
+    key = "shop/rate"
+    edited, extended, removed = change_expiry(page, store, key)
+    check(edited["put"]["ttl"] == "keep", f"an edit sends {edited}")
+    check([extended, removed] == [{"expire": {"key": key, "ttl": ttl}} for ttl in ["2d", "none"]], "a value was sent")
+    # A typed TTL outlasts a new value, and is no conflict with it.
+    page.fill("#ttl", "1h")
+    store.put({key: "4"}, lease=store.post("/leases", {"ttl": "1h"})["id"])
+    expect(page.locator("#value")).to_have_value("4")
+    press(page.locator("#save"))
+    expect(page.locator("#ask[open]")).to_contain_text("detaches the key from lease")
+    press(page.locator("#ask-no"))
+    expect(page.locator("#save")).to_be_enabled()
+    save(page, "5")
+    check("lease" in store.entries(key)[0], "an edit has detached a key from its lease")
+
+
+def old_expiry(page: Page, store: Store) -> None:
+    """Before format 8, the page sends the value and a duration. The status is mocked, because formats only rise."""
+    state = store.cluster.status(1)
+    state["cluster"]["format"]["active"] = 7
+    state["node"]["version"] = "older"
+    page.route("**/status", lambda route: route.fulfill(json=state))
+    expect(page.locator("#version")).to_have_text("rast older")
+    steps = change_expiry(page, store, "shop/old-rate")
+    check(all("put" in step and step["put"].get("ttl") != "keep" for step in steps), f"format 7 refuses {steps}")
+    page.unroute("**/status")
 
 
 def clients(page: Page, store: Store) -> None:

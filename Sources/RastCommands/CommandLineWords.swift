@@ -1,4 +1,4 @@
-// Adapts the words of the command line for the parser: their order, negative numbers, and names of commands.
+// Adapts the words of the command line for the parser: their order, and negative numbers.
 internal import Glibc
 package import RastProgramSupport
 
@@ -9,9 +9,7 @@ package enum CommandLineWords {
         "get", "put", "edit", "expire", "delete", "list", "watch", "history", "revert",
     ]
     /// Commands whose argument is always a prefix. They accept `--prefix` too, as the commands for keys do.
-    private static let prefixCommands: Set = ["list", "watch", "diff", "export", "usage", "exec", "quota"]
-    /// The arguments before `--`, for commands that run another one.
-    private static let argumentNames = ["lock": ["NAME"], "exec": ["PREFIX"], "register": ["KEY", "VALUE"]]
+    static let prefixCommands: Set = ["list", "watch", "diff", "export", "usage", "exec", "quota"]
     /// Before a word that is an argument, though it begins with a dash. No argument of a process has a NUL.
     private static let mark: Character = "\0"
 
@@ -43,6 +41,25 @@ package enum CommandLineWords {
         return path + options + rest
     }
 
+    /// The arguments and the options that select a cluster, up to the first option of the command itself.
+    static func leadingArguments(in words: [String]) -> (arguments: [String], cluster: [String]) {
+        var arguments: [String] = []
+        var cluster: [String] = []
+        var rest = words.dropFirst()
+        while let word = rest.popFirst() {
+            let name = word.prefix { $0 != "=" }
+            if globalOptions.contains(name) {
+                let value = word.contains("=") ? nil : rest.popFirst()
+                if name != "--output" { cluster += [word, value].compactMap { $0 } }
+            } else if word.hasPrefix("-") {
+                break
+            } else {
+                arguments.append(word)
+            }
+        }
+        return (arguments, cluster)
+    }
+
     /// kubectl also takes `-o=json` and `-ojson`.
     private static func withLongOutput(_ word: String) -> String {
         if word == "-o" || word.hasPrefix("-o=") { return "--output" + word.dropFirst(2) }
@@ -59,11 +76,7 @@ package enum CommandLineWords {
         }
         guard let command = words.first, !command.hasPrefix("-") else { return words }
         guard commands.contains(command) || command == "help" else {
-            let wrong = "Unknown command \"\(command)\""
-            guard let likely = likelyCommand(for: command, among: commands) else {
-                throw UsageError("\(wrong); see `rast --help`.")
-            }
-            throw UsageError("\(wrong): did you mean `rast \(likely)`? See `rast --help`.")
+            throw UsageError(CommandHints.unknownCommand(in: words, among: commands))
         }
         let words = withoutNeedlessPrefixFlag(withCertificateKey(words))
         guard textCommands.contains(command) else { return words }
@@ -115,36 +128,6 @@ package enum CommandLineWords {
         return "\(text). Before arguments that begin with a dash, write -- as in `rast \(command) -- …`."
     }
 
-    /// The right command line for a frequent mistake that the parser reports; nil for other errors.
-    package static func correction(of error: String, _ words: [String]) -> String? {
-        func isUnknown(_ option: String) -> Bool { error.contains("Unknown option '\(option)'") }
-        if words.first != "serve", isUnknown("--token") || error.contains("'--token=") {
-            return "Other users could see a token on the command line: use --token-file or RAST_TOKEN."
-        }
-        switch words.first {
-        case let name? where argumentNames[name] != nil && !words.contains("--"):
-            let names = argumentNames[name] ?? []
-            // Options before the command may have values, which look like the command.
-            let start = names.count + 1
-            let isPlain = words.count > start && !words[1...start].contains { $0.hasPrefix("-") }
-            guard error.contains("nexpected argument") || isPlain && error.contains("Unknown option") else {
-                return nil
-            }
-            let command = isPlain ? words[start...].map(shellWord).joined(separator: " ") : "COMMAND"
-            let arguments = (isPlain ? words[1..<start].map(shellWord) : names).joined(separator: " ")
-            return "Write -- before the command: rast \(name) \(arguments) -- \(command)"
-        case let command? where ["diff", "watch"].contains(command) && isUnknown("--prefix"):
-            return "Specify either --prefix or --key."
-        case "get" where isUnknown("--prefix"):
-            return "`rast get` reads one key. For a folder: rast list PREFIX"
-        case let command? where command != "serve" && isUnknown("--key"):
-            return "--key is the private key of a client certificate, and needs --cert; "
-                + "see `rast \(command) --help`."
-        case "put" where isUnknown("--value"): return "The value needs no option: rast put KEY VALUE"
-        default: return nil
-        }
-    }
-
     /// No option of `rast` begins with a digit.
     private static func isNegativeNumber(_ word: String) -> Bool {
         let rest = word.dropFirst().drop { $0 == "." }
@@ -155,52 +138,5 @@ package enum CommandLineWords {
     private static func splitPrefix(_ word: String) -> [String] {
         let option = "--prefix="
         return word.hasPrefix(option) ? ["--prefix", String(word.dropFirst(option.count))] : [word]
-    }
-
-    // Mistyped commands -----------------------------------------------------------------------------------
-
-    /// Names that other programs have for the same thing.
-    private static let synonyms = [
-        "rm": "delete", "remove": "delete", "unset": "delete", "set": "put", "write": "put", "store": "put",
-        "add": "put", "read": "get", "cat": "get", "show": "get", "ls": "list", "keys": "list",
-        "scan": "list", "start": "serve", "run": "serve", "server": "serve", "nodes": "members",
-        "info": "status", "ping": "health", "check": "health", "transaction": "txn", "subscribe": "watch",
-        "follow": "watch", "dump": "backup", "save": "backup", "migrate": "import",
-        "load": "bench", "benchmark": "bench", "leader": "transfer-leader", "simulator": "simulate",
-        "version": "--version", "tls": "cert", "certificate": "cert", "config": "context", "login": "context",
-        "rollback": "revert", "versions": "history", "purge": "history", "du": "usage", "rename": "move",
-    ]
-
-    /// The command that a wrong name probably means: a synonym, the only one that begins with it, or the
-    /// closest one by spelling.
-    private static func likelyCommand(for name: String, among commands: [String]) -> String? {
-        let name = name.lowercased()
-        if let command = synonyms[name] { return command }
-        let longer = commands.filter { $0.hasPrefix(name) }
-        if longer.count == 1 { return longer[0] }
-        let closest = commands.map { (command: $0, distance: distance(Array(name), Array($0))) }
-            .min { $0.distance < $1.distance }
-        // One error in three letters.
-        return closest.flatMap { $0.distance <= max(1, name.count / 3) ? $0.command : nil }
-    }
-
-    /// The number of letters to insert, delete, replace, or swap with the next one.
-    private static func distance(_ from: [Character], _ to: [Character]) -> Int {
-        var rows = [Array(0...to.count)]
-        for row in 1..<(from.count + 1) {
-            var next = [row]
-            for column in 1..<(to.count + 1) {
-                let isSame = from[row - 1] == to[column - 1]
-                var least = min(
-                    rows[row - 1][column] + 1, next[column - 1] + 1,
-                    rows[row - 1][column - 1] + (isSame ? 0 : 1))
-                if row > 1, column > 1, from[row - 1] == to[column - 2], from[row - 2] == to[column - 1] {
-                    least = min(least, rows[row - 2][column - 2] + 1)
-                }
-                next.append(least)
-            }
-            rows.append(next)
-        }
-        return rows[from.count][to.count]
     }
 }

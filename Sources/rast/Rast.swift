@@ -80,16 +80,22 @@ struct Rast: ParsableCommand {
     }
 
     fileprivate static func prepared(_ words: [String]) throws(UsageError) -> [String] {
-        let commands = configuration.subcommands.map { $0.configuration }
-        return try CommandLineWords.prepared(
-            words, commands: commands.compactMap(\.commandName) + commands.flatMap(\.aliases))
+        try CommandLineWords.prepared(words, commands: subcommandNames(of: configuration))
+    }
+
+    private static func subcommandNames(of command: CommandConfiguration) -> [String] {
+        let subcommands = command.subcommands.map { $0.configuration }
+        return subcommands.compactMap(\.commandName) + subcommands.flatMap(\.aliases)
     }
 
     /// The parser's error and a hint at the right `--help`, without the usage text.
     private static func oneLine(_ error: any Error) -> String {
         let lines = message(for: error).split(separator: "\n").map { String($0) }
         let problem = lines.joined(separator: " ")
-        if let correction = CommandLineWords.correction(of: problem, words) { return correction }
+        let command = configuration.subcommands.map { $0.configuration }
+            .first { $0.commandName == words.first }
+        let hints = CommandHints(words, subcommands: command.map(subcommandNames(of:)) ?? [])
+        if let correction = hints.correction(of: problem) { return correction }
         let text = CommandLineWords.completed(problem, words)
         let hint = fullMessage(for: error).split(separator: "'").last { $0.hasSuffix(" --help") }
         guard let hint else { return text }

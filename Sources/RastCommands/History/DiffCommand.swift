@@ -19,6 +19,10 @@ struct DiffCommand: ParsableCommand {
               rast diff config/ --from 41 --to 42       one revision of `rast history`
               rast diff --key config/app --from '2027-01-04 09:30'
 
+            To compare two folders, compare their exports:
+              diff -u <(rast export staging/ --format yaml) \\
+                <(rast export prod/ --format yaml)
+
             EXIT STATUS: 0 done, 1 a state is not known, the node refuses, or with --exit-code the states \
             differ, 2 usage, 3 no leader or unreachable, 4 they differ, with --detailed-exit-code.
             """)

@@ -72,7 +72,11 @@ struct GetCommand: ParsableCommand {
             let hint = FolderHint(at: key, client).map {
                 ", but \($0.text): rast list \($0.prefix)"
             }
-            throw failed("there is no key \(quoted(key))\(hint ?? ".")")
+            let ending = hint ?? SlashHint(for: key, options, client).map { ", but \($0.text)" } ?? "."
+            throw failed("there is no key \(quoted(key))\(ending)")
+        }
+        if response.status == 403, let hint = SlashHint(for: key, options, client) {
+            throw failed("this token may not read \(quoted(key)), but \(hint.text)")
         }
         guard response.isSuccess else {
             throw moment?.refusal(response, of: .key(key), with: &client) ?? refused(response)

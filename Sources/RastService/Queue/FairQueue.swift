@@ -3,7 +3,7 @@ internal import DequeModule
 
 /// Serves elements in the fair order of ``QueueLane``, but limits how far they overtake the oldest one.
 ///
-/// Neither order is enough alone. In the order of arrival, a small write waits for a bulk job's whole backlog.
+/// Neither order is enough alone. In the order of arrival, a small write waits for the whole backlog.
 /// In the fair order, a large write waits until every busy sender has written as many bytes: beside 128
 /// writers, 1 MB waits for 128 MB, and so do the later writes of its connection.
 ///

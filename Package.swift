@@ -14,6 +14,9 @@ let common: [SwiftSetting] = [
 /// Settings of deterministic modules: unsafe constructs must be marked with `unsafe`.
 let deterministic: [SwiftSetting] = common + [.strictMemorySafety()]
 
+/// The protocols of swift-configuration are compiled with it, which changes the types of their closures.
+let nonsending = SwiftSetting.enableUpcomingFeature("NonisolatedNonsendingByDefault")
+
 /// scripts/fuzz builds libFuzzer's driver.
 let isFuzzing = Context.environment["FUZZ_DRIVER"] != nil
 
@@ -48,6 +51,8 @@ let commitStamp: Target.PluginUsage = "RastCommitStamp"
 
 let package = Package(
     name: "rast",
+    // For RaftCore, RastClient and RastConfiguration. The other products need Linux.
+    platforms: [.macOS(.v15)],
     products: [
         .executable(name: "rast", targets: ["rast"]),
         .executable(name: "rast-simulate", targets: ["rast-simulate"]),
@@ -93,6 +98,7 @@ let package = Package(
                 .product(name: "DequeModule", package: "swift-collections"),
             ],
             settings: deterministic),
+        target("RastClientCore", ["RastJSON"], settings: deterministic),
         target("RastAPI", ["RastHTTP", "RastJSON", "RastKeyValue"], settings: deterministic),
         target("RastAccess", ["RastJSON", "RastHTTP", "RastKeyValue", "RastAPI"], settings: deterministic),
         target(
@@ -124,7 +130,7 @@ let package = Package(
             [
                 "RastReplica", "RastSnapshot", "RastJournal", "RastWire", "RastAPI", "RastHTTP", "RaftCore",
                 "RastKeyValue", "RastJSON", "RastService", "RastCollections", "RastFrontend", "RastAccess",
-                "RastLoop", "RastLocalNode",
+                "RastLoop", "RastLocalNode", "RastClientCore",
                 .product(name: "HeapModule", package: "swift-collections"),
             ],
             settings: deterministic + [unchecked]),
@@ -159,7 +165,6 @@ let package = Package(
                 "RastServer", "RastProgramSupport", "RastSystem", "RaftCore",
                 .product(name: "Logging", package: "swift-log"),
             ]),
-        target("RastClientCore", ["RastHTTP", "RastJSON"]),
         target("RastBlockingClient", ["RastClientCore", "RastHTTP", "RastJSON", "RastSystem", "RastTLS"]),
         .systemLibrary(name: "CRastYAML", pkgConfig: "yaml-0.1", providers: [.apt(["libyaml-dev"])]),
         target(
@@ -286,19 +291,37 @@ let package = Package(
     ]
 )
 
-// Builds of the server and its tests can do without SwiftNIO. Tests/Acceptance/swift tests this part.
+// Builds of the server and its tests neither fetch nor compile this part. Tests/Acceptance/swift tests it.
 if Context.environment["RAST_SERVER_ONLY", default: ""].isEmpty {
-    package.products.append(.library(name: "RastClient", targets: ["RastClient"]))
-    package.dependencies.append(.package(url: "https://github.com/apple/swift-nio", from: "2.101.0"))
+    package.products += [
+        .library(name: "RastClient", targets: ["RastClient"]),
+        .library(name: "RastConfiguration", targets: ["RastConfiguration"]),
+    ]
+    package.dependencies += [
+        .package(url: "https://github.com/apple/swift-configuration", from: "1.4.0", traits: []),
+        .package(url: "https://github.com/apple/swift-nio", from: "2.101.0"),
+        .package(url: "https://github.com/apple/swift-nio-ssl", from: "2.37.6"),
+        .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.8.0"),
+    ]
     package.targets += [
         target(
             "RastClient",
             [
-                "RastBlockingClient", "RastClientCore", "RastTLS",
+                "RastClientCore",
+                .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
+                .product(name: "NIOSSL", package: "swift-nio-ssl"),
             ]),
+        target(
+            "RastConfiguration",
+            [
+                "RastClient", "RastClientCore", "RastJSON",
+                .product(name: "Configuration", package: "swift-configuration"),
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
+            ], settings: common + [nonsending]),
         .executableTarget(name: "CounterExample", dependencies: ["RaftCore"], path: "Examples/Counter"),
     ]
 }

@@ -1,4 +1,5 @@
-# Runs the tests, and builds the packages and the image, for x86-64 and arm64. Builds RaftCore on macOS.
+# Runs the tests, and builds the packages and the image, for x86-64 and arm64. Builds the portable
+# libraries on macOS.
 # For a tag such as v0.3.0, it then publishes the packages, the chart and the image.
 name: CI
 on:
@@ -26,17 +27,17 @@ jobs:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$PWD" && scripts/test
 
-  # RaftCore is the only product that needs no Linux. The release does not wait for this job, whose Xcode changes.
+  # These products need no Linux. The release does not wait for this job, whose Xcode changes.
   macos:
     runs-on: macos-26
-    timeout-minutes: 15
+    timeout-minutes: 20
     steps:
       - uses: actions/checkout@v5
-      - name: Build RaftCore with the newest Xcode
+      - name: Build for macOS 15 with the newest Xcode
         run: |
           DEVELOPER_DIR=$(printf '%s\n' /Applications/Xcode_*.app | grep -vi beta | sort -V | tail -1)
           export DEVELOPER_DIR
-          RAST_SERVER_ONLY=1 swift build --target RaftCore
+          for target in RaftCore RastClient RastConfiguration; do swift build --target "$target"; done
 
   package:
     if: github.event_name == 'push'

@@ -109,7 +109,7 @@ public enum RaftInput: Sendable {
     case fetched(for: NodeID)
     /// The connection to a peer broke. Appends in flight on it are lost.
     case connectionLost(to: NodeID)
-    /// The disk has completed the write of an ``RaftOutput/persist``, and all earlier ones.
+    /// The disk has completed the write of a ``RaftOutput/persist(_:through:)``, and all earlier ones.
     case persisted(WriteID)
     /// This term and vote are durable.
     case persistedVote(HardState)

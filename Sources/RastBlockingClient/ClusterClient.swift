@@ -1,6 +1,5 @@
 // Sends requests to a cluster: finds the leader, follows redirects, and retries where that is safe.
 public import RastClientCore
-internal import RastHTTP
 
 /// A client of one cluster, which retries until a timeout.
 ///
@@ -107,7 +106,7 @@ public struct ClusterClient: Sendable {
     /// Turns to other members before a round, if the last one has reached no node.
     private mutating func findEndpoints(for plan: RetryPlan<ClientResponse>) {
         if plan.rounds > 0 {
-            isStranded = endpoints.allSatisfy { plan.failures[$0]?.isClosedToClient == true }
+            isStranded = endpoints.allSatisfy { plan.lastFailures[$0]?.isClosedToClient == true }
             if isStranded, members == nil { learnMembers(fromFullNodeOf: plan) }
         }
         if exchange(&isStranded, with: true) { turnToMembers(within: plan.deadline.since(.now) / 3) }
@@ -115,7 +114,7 @@ public struct ClusterClient: Sendable {
 
     /// A node at its connection limit still answers `/status`, and its peers can forward requests to it.
     private mutating func learnMembers(fromFullNodeOf plan: RetryPlan<ClientResponse>) {
-        guard let full = endpoints.first(where: { plan.failures[$0]?.cause == .failed }) else { return }
+        guard let full = endpoints.first(where: { plan.lastFailures[$0]?.cause == .failed }) else { return }
         let time = plan.checkNanoseconds(oneIn: 3, at: .now)
         let status = Self.send(ClientRequest(.get, path: "/status"), to: full, timeoutNanoseconds: time)
         var known = KnownMembers(besides: endpoints)

@@ -1,7 +1,6 @@
 // The token and certificates of a client, which follow changes of their files.
 internal import Glibc
 public import RastClientCore
-internal import RastJSON
 internal import RastSystem
 public import RastTLS
 internal import Synchronization
@@ -26,8 +25,6 @@ public final class Credentials: ClientAuthentication {
     private let files: (ca: String?, certificate: String?, key: String?)
     private let currentToken: Mutex<[UInt8]?>
     private let tls: Mutex<(context: TLSContext?, versions: [FileVersion?])>
-
-    private static let tokenBytesMax = 4_096
 
     /// No token, no certificate, and the system's CAs.
     public static let anonymous = Credentials()
@@ -92,15 +89,13 @@ public final class Credentials: ClientAuthentication {
 
     private static func token(inFile path: String) throws(CredentialsError) -> [UInt8] {
         func unreadable(_ code: Int32) -> CredentialsError {
-            // The user may have given the token itself as the path.
-            let isPath = path.hasPrefix("/") || path.hasPrefix(".") || access(path, F_OK) == 0
-            return CredentialsError(
-                description: "the token file\(isPath ? " \(path)" : "") cannot be read "
-                    + "(\(String(cString: strerror(code)))); specify a file that contains the token")
+            let problem = BearerToken.unreadable(
+                path, exists: access(path, F_OK) == 0, reason: String(cString: strerror(code)))
+            return CredentialsError(description: problem.description)
         }
         guard let file = fopen(path, "re") else { throw unreadable(errno) }
         defer { fclose(file) }
-        var bytes = [UInt8](repeating: 0, count: tokenBytesMax + 1)
+        var bytes = [UInt8](repeating: 0, count: BearerToken.bytesMax + 1)
         let count = Int(fread(&bytes, 1, bytes.count, file))
         if ferror(file) != 0 { throw unreadable(errno) }
         return try token(in: bytes[..<count], from: path)
@@ -109,24 +104,11 @@ public final class Credentials: ClientAuthentication {
     private static func token(
         in text: ArraySlice<UInt8>, from source: String
     ) throws(CredentialsError) -> [UInt8] {
-        let words = (Notation.text(ofFile: Array(text)) ?? Array(text)).split(
-            whereSeparator: { [0x20, 0x09, 0x0D, 0x0A].contains($0) })
-        let problem: String
-        if words.isEmpty {
-            problem = "it is empty"
-        } else if words[0].first == UInt8(ascii: "{") {
-            problem = "it is JSON, like the nodes' file of hashes"
-        } else if text.count > tokenBytesMax {
-            problem = "it is longer than \(tokenBytesMax) bytes"
-        } else if words.count > 1 || !words[0].allSatisfy({ $0 > 0x20 && $0 < 0x7F }) {
-            problem = "it is not one word in ASCII"
-        } else {
-            return Array(words[0])
+        do throws(BearerToken.InvalidToken) {
+            return try BearerToken.parse(Array(text), from: source)
+        } catch {
+            throw CredentialsError(description: error.description)
         }
-        throw CredentialsError(
-            description:
-                "\(source): \(problem); it must contain only the token that `rast token create` printed"
-        )
     }
 }
 

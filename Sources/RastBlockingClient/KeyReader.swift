@@ -74,9 +74,7 @@ package struct KeyReader: Sendable {
             let expires = entry["ttl"] != nil || entry["lease"] != nil
             keys.append(FollowedKey(key: key, value: value, revision: revision, expires: expires))
             guard value.count <= 4, let type = entry["contentType"]?.string else { continue }
-            keys[keys.count - 1].isNull =
-                ["application/json", "application/yaml"].contains(where: type.hasPrefix)
-                && ["~", "null", "Null", "NULL"].contains { value.elementsEqual($0.utf8) }
+            keys[keys.count - 1].isNull = MediaType(type).isNull(value)
         }
         return keys
     }

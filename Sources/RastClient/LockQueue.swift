@@ -1,5 +1,4 @@
 // Acquires and holds a key in order of arrival, with the same keys as `rast lock`.
-internal import RastBlockingClient
 internal import RastClientCore
 internal import Synchronization
 

@@ -15,6 +15,7 @@ public enum RastConsistency: Hashable, Sendable {
 
     func apply(to call: inout ClusterCall) {
         guard case .local(let maxStaleness) = self else { return }
+        call.needsLeader = false
         call.add("consistency", "local")
         call.add("max-staleness", maxStaleness?.parameter)
     }

@@ -6,7 +6,7 @@ internal import NIOHTTP1
 ///
 /// ```swift
 /// let lease = try await client.grantLease(ttl: .seconds(30))
-/// try await client.put("services/a", "10.0.0.7", lease: lease)
+/// try await client.put("sessions/a", "10.0.0.7", lease: lease)
 /// print("see /leases/\(lease.id)")
 /// ```
 public struct RastLease: Hashable, Sendable {
@@ -27,12 +27,13 @@ extension RastClient {
     /// Runs `body` with a lease that stays alive, and revokes the lease afterwards.
     ///
     /// If no renewal succeeds for four fifths of `ttl`, `body` is cancelled, and the call throws
-    /// ``RastError/leaseLost``. So `body` has a fifth of `ttl` to end before the keys can expire.
+    /// ``RastError/leaseLost``. So `body` has a fifth of `ttl` to end before the keys can expire. For a key
+    /// that must come back after an outage, use ``register(_:_:ttl:)-(_,RastValue,_)``.
     ///
     /// ```swift
     /// try await client.withLease(ttl: .seconds(10)) { lease in
-    ///     try await client.put("services/a", "10.0.0.7", lease: lease)
-    ///     try await Task.sleep(for: .seconds(3_600))
+    ///     try await client.put("imports/7/owner", "worker-a", lease: lease)
+    ///     try await client.put("imports/7/progress", "0", lease: lease)
     /// }
     /// ```
     @discardableResult
@@ -44,7 +45,7 @@ extension RastClient {
         let result: Result<Value, any Error>
         do {
             // After a slow grant, as during an election, too little of the time is certain.
-            let renewedAt = .now < requestedAt + ttl / 5 ? requestedAt : try await renew(lease)
+            let renewedAt = .now < requestedAt + ttl / 5 ? requestedAt : try await renew(lease).sentAt
             let value = try await firstResult {
                 try await body(lease)
             } orFailure: {
@@ -54,8 +55,7 @@ extension RastClient {
         } catch {
             result = .failure(error)
         }
-        // A new task, because this one may be cancelled. If the revocation fails, the lease expires.
-        await Task { _ = try? await revoke(lease, until: .now + min(ttl, transport.timeout)) }.value
+        await release(lease, ttl: ttl)
         return try result.get()
     }
 
@@ -87,6 +87,13 @@ extension RastClient {
     /// ```
     public func revoke(_ lease: RastLease) async throws { try await revoke(lease, until: nil) }
 
+    /// Revokes a lease, also in a cancelled task. Returns false if that fails, and the lease has to expire.
+    @discardableResult
+    func release(_ lease: RastLease, ttl: Duration) async -> Bool {
+        let revocation = Task { try await revoke(lease, until: .now + min(ttl, transport.timeout)) }
+        return (try? await revocation.value) != nil
+    }
+
     private func revoke(_ lease: RastLease, until deadline: CallDeadline?) async throws {
         var call = ClusterCall(.DELETE, "/leases/\(lease.id)")
         call.deadline = deadline
@@ -94,13 +101,13 @@ extension RastClient {
         guard response.isSuccess || response.problem.code == "lease_not_found" else { throw response.error }
     }
 
-    /// Returns the moment from which the lease certainly has its full time.
-    private func renew(_ lease: RastLease, until deadline: CallDeadline? = nil) async throws -> CallDeadline {
+    /// From the response's `sentAt` on, the lease certainly has its full time.
+    func renew(_ lease: RastLease, until deadline: CallDeadline? = nil) async throws -> CallResponse {
         var call = ClusterCall(.POST, "/leases/\(lease.id)/keepalive")
         call.isWrite = false
         call.deadline = deadline ?? .now + transport.timeout
         let response = try await transport.send(call)
-        if response.isSuccess { return response.sentAt }
+        if response.isSuccess { return response }
         throw response.problem.code == "lease_not_found" ? RastError.leaseLost : response.error
     }
 
@@ -111,7 +118,7 @@ extension RastClient {
             try await Task.sleep(until: min(next, deadline))
             guard .now < deadline else { throw RastError.leaseLost }
             do {
-                renewedAt = try await renew(lease, until: deadline)
+                renewedAt = try await renew(lease, until: deadline).sentAt
                 next = renewedAt + ttl / 5
             } catch let error as RastError where error != .leaseLost {
                 // A refused token or certificate may be about to be replaced.

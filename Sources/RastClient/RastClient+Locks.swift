@@ -6,13 +6,13 @@
 /// pass ``fencingToken`` to other resources.
 ///
 /// ```swift
-/// try await client.withLock("nightly") { lock in
+/// try await client.withLock("migration") { lock in
 ///     try await client.put("status", "working under \(lock.key)", lease: lock.lease)
 ///     try await client.transaction(if: [lock.isHeld], then: [.put("report", "by \(lock.fencingToken)")])
 /// }
 /// ```
 public struct RastLock: Hashable, Sendable {
-    /// The key that exists while the lock is held, such as `lock/nightly`.
+    /// The key that exists while the lock is held, such as `lock/migration`.
     public let key: String
     /// A number that grows with each holder. A resource that has seen `12` must refuse `9`.
     public let fencingToken: UInt64
@@ -28,6 +28,9 @@ extension RastClient {
     /// Clients get the lock in order of arrival. It is not reentrant. After `wait`, the call throws
     /// ``RastError/lockHeld``. If the lock is lost, `body` is cancelled, and the call throws
     /// ``RastError/lockLost``. The lock of a crashed client ends after `ttl`.
+    ///
+    /// Each caller runs `body` in its turn. For a job that only one of several replicas may run, write a key
+    /// for its period with `if: .absent`.
     ///
     /// ```swift
     /// try await client.withLock("deploy", wait: .zero) { lock in print(lock.fencingToken) }

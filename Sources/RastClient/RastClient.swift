@@ -1,7 +1,7 @@
-// The asynchronous client of a cluster: its settings and credentials.
+// The asynchronous client of a cluster: its settings.
+public import Logging
 public import NIOCore
 internal import NIOPosix
-internal import RastBlockingClient
 internal import RastClientCore
 
 /// A client of one cluster. Create one, and share it between all tasks. It needs no shutdown.
@@ -16,6 +16,7 @@ internal import RastClientCore
 /// ```
 public struct RastClient: Sendable {
     let transport: ClusterTransport
+    package let logger: Logger
 
     /// Checks the settings, and reads the files of the credentials. The first request connects.
     ///
@@ -33,12 +34,13 @@ public struct RastClient: Sendable {
     ///   - usesIdempotencyKeys: a cluster accepts a million such writes in ten minutes. Without them, a write
     ///     is repeated only if it was certainly not applied.
     ///   - eventLoopGroup: a group of NIOPosix that outlives all requests; by default its shared one.
+    ///   - logger: gets one line when an outage begins, and one when it ends. No line has a value or a token.
     /// - Throws: ``RastError/invalidArgument(_:)``.
     public init(
         endpoints: [String], credentials: RastCredentials = RastCredentials(),
         timeout: Duration = .seconds(10),
         maxConcurrentRequests: Int = 64, usesIdempotencyKeys: Bool = true,
-        eventLoopGroup: (any EventLoopGroup)? = nil
+        eventLoopGroup: (any EventLoopGroup)? = nil, logger: Logger = Logger(label: "rast.client")
     ) throws {
         // Retries must end well before the nodes forget an idempotency key.
         guard timeout >= .milliseconds(10), timeout <= .seconds(300) else {
@@ -56,39 +58,10 @@ public struct RastClient: Sendable {
             transport = ClusterTransport(
                 try Endpoint.list(endpoints.joined(separator: ","), credentials: loaded),
                 ConnectionPool(on: group, limit: maxConcurrentRequests), timeout: timeout,
-                usesIdempotencyKeys: usesIdempotencyKeys)
+                usesIdempotencyKeys: usesIdempotencyKeys, outages: OutageLog(logger))
         } catch {
             throw RastError.invalidArgument("endpoints expects \(error).")
         }
-    }
-}
-
-/// A client's token and certificates. Files are read again when they change.
-///
-/// ```swift
-/// let credentials = RastCredentials(tokenFile: "/run/secrets/token", caFile: "/etc/app/ca.pem")
-/// ```
-public struct RastCredentials: Sendable {
-    /// A closure, so that printing this value does not show the token.
-    let load: @Sendable () throws -> Credentials
-
-    /// Without `caFile`, the system's authorities are trusted. `token` takes precedence over `tokenFile`.
-    ///
-    /// ```swift
-    /// let mutual = RastCredentials(caFile: "ca.pem", certificateFile: "app.pem", keyFile: "app-key.pem")
-    /// ```
-    public init(
-        token: String? = nil, tokenFile: String? = nil, caFile: String? = nil, certificateFile: String? = nil,
-        keyFile: String? = nil
-    ) {
-        let source =
-            token.map { TokenSource.variable(name: "token", value: $0) } ?? tokenFile.map { .file($0) }
-        load = {
-            do {
-                return try Credentials(token: source, ca: caFile, certificate: certificateFile, key: keyFile)
-            } catch {
-                throw RastError.invalidArgument("\(error).")
-            }
-        }
+        self.logger = logger
     }
 }

@@ -1,6 +1,9 @@
 // Keys with their values and revisions, and their forms in responses (http-api.md §2).
-internal import FoundationEssentials
-internal import NIOHTTP1
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// A key with its value.
 ///
@@ -27,15 +30,36 @@ public struct RastEntry: Hashable, Sendable {
     public let lease: RastLease?
     /// The time left for a key with a TTL, rounded up, such as `.seconds(30)`.
     public let ttl: Duration?
+
+    /// An entry for the tests of a program. Without `createdRevision`, the key was created at `revision`.
+    ///
+    /// ```swift
+    /// let state = RastState(entries: [RastEntry(key: "flags/new-ui", value: "on")], revision: 1)
+    /// ```
+    public init(
+        key: String, value: RastValue, revision: UInt64 = 1, createdRevision: UInt64? = nil,
+        version: UInt64 = 1, lease: RastLease? = nil, ttl: Duration? = nil
+    ) {
+        self.key = key
+        self.value = value
+        self.revision = revision
+        self.createdRevision = createdRevision ?? revision
+        self.version = version
+        self.lease = lease
+        self.ttl = ttl
+    }
+}
+
+extension RastEntry: CustomStringConvertible {
+    /// The key, the value and the revision, such as `greeting = "hello" (revision 7)`.
+    public var description: String { "\(key) = \(value.debugDescription) (revision \(revision))" }
 }
 
 extension RastEntry {
     init(key: String, _ response: CallResponse) throws {
         guard response.isSuccess else { throw response.error }
         self.key = key
-        let headers = response.head.headers
-        let storedType = headers.first(name: "Rast-Content-Type") ?? headers.first(name: "Content-Type")
-        value = RastValue(bytes: response.body, contentType: storedType ?? "")
+        value = response.value
         revision = try response.number("ETag")
         createdRevision = try response.number("Rast-Created-Revision")
         version = try response.number("Rast-Version")

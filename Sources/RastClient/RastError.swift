@@ -1,4 +1,9 @@
 // The errors of the client.
+#if canImport(FoundationEssentials)
+    public import FoundationEssentials
+#else
+    public import Foundation
+#endif
 
 /// The reason why an operation failed. A cancelled task throws `CancellationError` instead, and its write
 /// may still take effect.
@@ -41,6 +46,22 @@ public enum RastError: Error, Hashable, CustomStringConvertible {
     /// The response is not one of rast.
     case invalidResponse(String)
 
+    /// Whether trying again can help: after an outage, a lost lease or lock, or a lock that was held.
+    ///
+    /// An outage includes errors of TLS and of proxies, because a certificate or a backend may be about to be
+    /// replaced. After ``outcomeUnknown(_:)``, repeat only a write that may take effect twice.
+    ///
+    /// ```swift
+    /// while true {
+    ///     do {
+    ///         return try await client.withLeadership(of: "reports", value: "a") { _ in print("leading") }
+    ///     } catch let error as RastError where error.isTransient {
+    ///         try await Task.sleep(for: .seconds(1))
+    ///     }
+    /// }
+    /// ```
+    public var isTransient: Bool { isOutage || [.leaseLost, .lockLost, .lockHeld].contains(self) }
+
     /// Whether it may pass by itself, if earlier requests have succeeded. A proxy without backends may answer
     /// 404, and an expired certificate may be about to be replaced.
     var isOutage: Bool {
@@ -66,4 +87,9 @@ public enum RastError: Error, Hashable, CustomStringConvertible {
         case .invalidResponse(let text): "Unexpected response: \(text)"
         }
     }
+}
+
+extension RastError: LocalizedError {
+    /// The same sentence as ``description``, for `localizedDescription`.
+    public var errorDescription: String? { description }
 }

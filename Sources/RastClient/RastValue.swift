@@ -1,5 +1,9 @@
 // Values: bytes with a content type, and their forms as text and as JSON.
-public import FoundationEssentials
+#if canImport(FoundationEssentials)
+    public import FoundationEssentials
+#else
+    public import Foundation
+#endif
 
 /// The value of a key. A string literal is a text value.
 ///
@@ -48,5 +52,19 @@ public struct RastValue: Hashable, Sendable, ExpressibleByStringInterpolation {
     /// ```
     public func decode<Value: Decodable>(_ type: Value.Type, decoder: JSONDecoder? = nil) throws -> Value {
         try (decoder ?? JSONDecoder()).decode(type, from: Data(bytes))
+    }
+}
+
+extension RastValue: CustomStringConvertible, CustomDebugStringConvertible {
+    /// The text. For bytes that are not UTF-8, their number and type, such as `<4 bytes of image/png>`.
+    public var description: String { String(validating: bytes, as: UTF8.self) ?? summary }
+
+    /// The same, but a text has quotes and escapes, as in a printed array.
+    public var debugDescription: String {
+        String(validating: bytes, as: UTF8.self)?.debugDescription ?? summary
+    }
+
+    private var summary: String {
+        "<\(bytes.count) \(bytes.count == 1 ? "byte" : "bytes") of \(contentType)>"
     }
 }

@@ -1,15 +1,14 @@
 // Watches as asynchronous sequences (http-api.md §3).
-internal import NIOHTTP1
 
-/// An element of a watch. The changes of one transaction have the same revision.
+/// An element of a watch. The changes of one transaction have the same revision, but come one by one. For
+/// settings, use ``RastClient/follow(prefix:)``, which never shows a part of a transaction.
 ///
 /// ```swift
-/// var settings: [String: String] = [:]
-/// for try await event in try await client.watch(prefix: "config/", from: .snapshot) {
+/// for try await event in try await client.watch(prefix: "jobs/", from: .snapshot) {
 ///     switch event {
-///     case .snapshot(let entries, _): settings = entries.reduce(into: [:]) { $0[$1.key] = $1.value.text }
-///     case .put(let entry): settings[entry.key] = entry.value.text
-///     case .delete(let key, _), .expire(let key, _): settings[key] = nil
+///     case .snapshot(let entries, _): print(entries.count, "jobs are waiting")
+///     case .put(let entry): print("new:", entry.key)
+///     case .delete(let key, _), .expire(let key, _): print("gone:", key)
 ///     }
 /// }
 /// ```
@@ -45,8 +44,8 @@ public enum RastWatchStart: Hashable, Sendable {
 
 /// The changes of some keys, in order. No event is lost or repeated when the watch moves to another node.
 ///
-/// It waits for an unreachable cluster without a limit. Leaving the loop closes its connection, and a
-/// cancelled task throws `CancellationError`.
+/// It waits for an unreachable cluster without a limit, and the client logs the outage. Leaving the loop
+/// closes its connection, and a cancelled task throws `CancellationError`.
 ///
 /// ```swift
 /// let watch = try await client.watch(prefix: "jobs/")
@@ -97,10 +96,7 @@ extension RastClient {
 
     private func watch(_ name: String, _ value: String, from start: RastWatchStart) async throws -> RastWatch
     {
-        var call = ClusterCall(.GET, "/watch")
-        call.add(name, value)
-        call.headers.add(name: "Accept", value: "application/x-ndjson")
-        call.isStream = true
+        let call = ClusterCall(watching: name, value)
         switch start {
         case .now:
             let response = try await transport.send(call)

@@ -1,5 +1,9 @@
 // The JSON forms of transactions and their results (http-api.md §2).
-internal import FoundationEssentials
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// An object with members of any types. Members that are nil are left out.
 struct RequestObject: Encodable, ExpressibleByDictionaryLiteral {

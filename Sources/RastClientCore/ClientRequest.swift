@@ -1,13 +1,11 @@
 // A request to the cluster: method, target, header fields and body (RFC 9110 §9, RFC 9112 §3).
-internal import RastHTTP
-internal import RastJSON
 
 /// A request that ``ClusterClient`` sends to whichever node can serve it.
 public struct ClientRequest: Sendable {
     public enum RequestMethod: Sendable {
         case get, put, post, patch, delete
 
-        var name: StaticString {
+        package var name: StaticString {
             switch self {
             case .get: "GET"
             case .put: "PUT"
@@ -23,7 +21,7 @@ public struct ClientRequest: Sendable {
     public let path: [UInt8]
     /// Percent-encoded, without the question mark.
     public var query: [UInt8] = []
-    private var headers: [(name: StaticString, value: [UInt8])] = []
+    package private(set) var headers: [(name: StaticString, value: [UInt8])] = []
     /// Nil if the request has no body.
     public var body: [UInt8]?
     /// Whether to send the client's timeout as the query parameter `timeout`.
@@ -57,14 +55,6 @@ public struct ClientRequest: Sendable {
         return request
     }
 
-    /// A write with a timeout and an idempotency key.
-    public static func write(_ method: RequestMethod, _ path: some Sequence<UInt8>) -> ClientRequest {
-        var request = ClientRequest(method, path: Array(path))
-        request.sendsTimeout = true
-        request.addIdempotencyKey()
-        return request
-    }
-
     /// Adds a query parameter.
     public mutating func add(_ name: StaticString, _ value: [UInt8]? = nil) {
         appendParameter(name, value, to: &query)
@@ -92,14 +82,6 @@ public struct ClientRequest: Sendable {
     /// Has a POST retried as a read is, such as a dry run: earlier attempts leave no doubt about a refusal.
     public mutating func retryAsRead() { (isWrite, isRepeatable) = (false, true) }
 
-    /// Adds a random `Idempotency-Key` of 128 bits.
-    public mutating func addIdempotencyKey() {
-        var key: [UInt8] = []
-        for _ in 0..<2 { key.append(hexadecimal16: .random(in: 0 ... .max)) }
-        addField("Idempotency-Key", key)
-        isRepeatable = true
-    }
-
     /// The request target, with the `timeout` and `wait` parameters.
     ///
     /// The node gets nine tenths of the client's timeout, so that its response arrives before the client
@@ -123,21 +105,4 @@ public struct ClientRequest: Sendable {
     /// redirect or refuse the request first.
     static let expectContinueBytesMin = 16 << 10
     package var expectsContinue: Bool { (body?.count ?? 0) >= Self.expectContinueBytesMin }
-
-    /// The request line and header fields, for this endpoint.
-    package func head(target: [UInt8], at endpoint: Endpoint) -> [UInt8] {
-        let target = Array(endpoint.pathPrefix.utf8) + target
-        var head: [UInt8] = []
-        MessageWriter.appendRequestLine(
-            method.name, target: target.span, host: Array(endpoint.authority.utf8).span, to: &head)
-        MessageWriter.appendField("Connection", "close", to: &head)
-        if let token = endpoint.authentication?.authorization() {
-            MessageWriter.appendField("Authorization", token.span, to: &head)
-        }
-        for field in headers { MessageWriter.appendField(field.name, field.value.span, to: &head) }
-        if let body { MessageWriter.appendField("Content-Length", body.count, to: &head) }
-        if expectsContinue { MessageWriter.appendField("Expect", "100-continue", to: &head) }
-        MessageWriter.appendEnd(to: &head)
-        return head
-    }
 }

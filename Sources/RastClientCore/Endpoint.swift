@@ -120,3 +120,20 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
         return (endpoint, path)
     }
 }
+
+/// Completes `host` and `host:port` in a list of URLs. Other items stay, for the error about them.
+///
+/// A token goes to another machine without TLS only if the user writes `http://`.
+package func withSchemes(_ list: String, isSecure: Bool, hasToken: Bool = false, port: Int = 8001) -> String {
+    Notation.list(list).map { item in
+        let hasPort = item.contains(":") && !item.hasSuffix("]")
+        let host = item.prefix { $0 != ":" }
+        let isLocal =
+            host == "localhost" || item.hasPrefix("[::1]")
+            || host.hasPrefix("127.") && !host.contains(where: \.isLetter)
+        let url =
+            "\(isSecure || hasToken && !isLocal ? "https" : "http")://\(item)\(hasPort ? "" : ":\(port)")"
+        // A number alone is probably a port.
+        return (try? Endpoint(url)) == nil || item.allSatisfy(\.isNumber) ? item : url
+    }.joined(separator: ",")
+}

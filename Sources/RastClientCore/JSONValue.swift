@@ -39,7 +39,8 @@ public struct JSONValue: Sendable {
 
     /// Parses a text that is exactly one JSON value.
     package init(parsing text: [UInt8]) throws(JSONSyntaxError) {
-        let bytes = text.span
+        let storage = ContiguousArray(text)
+        let bytes = storage.span
         var scanner = JSONScanner()
         let value = try Self.value(try scanner.next(in: bytes), from: &scanner, in: bytes)
         // The scanner throws if anything follows the value.
@@ -105,7 +106,7 @@ public struct JSONValue: Sendable {
 
     /// The decoded bytes of a base64 string; nil if it is not valid base64.
     public var base64: [UInt8]? {
-        guard let encoded = bytes else { return nil }
+        guard let encoded = bytes.map(ContiguousArray.init) else { return nil }
         var decoded: [UInt8] = []
         return decoded.append(base64Decoding: encoded.span) ? decoded : nil
     }

@@ -32,6 +32,12 @@ public struct MediaType: Equatable, Sendable, CustomStringConvertible {
         description = isText ? "\(type); charset=utf-8" : type
     }
 
+    /// Whether a value of this type is a null of JSON or YAML, as an import stores it.
+    package func isNull(_ value: [UInt8]) -> Bool {
+        ["~", "null", "Null", "NULL"].contains { value.elementsEqual($0.utf8) }
+            && ["application/json", "application/yaml"].contains(where: description.hasPrefix)
+    }
+
     /// Type and subtype, in lower case, without parameters.
     private var essence: String {
         (description.split(separator: ";").first ?? "").trimmingSpaces.lowercased()

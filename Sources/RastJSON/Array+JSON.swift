@@ -101,7 +101,7 @@ extension [UInt8] {
         }
     }
 
-    public mutating func append(jsonText text: String) { append(jsonString: Array(text.utf8).span) }
+    public mutating func append(jsonText text: String) { append(jsonString: ContiguousArray(text.utf8).span) }
 
     /// Appends the text as a JSON string, if it is valid UTF-8 and the string has at most `countMax` bytes.
     ///

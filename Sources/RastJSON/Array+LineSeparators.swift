@@ -10,14 +10,20 @@ public func lineSeparatorGrowth(of text: Span<UInt8>) -> Int {
 }
 
 extension [UInt8] {
+    /// `span` itself needs macOS 26.
+    @inline(__always)
+    private func withSpan<Value>(_ body: (Span<UInt8>) -> Value) -> Value {
+        unsafe withUnsafeBufferPointer { unsafe body($0.span) }
+    }
+
     /// Escapes U+0085, U+2028 and U+2029 in the JSON from `start` on. Only its strings can have them.
     public mutating func escapeLineSeparators(from start: Int) {
-        var gap = lineSeparatorGrowth(of: span.extracting(start...))
+        var gap = withSpan { lineSeparatorGrowth(of: $0.extracting(start...)) }
         guard gap > 0 else { return }
         // A large event needs no second copy: the text moves forward, behind a gap that the escapes fill.
         insert(contentsOf: repeatElement(0, count: gap), at: start)
         var end = start
-        while let next = lineSeparator(in: span, from: end + gap) {
+        while let next = withSpan({ lineSeparator(in: $0, from: end + gap) }) {
             for offset in end + gap..<next.offset { self[offset - gap] = self[offset] }
             end = next.offset - gap
             for byte in next.escape.description.utf8 {

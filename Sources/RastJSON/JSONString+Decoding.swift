@@ -37,7 +37,7 @@ extension JSONString {
     public func appendBase64Decoded(from bytes: Span<UInt8>, to out: inout [UInt8]) -> Bool {
         // Some writers escape the slash, which is in the alphabet.
         if isEscaped {
-            let plain = unescaped(in: bytes)
+            let plain = ContiguousArray(unescaped(in: bytes))
             return out.append(base64Decoding: plain.span)
         }
         return out.append(base64Decoding: bytes.extracting(range))
@@ -47,7 +47,7 @@ extension JSONString {
     func equalsUnescaped(_ literal: StaticString, in bytes: Span<UInt8>) -> Bool {
         // An escape has at most six bytes for one byte of text, so a longer string cannot be equal.
         guard range.count <= 6 * literal.utf8CodeUnitCount else { return false }
-        let plain = unescaped(in: bytes)
+        let plain = ContiguousArray(unescaped(in: bytes))
         return plain.count == literal.utf8CodeUnitCount && matches(literal, in: plain.span, at: 0)
     }
 

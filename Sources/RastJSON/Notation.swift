@@ -6,7 +6,7 @@
 public enum Notation {
     /// Parses a duration: `500ms`, `1.5s`, `2m`, `12h`, `7d`, `1h30m`, or a number of seconds.
     public static func nanoseconds(_ text: String) -> UInt64? {
-        let bytes = Array(trimmed(text[...]).utf8)
+        let bytes = ContiguousArray(trimmed(text[...]).utf8)
         return nanoseconds(bytes.span, isStrict: false)
     }
 
@@ -45,7 +45,7 @@ public enum Notation {
     ///
     /// A unit with `i` is a power of 1,024, and one without it a power of 1,000.
     public static func bytes(_ text: String) -> Int? {
-        let bytes = Array(trimmed(text[...]).lowercased().utf8)
+        let bytes = ContiguousArray(trimmed(text[...]).lowercased().utf8)
         var index = 0
         guard let number = DecimalNumber(bytes.span, at: &index) else { return nil }
         skipSpaces(bytes.span, &index)
@@ -66,7 +66,7 @@ public enum Notation {
 
     /// Parses a switch: `true`, `yes`, `on` or `1`, or else `false`, `no`, `off` or `0`, in any case.
     public static func isOn(_ text: String) -> Bool? {
-        let bytes = Array(trimmed(text[...]).utf8)
+        let bytes = ContiguousArray(trimmed(text[...]).utf8)
         return isOn(bytes.span)
     }
 

@@ -4,8 +4,6 @@ internal import Glibc
 
 struct SocketBIO {
     let descriptor: Int32
-    /// Replaces the socket.
-    var buffers: TLSBuffers?
     /// The last recv returned less than it could, so epoll reports any further bytes.
     var isDrained = false
     /// The peer closed its sending side. OpenSSL sees a socket that blocks, so writing stays possible.
@@ -47,7 +45,7 @@ struct SocketBIO {
         if isFlooded { return -1 }
         var result: Int
         repeat {
-            result = buffers?.receive(into: bytes, count: count) ?? recv(descriptor, bytes, count, 0)
+            result = recv(descriptor, bytes, count, 0)
         } while result < 0 && errno == EINTR
         isDrained = result < count
         if result > 0 { return Int32(result) }
@@ -60,9 +58,7 @@ struct SocketBIO {
         openssl_clear_retry(bio)
         var result: Int
         repeat {
-            result =
-                buffers?.send(from: bytes, count: count)
-                ?? Glibc.send(descriptor, bytes, count, Int32(MSG_NOSIGNAL))
+            result = Glibc.send(descriptor, bytes, count, Int32(MSG_NOSIGNAL))
         } while result < 0 && errno == EINTR
         if result >= 0 { return Int32(result) }
         if errno == EAGAIN { openssl_retry_write(bio) } else { errorCode = errno }

@@ -92,9 +92,6 @@ public final class TLSSession: @unchecked Sendable {
         socket.deallocate()
     }
 
-    /// Makes the session use these buffers instead of its socket. Call it before the handshake.
-    public func use(_ buffers: TLSBuffers) { socket.pointee.buffers = buffers }
-
     /// Whether the handshake used a session ticket.
     public var isResumed: Bool { SSL_session_reused(ssl) == 1 }
 

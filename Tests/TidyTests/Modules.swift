@@ -25,7 +25,7 @@ struct Module: Equatable {
 
     private static let shellModules: Set = ["Glibc", "Musl", "Synchronization"]
     private static let moreModules: [String: Set<String>] = [
-        "RastClient": ["FoundationEssentials"],
+        "RastClient": ["Darwin", "Dispatch", "Foundation", "FoundationEssentials"],
         "RastNode": ["FoundationEssentials"],
         // Atomic counters that I/O threads share. With one thread they are deterministic.
         "RastService": ["Synchronization"], "RastFrontend": ["Synchronization"],

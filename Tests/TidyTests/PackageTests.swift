@@ -62,6 +62,18 @@ struct PackageTests {
         }
     }
 
+    @Test("the client and the provider need nothing that only Linux has")
+    func portability() {
+        let client: Set = [
+            "RastClient", "RastClientCore", "RastJSON", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
+            "NIOSSL",
+        ]
+        let provider = client.union(["RastConfiguration", "Configuration", "ServiceLifecycle"])
+        #expect(Rules.closure(of: "RastClient", declared: declared) == client)
+        #expect(Rules.closure(of: "RastConfiguration", declared: declared) == provider)
+        expectNone(sources.filter { provider.contains($0.target) }.flatMap(Rules.unconditionalImports))
+    }
+
     @Test("the image's build context contains every folder of the manifest")
     func image() throws {
         let manifest = tokens(of: try Checkout.text("Package.swift"))

@@ -55,6 +55,22 @@ struct RuleTests {
         #expect(lines(Rules.imports(file, of: wire)) == [4, 5])
     }
 
+    @Test("a module of only some systems needs its own condition")
+    func conditionalImports() {
+        let file = source(
+            """
+            import FoundationEssentials
+            #if canImport(Darwin)
+                import Darwin
+            #elseif canImport(Musl)
+                import Musl
+            #else
+                import Glibc
+            #endif
+            """)
+        #expect(lines(Rules.unconditionalImports(file)) == [1, 7])
+    }
+
     @Test("targets and their dependencies are read from the manifest")
     func manifest() {
         let declared = manifestDependencies(

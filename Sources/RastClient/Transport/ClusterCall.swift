@@ -1,9 +1,13 @@
 // A request to the cluster and its response, independent of the node that serves it.
-internal import FoundationEssentials
 internal import NIOCore
 internal import NIOHTTP1
-internal import RastBlockingClient
 internal import RastClientCore
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 struct ClusterCall {
     var method: HTTPMethod
@@ -15,13 +19,18 @@ struct ClusterCall {
     var isWrite: Bool
     /// Whether a successful response has no end.
     var isStream = false
+    /// Whether the program has chosen the route, which may not know the parameters `timeout` and `redirect`.
+    var isGeneral = false
+    var acceptsIdempotencyKey = true
+    /// Whether a response proves that the cluster has a leader.
+    var needsLeader = true
     /// Replaces the client's timeout. Such a call does not wait behind other requests.
     var deadline: CallDeadline?
 
     init(_ method: HTTPMethod, _ path: String) {
         self.method = method
         self.path = path
-        isWrite = method != .GET && method != .HEAD
+        isWrite = ![.GET, .HEAD, .OPTIONS].contains(method)
     }
 
     init(
@@ -54,7 +63,7 @@ struct ClusterCall {
         var call = self
         // The node gives up first, so that it can report the reason and the outcome.
         let time: Duration = (deadline - CallDeadline.now) * 0.9
-        call.add("timeout", min(max(time, .milliseconds(1)), Self.nodeTimeoutMax).parameter)
+        if !isGeneral { call.add("timeout", min(max(time, .milliseconds(1)), Self.nodeTimeoutMax).parameter) }
         if isForwarded { call.add("redirect", "no") }
         return call
     }
@@ -67,21 +76,22 @@ struct ClusterCall {
         let target = query.isEmpty ? path : "\(path)?\(query.joined(separator: "&"))"
         var head = HTTPRequestHead(version: .http1_1, method: method, uri: target, headers: headers)
         head.headers.add(name: "Host", value: endpoint.authority)
-        if method == .PUT || method == .POST {
+        if method == .PUT || method == .POST || body != nil {
             head.headers.add(name: "Content-Length", value: "\(body?.readableBytes ?? 0)")
         }
-        if let token = endpoint.credentials.authorization() {
+        if let token = endpoint.authentication?.authorization() {
             head.headers.add(name: "Authorization", value: String(decoding: token, as: UTF8.self))
         }
         return head
     }
 
-    /// Slashes and dots are escaped too, because proxies may normalize them.
-    private static func escaped(_ text: String) -> String {
+    /// Slashes and dots are escaped too, unless they are among `marks`, because proxies may normalize them.
+    static func escaped(_ text: String, keeping marks: String = "") -> String {
         var result = ""
         for byte in text.utf8 {
             switch Unicode.Scalar(byte) {
             case "a"..."z", "A"..."Z", "0"..."9", "-", "_": result.unicodeScalars.append(Unicode.Scalar(byte))
+            case _ where marks.utf8.contains(byte): result.unicodeScalars.append(Unicode.Scalar(byte))
             default: result += (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
             }
         }
@@ -109,6 +119,11 @@ struct CallResponse {
 
     var status: Int { Int(head.status.code) }
     var isSuccess: Bool { (200..<300).contains(status) }
+    /// The body with its stored type. A node may add a charset to `Content-Type`.
+    var value: RastValue {
+        let type = head.headers.first(name: "Rast-Content-Type") ?? head.headers.first(name: "Content-Type")
+        return RastValue(bytes: body, contentType: type ?? "")
+    }
     var problem: ProblemDocument {
         (try? JSONDecoder().decode(ProblemDocument.self, from: body)) ?? ProblemDocument()
     }

@@ -1,8 +1,13 @@
 // Asks each node for its cluster before it gets requests, so that a client never uses two clusters.
-internal import FoundationEssentials
 internal import NIOHTTP1
 internal import RastClientCore
 internal import Synchronization
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 extension ClusterTransport {
     /// A connection to a node of the client's cluster. A node can change its cluster only by a restart, so an

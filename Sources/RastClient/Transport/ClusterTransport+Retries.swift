@@ -1,6 +1,5 @@
 // Carries out the steps of a `RetryPlan`, with a child task for each open attempt.
 internal import NIOHTTP1
-internal import RastBlockingClient
 internal import RastClientCore
 
 /// The result of a child task.
@@ -24,7 +23,7 @@ extension ClusterTransport {
             isWrite: call.isWrite, isRepeatable: hasKey || !call.isWrite,
             timeout: time(deadline).since(start),
             patience: UInt64(max(patience / .nanoseconds(1), 0)))
-        terms.isForwardable = !call.isStream
+        terms.isForwardable = !call.isStream && !call.isGeneral
         if terms.timeout == 0 { throw RastError.unavailable("the request timed out before it was sent") }
         return try await withThrowingTaskGroup(of: AttemptEvent.self) { [terms] tasks in
             defer { tasks.cancelAll() }
@@ -174,7 +173,7 @@ extension CallResponse {
         case .redirect:
             let location = endpoint.resolving(Array((head.headers.first(name: "Location") ?? "").utf8))
             // Nodes forward requests that have a token, so the token need not go to any other address.
-            let isUsable = endpoint.credentials.authorization() == nil && location?.endpoint != endpoint
+            let isUsable = endpoint.authentication?.hasToken != true && location?.endpoint != endpoint
             return .redirected(to: isUsable ? location : nil)
         case .retry(let cause, let seconds):
             return .declined(failure(cause), mayBeApplied: false, retryAfterSeconds: seconds)

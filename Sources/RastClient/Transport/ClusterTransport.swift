@@ -1,9 +1,14 @@
 // Sends calls with their idempotency keys, and reads their responses (http-api.md §5, §6).
-internal import FoundationEssentials
 internal import NIOCore
 internal import NIOHTTP1
 internal import RastClientCore
 internal import Synchronization
+
+#if canImport(FoundationEssentials)
+    internal import FoundationEssentials
+#else
+    internal import Foundation
+#endif
 
 /// A request whose response has not begun.
 struct SentRequest {
@@ -18,6 +23,7 @@ final class ClusterTransport: Sendable {
     let epoch = CallDeadline.now
     let timeout: Duration
     private let usesIdempotencyKeys: Bool
+    private let outages: OutageLog
     let pool: ConnectionPool
     let agreement: Mutex<ClusterAgreement>
     private let choice = Mutex(NodeChoice())
@@ -27,7 +33,11 @@ final class ClusterTransport: Sendable {
     /// The silence after which a further attempt starts. It leaves time for three others.
     var attemptTime: Duration { timeout / 4 }
 
-    init(_ endpoints: [Endpoint], _ pool: ConnectionPool, timeout: Duration, usesIdempotencyKeys: Bool) {
+    init(
+        _ endpoints: [Endpoint], _ pool: ConnectionPool, timeout: Duration, usesIdempotencyKeys: Bool,
+        outages: OutageLog
+    ) {
+        self.outages = outages
         self.endpoints = endpoints
         agreement = Mutex(ClusterAgreement(endpoints))
         self.pool = pool
@@ -35,9 +45,26 @@ final class ClusterTransport: Sendable {
         self.usesIdempotencyKeys = usesIdempotencyKeys
     }
 
+    /// Returns the final response, which may be a refusal. It logs the beginning and the end of an outage.
     func send(_ call: ClusterCall) async throws -> CallResponse {
+        let start = CallDeadline.now
+        do {
+            let response = try await deliver(call)
+            if response.status < 400 || !response.error.isOutage {
+                outages.noteResponse(to: call)
+            } else if !call.isGeneral {
+                outages.noteFailure(of: call, since: start, response.error)
+            }
+            return response
+        } catch let error as RastError where error.isOutage {
+            outages.noteFailure(of: call, since: start, error)
+            throw error
+        }
+    }
+
+    private func deliver(_ call: ClusterCall) async throws -> CallResponse {
         var call = call
-        var hasKey = call.isWrite && usesIdempotencyKeys
+        var hasKey = call.isWrite && call.acceptsIdempotencyKey && usesIdempotencyKeys
         if hasKey { call.headers.add(name: "Idempotency-Key", value: "\(UUID())") }
         let deadline = call.deadline ?? .now + timeout
         let patience = min(attemptTime, (deadline - .now) / 4)

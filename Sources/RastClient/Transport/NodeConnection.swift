@@ -1,9 +1,8 @@
 // One HTTP/1.1 connection to a node, for one request at a time.
-internal import Glibc
+internal import Dispatch
 internal import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
-internal import RastBlockingClient
 internal import RastClientCore
 
 /// A time of the clock that also counts while the machine is suspended, as leases need it.
@@ -18,17 +17,12 @@ final class NodeConnection: Sendable {
     var endpoint: Endpoint { node.endpoint }
     var isOpen: Bool { channel.isActive }
 
-    private init(_ channel: any Channel, to node: NodeRoute) throws {
+    private init(_ channel: any Channel, to node: NodeRoute, tls: ClientTLS?) throws {
         self.node = node
         self.channel = channel
         inbox = NIOLoopBound(ResponseInbox(), eventLoop: channel.eventLoop)
         let pipeline = channel.pipeline.syncOperations
-        if endpoint.isSecure {
-            guard let session = endpoint.credentials.session(on: -1, host: endpoint.host) else {
-                throw TLSFailure(description: "this host name is not valid for TLS", isRejection: true)
-            }
-            try pipeline.addHandler(TLSLayer(session))
-        }
+        try tls?.secure(pipeline, for: endpoint.host)
         try pipeline.addHTTPClientHandlers()
         try pipeline.addHandler(inbox.value)
     }
@@ -38,12 +32,13 @@ final class NodeConnection: Sendable {
     static func open(
         to node: NodeRoute, on group: any EventLoopGroup, until deadline: CallDeadline
     ) async throws -> NodeConnection {
+        let tls = node.endpoint.isSecure ? try LoadedCredentials.tls(for: node.endpoint) : nil
         // Until a failure, SwiftNIO chooses the address (RFC 8305).
         let addresses = node.rotation == 0 ? [] : await node.addresses(until: deadline)
         var hosts = addresses.count > 1 ? addresses : [node.endpoint.host]
         while true {
             do {
-                return try await open(to: node, at: hosts.removeFirst(), on: group, until: deadline)
+                return try await open(to: node, at: hosts.removeFirst(), tls: tls, on: group, until: deadline)
             } catch {
                 if hosts.isEmpty || Task.isCancelled || .now >= deadline { throw error }
             }
@@ -51,17 +46,18 @@ final class NodeConnection: Sendable {
     }
 
     private static func open(
-        to node: NodeRoute, at host: String, on group: any EventLoopGroup, until deadline: CallDeadline
+        to node: NodeRoute, at host: String, tls: ClientTLS?, on group: any EventLoopGroup,
+        until deadline: CallDeadline
     ) async throws -> NodeConnection {
         let (connections, result) = AsyncThrowingStream<NodeConnection, any Error>.makeStream()
         ClientBootstrap(group: group).connectTimeout(TimeAmount(deadline - .now))
             // As on all sockets of rast: probes after 15 s of silence, and the end after 30 s.
             .channelOption(.socketOption(.so_keepalive), value: 1)
-            .channelOption(.tcpOption(.init(rawValue: TCP_KEEPIDLE)), value: 15)
-            .channelOption(.tcpOption(.init(rawValue: TCP_KEEPINTVL)), value: 5)
-            .channelOption(.tcpOption(.init(rawValue: TCP_KEEPCNT)), value: 3)
+            .channelOption(.tcpOption(.init(rawValue: Platform.keepAliveIdle)), value: 15)
+            .channelOption(.tcpOption(.init(rawValue: Platform.keepAliveInterval)), value: 5)
+            .channelOption(.tcpOption(.init(rawValue: Platform.keepAliveCount)), value: 3)
             .connect(host: host, port: Int(node.endpoint.port))
-            .flatMapThrowing { try NodeConnection($0, to: node) }
+            .flatMapThrowing { try NodeConnection($0, to: node, tls: tls) }
             .whenComplete { result.yield(with: $0.mapError(explained)) }
         // Unlike a future, a stream ends when the task is cancelled.
         for try await connection in connections { return connection }
@@ -74,7 +70,7 @@ final class NodeConnection: Sendable {
             return AttemptFailure(description: "the host name cannot be resolved")
         }
         guard let code = (cause as? IOError)?.errnoCode else { return cause }
-        return AttemptFailure(description: String(cString: strerror(code)))
+        return AttemptFailure(description: Platform.text(ofError: code))
     }
 
     func send(_ head: HTTPRequestHead, body: ByteBuffer?) {
@@ -97,10 +93,14 @@ final class NodeConnection: Sendable {
 }
 
 extension NodeRoute {
-    /// The IP addresses of the host; none if they are not known in time.
+    /// The IP addresses of the host, in the order of this route; none if they are not known in time.
     func addresses(until deadline: CallDeadline) async -> [String] {
+        if Platform.addressBytes(of: endpoint.host) != nil { return [endpoint.host] }
         let (results, continuation) = AsyncStream<[String]>.makeStream()
-        lookUp { continuation.yield($0) }
+        // The lookup blocks, so it must not run on a thread of Swift's tasks.
+        DispatchQueue.global().async {
+            continuation.yield(Self.order(Platform.addresses(of: endpoint.host), rotation: rotation))
+        }
         let timer = Task {
             try? await Task.sleep(until: deadline)
             continuation.finish()

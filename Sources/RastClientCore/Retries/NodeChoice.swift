@@ -26,7 +26,7 @@ package struct NodeChoice: Sendable {
     var leader: Endpoint?
     private var rotations: [Endpoint: Int] = [:]
     /// Leaders that this client cannot use, and until when. Their followers may still reach them.
-    private var bypassed: [Endpoint: MonotonicTime] = [:]
+    private var bypassed: [(leader: Endpoint, until: MonotonicTime)] = []
 
     private static let bypassNanoseconds: UInt64 = 30_000_000_000
 
@@ -51,10 +51,13 @@ package struct NodeChoice: Sendable {
     }
 
     mutating func bypass(_ leader: Endpoint, at now: MonotonicTime) {
-        bypassed = bypassed.filter { $0.value > now }
-        bypassed[leader] = now.advanced(by: Self.bypassNanoseconds)
+        bypassed.removeAll { $0.until <= now || $0.leader == leader }
+        bypassed.append((leader, now.advanced(by: Self.bypassNanoseconds)))
     }
 
-    func bypasses(_ leader: Endpoint, at now: MonotonicTime) -> Bool { bypassed[leader] ?? now > now }
-    func bypassesAnyLeader(at now: MonotonicTime) -> Bool { bypassed.values.contains { $0 > now } }
+    func bypasses(_ leader: Endpoint, at now: MonotonicTime) -> Bool {
+        bypassed.contains { $0.leader == leader && $0.until > now }
+    }
+
+    func bypassesAnyLeader(at now: MonotonicTime) -> Bool { bypassed.contains { $0.until > now } }
 }

@@ -52,7 +52,8 @@ extension RetryPlan {
 
     private mutating func record(_ failure: NodeFailure, of attempt: RetryAttempt, addresses: Int = 1) {
         let endpoint = attempt.origin.endpoint
-        failures[endpoint] = attempt.isLate ? failure.unlessCutShort(after: failures[endpoint]) : failure
+        lastFailures[endpoint] =
+            attempt.isLate ? failure.unlessCutShort(after: lastFailures[endpoint]) : failure
         if failure.cause == .mixedClusters { conflict = failure }
         // The first rotation may begin with the same address as a later one.
         if failure.cause == .rejected {

@@ -1,5 +1,4 @@
 // Decides the attempts of one request and its outcome, for the command line and for `RastClient`.
-internal import RastHTTP
 
 /// Takes the results of attempts, and returns the next step. It reads no clock, and does no input or output.
 ///
@@ -28,7 +27,7 @@ package struct RetryPlan<Answer> {
     var followUp: RetryAttempt?
 
     /// The last failure of each endpoint. The deadline can cut the last round short, so earlier rounds count.
-    package var failures: [Endpoint: NodeFailure] = [:]
+    package var lastFailures: [Endpoint: NodeFailure] = [:]
     /// For each endpoint that has failed in TLS: the further such failures until all its addresses had one.
     var rejectionsLeft: [Endpoint: Int] = [:]
     /// The last failure of a write that may have been applied.
@@ -105,7 +104,7 @@ package struct RetryPlan<Answer> {
         }
         if !open.isEmpty { return .wait(until: .never) }
         if let doubt { return .outcomeUnknown(doubt) }
-        return .failed(reported.compactMap { failures[$0] })
+        return .failed(reported.compactMap { lastFailures[$0] })
     }
 
     package mutating func beginRound(over endpoints: [Endpoint], _ choice: NodeChoice, at now: MonotonicTime)
@@ -113,14 +112,14 @@ package struct RetryPlan<Answer> {
         self.endpoints = endpoints
         remaining = choice.order(endpoints)[...]
         if rounds == 0 { reported = Array(remaining) }
-        failures = failures.filter { endpoints.contains($0.key) }
+        lastFailures = endpoints.reduce(into: [:]) { $0[$1] = lastFailures[$1] }
         let half = min(RetryLimits.backoffMin << min(rounds, 10), RetryLimits.backoffMax) / 2
         nextRoundAt = now.advanced(by: half + jitter % half)
         rounds += 1
     }
 
     private var isFutile: Bool {
-        endpoints.allSatisfy { failures[$0]?.cause == .rejected && rejectionsLeft[$0, default: 0] <= 0 }
+        endpoints.allSatisfy { lastFailures[$0]?.cause == .rejected && rejectionsLeft[$0, default: 0] <= 0 }
     }
 
     private mutating func send(_ attempt: RetryAttempt, at now: MonotonicTime) -> RetryStep<Answer> {

@@ -1,4 +1,5 @@
 // The keys of `rast history`, `diff` and `revert`, their requests, and command lines that a user can paste.
+internal import RastBlockingClient
 internal import RastClientCore
 internal import RastProgramSupport
 

@@ -1,16 +1,11 @@
-// Keeps a lasting problem of background work from filling the log.
+// Prints the beginning and the end of a lasting problem of background work.
+internal import RastClientCore
 
 /// Reports a problem once, and then its end.
 struct OutageReport {
-    private var isFailing = false
+    private var latch = OutageLatch()
 
-    mutating func failed(_ text: String) {
-        if !isFailing { printError(text) }
-        isFailing = true
-    }
+    mutating func failed(_ text: String) { if latch.begin() { printError(text) } }
 
-    mutating func succeeded(_ text: String) {
-        if isFailing { printError(text) }
-        isFailing = false
-    }
+    mutating func succeeded(_ text: String) { if latch.end() { printError(text) } }
 }

@@ -93,16 +93,14 @@ struct RegisterCommand: ParsableCommand {
     }
 }
 
-/// A key with a lease of its own.
+/// Carries out the steps of a `RegistrationPlan`.
 private struct KeyRegistration {
     private var client: ClusterClient
     private let key: [UInt8]
     private let value: [UInt8]
     private let term: LeaseTerm
-    private var lease: String?
-    private var wasStored = false
+    private var plan: RegistrationPlan<String>
     private var hasEnded = false
-    private var outage = OutageReport()
     private var members = MemberRefresh()
 
     init(_ client: ClusterClient, key: [UInt8], value: [UInt8], _ term: LeaseTerm) {
@@ -110,6 +108,7 @@ private struct KeyRegistration {
         self.key = key
         self.value = value
         self.term = term
+        plan = RegistrationPlan(key: key) { text, _ in printError(text) }
     }
 
     /// Checks the grants. Unless the service `isReady`, the key is left to ``refresh()``.
@@ -117,7 +116,7 @@ private struct KeyRegistration {
         // A token that may only write would never see whether the key still exists.
         let found = try client.send(.read(keyPath(key)))
         if found.isDenied { throw Self.refusal(found) }
-        if isReady { try register(replacing: true) } else { try checkWriteGrant() }
+        if isReady { try runRound() } else { try checkWriteGrant() }
         members.runIfDue(&client, beside: term)
     }
 
@@ -129,46 +128,45 @@ private struct KeyRegistration {
         if response.isDenied { throw Self.refusal(response) }
     }
 
-    /// Stores the key with a new lease. Unless `replacing`, it must not exist.
-    private mutating func register(replacing: Bool) throws {
-        let id = try term.grant(by: &client)
-        lease = id
-        var request = ClientRequest.write(.put, keyPath(key))
-        request.add("lease", id)
-        request.body = value
-        if !replacing { WriteCondition.absent.apply(to: &request) }
-        let response = try client.send(request)
-        guard response.isSuccess else { throw Self.refusal(response) }
-        wasStored = true
-    }
-
     /// Extends the lease, or stores the key.
     mutating func refresh() {
         if hasEnded { return }
         do {
-            if !wasStored {
-                try register(replacing: true)
-            } else if try !keepAlive() {
-                // A lease without the key is not reused: in a new cluster, its id may be another client's.
-                lease = nil
-                let found = try client.send(.read(keyPath(key)))
-                if found.isSuccess {
-                    return outage.failed("another client has written \(quoted(key)): its value is kept.")
-                }
-                outage.failed("the key \(quoted(key)) has expired or was deleted.")
-                try register(replacing: false)
-            }
-            outage.succeeded("the key \(quoted(key)) is registered again.")
+            try runRound()
             members.runIfDue(&client, beside: term)
         } catch {
-            let verb = wasStored ? "renewed" : "stored"
-            outage.failed("the key \(quoted(key)) cannot be \(verb), and rast keeps trying: \(error)")
+            plan.noteFailure(error)
+        }
+    }
+
+    private mutating func runRound() throws {
+        var next: RegistrationPlan<String>.Step? = plan.firstStep
+        while let step = next {
+            let outcome = try perform(step)
+            next = plan.next(after: outcome)
+        }
+    }
+
+    private mutating func perform(
+        _ step: RegistrationPlan<String>.Step
+    ) throws -> RegistrationPlan<String>.Outcome {
+        switch step {
+        case .grantLease: return .granted(try term.grant(by: &client))
+        case .store(let lease, let replaces):
+            var request = ClientRequest.write(.put, keyPath(key))
+            request.add("lease", lease)
+            request.body = value
+            if !replaces { WriteCondition.absent.apply(to: &request) }
+            let response = try client.send(request)
+            guard response.isSuccess else { throw Self.refusal(response) }
+            return .stored
+        case .renew(let lease): return .renewed(hasKey: try keepAlive(lease))
+        case .read: return .read(isPresent: try client.send(.read(keyPath(key))).isSuccess)
         }
     }
 
     /// Returns whether the lease exists and has the key.
-    private mutating func keepAlive() throws -> Bool {
-        guard let lease else { return false }
+    private mutating func keepAlive(_ lease: String) throws -> Bool {
         var request = ClientRequest(.post, path: "/leases/\(lease)/keepalive")
         (request.sendsTimeout, request.isRepeatable) = (true, true)
         // A short first attempt leaves time to turn to other members if the node hangs.
@@ -178,13 +176,12 @@ private struct KeyRegistration {
         return JSONValue(response.body)?["keys"]?.elements?.contains { $0.bytes == key } == true
     }
 
-    /// Revokes the lease. That deletes the key, unless another client has written it since.
     mutating func end() {
         hasEnded = true
-        guard let lease = lease.take() else { return }
+        guard let lease = plan.takeLease() else { return }
         let response = try? client.send(.write(.delete, "/leases/\(lease)".utf8))
         if response?.isSuccess == true || response?.status == 404 { return }
-        printError("the key \(quoted(key)) cannot be deleted: it expires with its lease.")
+        plan.noteUndeletedKey()
     }
 
     private static func refusal(_ response: ClientResponse) -> CommandError {

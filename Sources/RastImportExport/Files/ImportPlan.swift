@@ -1,4 +1,5 @@
 // Compares the entries of a source with those of a cluster, and finds the writes of an import (files.md).
+internal import RastBlockingClient
 internal import RastClientCore
 internal import RastJSON
 

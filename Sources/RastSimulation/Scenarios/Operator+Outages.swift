@@ -1,5 +1,6 @@
 // Requests at healthy followers while the leader or the path to it goes silent (rules 16, 18, 37).
 internal import RaftCore
+internal import RastClientCore
 internal import RastFrontend
 internal import RastHTTP
 internal import RastJSON

@@ -1,8 +1,8 @@
 """The examples in the documentation of the Swift products, for Tests/Acceptance/swift/test-products.
 
     swift_examples.py                    prints them as one Swift file
-    swift_examples.py --check OPTION…    checks that each public declaration of the products has documentation;
-                                         these options of swiftc find the products
+    swift_examples.py --check OPTION…    checks that each public declaration of the products has documentation,
+                                         and that DocC has no warning; these options of swiftc find the products
 """
 import collections
 import json
@@ -13,9 +13,9 @@ import sys
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-PRODUCTS = ["RaftCore", "RastClient", "RastNode"]
+PRODUCTS = ["RaftCore", "RastClient", "RastConfiguration", "RastNode"]
 PAGES = ["README.md", "docs/guide/swift.md", "docs/guide/raft-core.md"]
-IMPORTS = [f"import {product}" for product in PRODUCTS]
+IMPORTS = [f"import {product}" for product in [*PRODUCTS, "Configuration", "Logging", "ServiceLifecycle"]]
 # The names that an example may use without declaring them.
 GIVEN = "client: RastClient, node: RastNode, lease: RastLease, raft: inout Raft, message: Message"
 EXAMPLE = re.compile(r"^```swift\n(.*?)^```", flags=re.M | re.S)
@@ -37,7 +37,8 @@ def examples(path):
 
 
 def print_examples():
-    sources = [path for name in PRODUCTS for path in sorted((ROOT / "Sources" / name).rglob("*.swift"))]
+    sources = [path for name in PRODUCTS for path in sorted((ROOT / "Sources" / name).rglob("*"))
+               if path.suffix in (".swift", ".md")]
     blocks = [block for path in [*sources, *(ROOT / page for page in PAGES)] for block in examples(path)]
     print(*IMPORTS, *(as_function(*numbered) for numbered in enumerate(blocks)), sep="\n")
 
@@ -65,12 +66,25 @@ def problems(declarations):
             yield f"{label}: no documentation"
 
 
+def convert(product: str, graphs: pathlib.Path, output: pathlib.Path) -> bool:
+    """Builds the documentation of a product from its symbol graphs and its catalog. Returns whether that worked."""
+    catalogs = (ROOT / "Sources" / product).glob("*.docc")
+    return subprocess.run([
+        "docc", "convert", *catalogs, "--additional-symbol-graph-dir", graphs, "--output-path", output,
+        "--fallback-display-name", product, "--fallback-bundle-identifier", product,
+        "--warnings-as-errors", "--no-transform-for-static-hosting"]).returncode == 0
+
+
 def check(options):
     with tempfile.TemporaryDirectory() as folder:
-        scratch, declarations = pathlib.Path(folder), {}
+        declarations, found = {}, []
         for product in PRODUCTS:
-            declarations.update(public_declarations(product, options, scratch))
-        found = sorted(problems(declarations))
+            graphs = pathlib.Path(folder, product)
+            graphs.mkdir()
+            declarations.update(public_declarations(product, options, graphs))
+            if not convert(product, graphs, pathlib.Path(folder, f"{product}.doccarchive")):
+                found.append(f"{product}: DocC has warnings")
+        found += sorted(problems(declarations))
     if found:
         sys.exit("\n".join(found))
     print(f"{len(declarations)} public declarations have documentation")

@@ -1,5 +1,6 @@
 // Nodes, clusters and scripted servers for the tests.
 import Foundation
+import Logging
 import RastClient
 import RastNode
 import Synchronization
@@ -18,8 +19,60 @@ func quickConfiguration() -> RastNode.Configuration {
     return configuration
 }
 
-func client(of urls: String..., timeout: Duration = .seconds(40)) throws -> RastClient {
-    try RastClient(endpoints: urls, timeout: timeout)
+func client(
+    of urls: String..., timeout: Duration = .seconds(40), log: Recorded<String> = Recorded()
+) throws -> RastClient {
+    try RastClient(endpoints: urls, timeout: timeout, logger: logger(recording: log))
+}
+
+/// Records each message with its metadata.
+func logger(recording lines: Recorded<String>) -> Logger {
+    Logger(label: "test") { _ in RecordingLog(lines: lines) }
+}
+
+private struct RecordingLog: LogHandler {
+    let lines: Recorded<String>
+    var logLevel = Logger.Level.info
+    var metadata = Logger.Metadata()
+
+    subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+        get { metadata[key] }
+        set { metadata[key] = newValue }
+    }
+
+    func log(event: LogEvent) { lines.add("\(event.message) \(metadata) \(event.metadata ?? [:])") }
+}
+
+/// A node that keeps its data and its address through outages.
+struct RestartingNode {
+    private(set) var url = ""
+    private var configuration = quickConfiguration()
+    private var node: RastNode?
+
+    /// `host` is a loopback address of this test alone, so that no other one takes the port in an outage.
+    static func with(host: String, _ body: (inout RestartingNode) async throws -> Void) async throws {
+        var node = RestartingNode()
+        let directory = secret("data-\(UUID())")
+        defer { try? FileManager.default.removeItem(atPath: directory) }
+        node.configuration.dataDirectory = directory
+        node.configuration.host = host
+        try await node.start()
+        do {
+            try await body(&node)
+        } catch {
+            Issue.record(error)
+        }
+        try await node.stop()
+    }
+
+    mutating func start() async throws {
+        let started = try await RastNode.start(configuration)
+        configuration.port = started.port
+        url = started.url
+        node = started
+    }
+
+    mutating func stop() async throws { try await node.take()?.stop() }
 }
 
 func withClient(_ body: (RastClient) async throws -> Void) async throws {
@@ -53,6 +106,10 @@ final class Recorded<Element: Sendable>: Sendable {
     private let elements = Mutex<[Element]>([])
     var all: [Element] { elements.withLock { $0 } }
     func add(_ element: Element) { elements.withLock { $0.append(element) } }
+}
+
+extension Recorded<String> {
+    func count(of words: String) -> Int { all.count { $0.contains(words) } }
 }
 
 /// Answers one request on each connection, with bytes that the test chooses.

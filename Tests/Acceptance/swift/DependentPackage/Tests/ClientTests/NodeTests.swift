@@ -1,22 +1,8 @@
 // Embedded nodes: starts, stops, failures, and a cluster of them.
 import Foundation
-import Logging
 import RastClient
 import RastNode
 import Testing
-
-private struct RecordingLog: LogHandler {
-    let messages: Recorded<String>
-    var logLevel = Logger.Level.info
-    var metadata = Logger.Metadata()
-
-    subscript(metadataKey key: String) -> Logger.Metadata.Value? {
-        get { metadata[key] }
-        set { metadata[key] = newValue }
-    }
-
-    func log(event: LogEvent) { messages.add("\(event.message)") }
-}
 
 @Suite("Nodes", .serialized, .timeLimit(.minutes(2)))
 struct NodeTests {
@@ -83,12 +69,12 @@ struct NodeTests {
     func cluster() async throws {
         let messages = Recorded<String>()
         var configuration = RastNode.Configuration()
-        configuration.logger = Logger(label: "test") { _ in RecordingLog(messages: messages) }
+        configuration.logger = logger(recording: messages)
         try await RastNode.withNode(configuration) { first in
             configuration.join = [first.url]
             try await RastNode.withNode(configuration) { second in
                 try await RastNode.withNode(configuration) { third in
-                    try await eventually { messages.all.contains("members are: voters 1, 2, 3") }
+                    try await eventually { messages.count(of: "members are: voters 1, 2, 3") > 0 }
                     try await write(with: client(of: first.url, second.url, third.url), stopping: first)
                 }
             }

@@ -1,5 +1,5 @@
 // Switches for the mutants of a module that does not know `Mutant`. The simulator sets them.
 
-public enum HTTPMutants {
+public enum ClientMutants {
     nonisolated(unsafe) public static var silentNodeAwaited = false
 }

@@ -1,0 +1,191 @@
+// The client's checks of certificates, against a server that presents any of them.
+import Foundation
+import NIOCore
+import NIOPosix
+import NIOSSL
+import RaftCore
+import RastClient
+import Testing
+
+private final class Responder: ChannelInboundHandler, Sendable {
+    typealias InboundIn = ByteBuffer
+    let requests: Recorded<String>
+
+    init(_ requests: Recorded<String>) { self.requests = requests }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        requests.add(String(buffer: unwrapInboundIn(data)))
+        let response = "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
+        context.channel.writeAndFlush(ByteBuffer(string: response), promise: nil)
+    }
+}
+
+/// Serves TLS with a certificate. With `clientCA`, it requires a certificate of the client.
+private func withServer(
+    _ name: String, clientCA: String? = nil, _ body: (_ port: Int, Recorded<String>) async throws -> Void
+) async throws {
+    var configuration = TLSConfiguration.makeServerConfiguration(
+        certificateChain: try NIOSSLCertificate.fromPEMFile(secret("\(name).pem")).map { .certificate($0) },
+        privateKey: .privateKey(try NIOSSLPrivateKey(file: secret("\(name)-key.pem"), format: .pem)))
+    if let clientCA {
+        configuration.certificateVerification = .noHostnameVerification
+        configuration.verifySignatureAlgorithms = [.ecdsaSecp256R1Sha256, .rsaPssRsaeSha256, .ed25519]
+        configuration.trustRoots = .file(secret("\(clientCA).pem"))
+    }
+    let context = try NIOSSLContext(configuration: configuration)
+    let requests = Recorded<String>()
+    let listener = try await ServerBootstrap(group: .singletonMultiThreadedEventLoopGroup)
+        .childChannelInitializer { channel in
+            channel.eventLoop.makeCompletedFuture {
+                try channel.pipeline.syncOperations.addHandlers(
+                    NIOSSLServerHandler(context: context), Responder(requests))
+            }
+        }.bind(host: "127.0.0.1", port: 0).get()
+    defer { listener.close(promise: nil) }
+    try await body(#require(listener.localAddress?.port), requests)
+}
+
+private func text(of name: String) throws -> String {
+    try String(contentsOfFile: secret(name), encoding: .utf8)
+}
+
+@Suite("Certificates", .timeLimit(.minutes(2)))
+struct CertificateTests {
+    private func client(
+        _ port: Int, host: String = "127.0.0.1", _ credentials: RastCredentials
+    ) throws
+        -> RastClient
+    {
+        try RastClient(
+            endpoints: ["https://\(host):\(port)"], credentials: credentials, timeout: .seconds(60),
+            logger: logger(recording: Recorded()))
+    }
+
+    /// The text of `RastError.tls`, or else "accepted". It sends a write that is never repeated in doubt.
+    private func verdict(_ client: RastClient) async throws -> String {
+        do {
+            try await client.request("POST", "/cluster/snapshot")
+            return "accepted"
+        } catch RastError.tls(let text) {
+            return text
+        }
+    }
+
+    @Test(
+        "only a server with a valid certificate for the URL's host receives a request",
+        arguments: [
+            ("address", "127.0.0.1", "node", "accepted"), ("name", "localhost", "node", "accepted"),
+            ("rsa2048", "127.0.0.1", "node", "accepted"), ("ed25519", "127.0.0.1", "node", "accepted"),
+            ("below-intermediate", "127.0.0.1", "intermediate", "accepted"),
+            ("below-intermediate", "127.0.0.1", "node", "not signed by a CA"),
+            ("below-leaf", "127.0.0.1", "address", "not signed by a CA"),
+            ("address", "127.0.0.1", "app", "not signed by a CA"),
+            ("address", "127.0.0.1", "address", "accepted"),
+            ("address", "localhost", "address", "certificate"),
+            ("rsa2048", "127.0.0.1", "address", "not signed by a CA"),
+            ("address", "localhost", "node", "is not for localhost"),
+            ("name", "127.0.0.1", "node", "is not for 127.0.0.1"),
+            ("common-name", "localhost", "node", "no subject alternative name"),
+            ("client-only", "127.0.0.1", "node", "not for servers"),
+            ("expired", "127.0.0.1", "node", "expired on"),
+            ("sha1", "127.0.0.1", "node", "too weak"), ("rsa1024", "127.0.0.1", "node", "too weak"),
+        ])
+    func servers(certificate: String, host: String, ca: String, words: String) async throws {
+        try await withServer(certificate) { port, requests in
+            let verdict = try await verdict(client(port, host: host, .init(caFile: secret("\(ca).pem"))))
+            #expect(verdict.contains(words))
+            #expect(requests.all.count == (words == "accepted" ? 1 : 0))
+        }
+    }
+
+    @Test("without a CA file, a private CA is not trusted")
+    func systemTrust() async throws {
+        try await withServer("address") { port, _ in
+            let verdict = try await verdict(client(port, .init()))
+            #expect(verdict.contains("that this system trusts"))
+        }
+    }
+
+    @Test("a server without TLS is named as such")
+    func plainServer() async throws {
+        let server = try ScriptedServer(.response(400))
+        let port = try #require(URL(string: server.url)?.port)
+        #expect(
+            try await verdict(client(port, .init(caFile: secret("node.pem")))).contains("does not use TLS"))
+    }
+
+    @Test(
+        "a refused client certificate leaves no doubt about a write",
+        arguments: [
+            (nil, nil, "requires a client certificate"),
+            ("app.pem", "app-key.pem", "rejected our certificate"),
+            ("address.pem", "traditional-key.pem", "accepted"),
+            ("ed25519.pem", "ed25519-key.pem", "accepted"),
+            ("rsa2048.pem", "rsa2048-key.pem", "accepted"),
+        ] as [(String?, String?, String)])
+    func clients(certificate: String?, key: String?, words: String) async throws {
+        try await withServer("address", clientCA: "node") { port, _ in
+            let credentials = RastCredentials(
+                caFile: secret("node.pem"), certificateFile: certificate.map(secret), keyFile: key.map(secret)
+            )
+            let verdict = try await verdict(client(port, credentials))
+            #expect(verdict.contains(words))
+        }
+    }
+
+    @Test(
+        "files that cannot work are refused before the first request",
+        arguments: [
+            ("address.pem", "name-key.pem", "does not match"), ("address.pem", nil, "no private key"),
+            ("address.pem", "encrypted-key.pem", "is encrypted"),
+            (nil, "name-key.pem", "needs its certificate"),
+            ("name-key.pem", "name.pem", "swapped"), ("expired.pem", "expired-key.pem", "expired on"),
+            ("server-only.pem", "server-only-key.pem", "not for clients"), ("token", nil, "no certificate"),
+            ("rsa1024.pem", "rsa1024-key.pem", "too weak"), ("missing.pem", nil, "cannot read it"),
+        ] as [(String?, String?, String)])
+    func files(certificate: String?, key: String?, words: String) {
+        let credentials = RastCredentials(certificateFile: certificate.map(secret), keyFile: key.map(secret))
+        let error = #expect(throws: RastError.self) { try client(1, credentials) }
+        #expect(error?.description.contains(words) == true, "\(error as Any)")
+    }
+
+    @Test("changed files are read again, and invalid ones leave their last content in use")
+    func rotation() async throws {
+        let ca = secret("ca-\(UUID())")
+        let token = secret("token-\(UUID())")
+        func write(_ text: String, to path: String) throws {
+            try Data(text.utf8).write(to: URL(filePath: path))
+        }
+        try write(text(of: "app.pem"), to: ca)
+        try write("first", to: token)
+        try await withServer("address") { port, requests in
+            let client = try client(port, .init(tokenFile: token, caFile: ca))
+            #expect(try await verdict(client).contains("not signed"))
+            // With a byte order mark, indented, and joined without a newline.
+            let indented = try text(of: "node.pem").replacing("\n", with: "\r\n  ")
+            try write("\u{FEFF}" + text(of: "app.pem").dropLast() + indented, to: ca)
+            try write("second\n", to: token)
+            #expect(try await verdict(client) == "accepted")
+            for path in [ca, token] { try write("two words", to: path) }
+            #expect(try await verdict(client) == "accepted")
+            #expect(requests.count(of: "Bearer second\r\n") == 2)
+        }
+    }
+
+    @Test("mutated PEM files give a client or an error, never a trap")
+    func mutations() async throws {
+        let original = Array(try (text(of: "client-only.pem") + text(of: "client-only-key.pem")).utf8)
+        let path = secret("mutated-\(UUID())")
+        let insertions = ["", "A", "/", "=", ":", "\n", "\0", "é", "-----", "-----BEGIN ", "-----END "]
+        var random = Random(seed: 1)
+        var outcomes: Set<String> = []
+        for _ in 0..<300 {
+            var bytes = original
+            let place = Int(random.next(below: UInt64(bytes.count)))
+            bytes.replaceSubrange(place...place, with: insertions[Int(random.next(below: 11))].utf8)
+            try Data(bytes).write(to: URL(filePath: path))
+            outcomes.insert(await failure { try client(1, .init(caFile: path, certificateFile: path)) })
+        }
+        #expect(outcomes == ["none", "invalidArgument"])
+    }
+}

@@ -1,0 +1,206 @@
+// The provider for swift-configuration.
+import Configuration
+import ConfigurationTesting
+import Foundation
+import RaftCore
+import RastClient
+import RastConfiguration
+import RastNode
+import ServiceLifecycle
+import Testing
+
+private func typed(_ text: String, _ type: String) -> RastValue {
+    RastValue(bytes: text.utf8, contentType: "application/\(type)")
+}
+
+/// A value as `curl -d` stores it.
+private func untyped(_ text: String) -> RastValue { typed(text, "octet-stream") }
+
+private func whileRunning(_ provider: RastProvider, _ body: () async throws -> Void) async throws {
+    let service = Task { try await provider.run() }
+    defer { service.cancel() }
+    try await body()
+    service.cancel()
+    try await service.value
+}
+
+@Suite("Provider", .timeLimit(.minutes(2)))
+struct ProviderTests {
+    @Test("it passes the suite of swift-configuration")
+    func compatibility() async throws {
+        let values = [
+            "string": ["Hello", "Other Hello"], "int": ["42", "24"], "double": ["3.14", "2.72"],
+            "bool": ["true", "false"], "bytes": ["magic", "magic2"],
+            "stringy/array": [#"["Hello","World"]"#, #"["Hello","Swift"]"#],
+            "inty/array": ["[42,24]", "[16,32]"],
+            "doubly/array": ["[3.14,2.72]", "[0.9,1.8]"],
+            "booly/array": ["[true,false]", "[false,true,true]"],
+            "byteChunky/array": [#"["bWFnaWM=","bWFnaWMy"]"#, #"["bWFnaWM=","bWFnaWMy","bWFnaWM="]"#],
+        ]
+        try await withClient { client in
+            try await client.transaction(
+                then: values.flatMap {
+                    [.put("a/\($0)", untyped($1[0])), .put("a/other/\($0)", untyped($1[1]))]
+                })
+            try await ProviderCompatTest(provider: RastProvider(client: client, prefix: "a/")).runTest()
+        }
+    }
+
+    @Test("values from curl and from `rast import` read as the requested type")
+    func types() async throws {
+        let cases: [(RastValue, ConfigType, ConfigContent?)] = [
+            (untyped("80\n"), .int, 80), (untyped("80"), .string, "80"), (untyped("80"), .double, 80.0),
+            (untyped(" a \r\n"), .string, " a "), (untyped(""), .string, ""),
+            (untyped("null"), .string, "null"),
+            (untyped(#""a""#), .string, #""a""#), (untyped("On"), .bool, true),
+            (untyped("a\n"), .bytes, .bytes([97, 10])),
+            (untyped("a, b c\n"), .stringArray, .stringArray(["a", "b c"])),
+            (untyped(""), .intArray, .intArray([])), (typed(#""a\"""#, "json"), .string, #"a""#),
+            (typed("null", "json"), .string, nil), (typed("~", "yaml; slashes=1"), .int, nil),
+            (typed("no", "yaml"), .bool, false), (typed("0x1F", "yaml"), .int, 31),
+            (typed("1.10", "json"), .string, "1.10"),
+            (typed(#"["no",true]"#, "json; bare-items=1"), .boolArray, .boolArray([false, true])),
+            (typed(#"["a",80]"#, "json"), .stringArray, .stringArray(["a", "80"])),
+        ]
+        try await withClient { client in
+            try await client.transaction(then: cases.indices.map { .put("\($0)", cases[$0].0) })
+            let provider = try await RastProvider(client: client, prefix: "")
+            for (index, (value, type, content)) in cases.enumerated() {
+                let result = try provider.value(forKey: AbsoluteConfigKey(["\(index)"]), type: type)
+                #expect(result.value?.content == content, "\(value) as \(type)")
+            }
+        }
+    }
+
+    @Test("mutated values read as a value or an error, never a trap")
+    func mutations() async throws {
+        let originals = [#"["a",80,true]"#, "0x7fffffffffffffff", "1.5e3", #""bWFnaWM=""#, "1, 2\n"]
+        let types: [ConfigType] = [.string, .int, .double, .bool, .stringArray, .intArray, .byteChunkArray]
+        var random = Random(seed: 1)
+        let writes: [RastOperation] = (0..<500).map { number in
+            var value = typed(originals[number % originals.count], "json")
+            value.bytes[Int(random.next(below: UInt64(value.bytes.count)))] = UInt8(random.next(below: 256))
+            return .put("\(number)", value)
+        }
+        try await withClient { client in
+            try await client.transaction(then: writes)
+            let provider = try await RastProvider(client: client, prefix: "")
+            let results = writes.indices.flatMap { number in
+                types.map { try? provider.value(forKey: AbsoluteConfigKey(["\(number)"]), type: $0) }
+            }
+            #expect(Set(results.map { $0 == nil }) == [false, true])
+        }
+    }
+
+    @Test("values are secrets by default, and a wrong one is logged once by its key")
+    func secrets() async throws {
+        try await RastNode.withNode(quickConfiguration()) { node in
+            let log = Recorded<String>()
+            let client = try client(of: node.url, log: log)
+            try await client.put("a/db/port", "hunter2")
+            let provider = try await RastProvider(client: client, prefix: "a/")
+            #expect(try provider.value(forKey: ["db", "port"], type: .string).value?.isSecret == true)
+            let error = #expect(throws: (any Error).self) {
+                try provider.value(forKey: ["db", "port"], type: .int)
+            }
+            #expect(ConfigReader(provider: provider).int(forKey: "db.port", default: 1) == 1)
+            #expect(log.count(of: "a/db/port") == 1)
+            #expect(!"\(log.all) \(error as Any) \(provider) \(provider.snapshot())".contains("hunter2"))
+            let open = try await RastProvider(
+                client: client, prefix: "a/", secretsSpecifier: .specific(["a/b"]))
+            #expect(try open.value(forKey: ["db", "port"], type: .string).value?.isSecret == false)
+        }
+    }
+
+    @Test("snapshots never mix transactions")
+    func snapshots() async throws {
+        try await withClient { client in
+            let provider = try await RastProvider(client: client, prefix: "db/")
+            try await whileRunning(provider) {
+                let writer = Task {
+                    for number in 1...100 {
+                        try await client.transaction(then: [
+                            .put("db/a", "\(number)"), .put("db/b", "\(number)"),
+                        ])
+                    }
+                }
+                try await ConfigReader(provider: provider).watchSnapshot { snapshots in
+                    for await snapshot in snapshots {
+                        #expect(snapshot.int(forKey: "a") == snapshot.int(forKey: "b"))
+                        if snapshot.int(forKey: "a") == 100 { break }
+                    }
+                }
+                try await writer.value
+            }
+        }
+    }
+
+    @Test("a watcher gets the current value, and then only changes of its key")
+    func watchers() async throws {
+        try await withClient { client in
+            try await client.put("a", "1")
+            let provider = try await RastProvider(client: client, prefix: "")
+            let reader = ConfigReader(provider: provider)
+            let values = Recorded<Int?>()
+            try await whileRunning(provider) {
+                let watcher = Task {
+                    try await reader.watchInt(forKey: "a") { for await value in $0 { values.add(value) } }
+                }
+                defer { watcher.cancel() }
+                try await eventually { values.all == [1] }
+                try await client.transaction(then: [.put("a", "1"), .put("b", "1")])
+                try await eventually { reader.int(forKey: "b") == 1 }
+                try await client.put("a", "2")
+                try await eventually { values.all.last == 2 }
+                try await client.delete("a")
+                try await eventually { values.all.count >= 3 }
+                #expect(values.all == [1, 2, nil])
+            }
+        }
+    }
+
+    @Test("in an outage it keeps its values and logs that, and starts only with allowMissing")
+    func outage() async throws {
+        try await RestartingNode.with(host: "127.0.0.33") { node in
+            let log = Recorded<String>()
+            let hasty = try client(of: node.url, timeout: .seconds(8), log: log)
+            try await client(of: node.url).put("a", "1")
+            let provider = try await RastProvider(client: hasty, prefix: "")
+            try await whileRunning(provider) {
+                try await node.stop()
+                async let fetch = failure { try await provider.fetchValue(forKey: ["a"], type: .int) }
+                async let start = failure { try await RastProvider(client: hasty, prefix: "") }
+                let late = try await RastProvider(client: hasty, prefix: "", allowMissing: true)
+                let failures = await [fetch, start]
+                #expect(failures == ["unavailable", "unavailable"])
+                try await eventually { provider.isStale }
+                #expect(ConfigReader(provider: provider).int(forKey: "a") == 1)
+                #expect(ConfigReader(provider: late).int(forKey: "a") == nil)
+                try await whileRunning(late) {
+                    try await node.start()
+                    try await client(of: node.url).put("a", "2")
+                    for provider in [provider, late] {
+                        try await eventually { ConfigReader(provider: provider).int(forKey: "a") == 2 }
+                        #expect(!provider.isStale)
+                    }
+                }
+            }
+            #expect(log.count(of: "keeping the last settings") == 1)
+            #expect(log.count(of: "current again") == 2)
+        }
+    }
+
+    @Test("a revoked token does not end the service, but a graceful shutdown does")
+    func shutdown() async throws {
+        let current = "HTTP/1.1 200 OK\r\n\r\n" + #"{"event":"progress","id":"1","revision":1}"# + "\n"
+        let server = try ScriptedServer(.sendAndClose(current), .response(401, #"{"code":"unauthorized"}"#))
+        let log = Recorded<String>()
+        let provider = try await RastProvider(client: client(of: server.url, log: log), prefix: "")
+        let group = ServiceGroup(services: [provider], logger: logger(recording: Recorded()))
+        async let end: Void = group.run()
+        try await eventually { server.requests.all.count >= 3 }
+        await group.triggerGracefulShutdown()
+        try await end
+        #expect(log.count(of: "unauthorized") == 1)
+    }
+}

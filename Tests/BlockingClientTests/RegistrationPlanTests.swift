@@ -1,0 +1,53 @@
+// The rounds that keep a key registered.
+import RastClientCore
+import Synchronization
+import Testing
+
+@Suite("Registration plan")
+struct RegistrationPlanTests {
+    private struct Refusal: Error {}
+
+    private final class Reports: Sendable { let all = Mutex<[String]>([]) }
+
+    private let reports = Reports()
+
+    private func plan() -> RegistrationPlan<Int> {
+        RegistrationPlan(key: Array("a".utf8)) { [reports] text, _ in reports.all.withLock { $0.append(text) }
+        }
+    }
+
+    /// The steps of one round with these outcomes.
+    private func round(
+        _ plan: inout RegistrationPlan<Int>, _ outcomes: RegistrationPlan<Int>.Outcome...
+    ) -> String {
+        let steps = [plan.firstStep] + outcomes.compactMap { plan.next(after: $0) }
+        return steps.map { "\($0)" }.joined(separator: " ")
+    }
+
+    @Test("only the first write replaces a value, also if it needs several rounds")
+    func firstWrite() {
+        var plan = plan()
+        #expect(round(&plan, .granted(1)) == "grantLease store(1, replaces: true)")
+        plan.noteFailure(Refusal())
+        #expect(round(&plan, .granted(2), .stored) == "grantLease store(2, replaces: true)")
+        #expect(round(&plan, .renewed(hasKey: true)) == "renew(2)")
+        #expect(
+            round(&plan, .renewed(hasKey: false), .read(isPresent: false), .granted(3), .stored)
+                == "renew(2) read grantLease store(3, replaces: false)")
+        #expect(plan.takeLease() == 3)
+    }
+
+    @Test("a lease without the key is neither renewed nor revoked, and the problem is reported once")
+    func otherWriter() {
+        var plan = plan()
+        _ = round(&plan, .granted(1), .stored)
+        #expect(round(&plan, .renewed(hasKey: false), .read(isPresent: true)) == "renew(1) read")
+        #expect(round(&plan, .read(isPresent: true)) == "read")
+        #expect(plan.takeLease() == nil)
+        _ = round(&plan, .read(isPresent: false), .granted(2), .stored)
+        let expected = [
+            "another client has written \"a\": its value is kept.", "the key \"a\" is registered again.",
+        ]
+        #expect(reports.all.withLock { $0 } == expected)
+    }
+}

@@ -20,10 +20,21 @@ public enum RastCondition: Hashable, Sendable {
     case createdRevision(String, RastRelation, UInt64)
     /// Compares the number of writes since the key was created.
     case version(String, RastRelation, UInt64)
-    /// Compares the bytes of the value. It never holds for an absent key.
+    /// Compares the bytes of the value, so `"9"` is greater than `"10"`. It never holds for an absent key.
     case value(String, RastRelation, RastValue)
     /// The key has this lease, or with nil none.
     case lease(String, RastLease?)
+
+    /// Compares the value as a number. An absent key counts as 0, and any other text fails the transaction
+    /// with `not_a_number`.
+    ///
+    /// ```swift
+    /// let isInStock = RastCondition.counter("stock", .greaterOrEqual, 10)
+    /// try await client.transaction(if: [isInStock], then: [.add(-10, to: "stock")])
+    /// ```
+    public static func counter(_ key: String, _ relation: RastRelation, _ number: Int64) -> RastCondition {
+        .value(key, relation, RastValue(stringLiteral: "\(number)").marked(as: .number(number)))
+    }
 }
 
 /// The relation of the stored number or value to the given one.

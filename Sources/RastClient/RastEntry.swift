@@ -10,9 +10,7 @@
 /// ```swift
 /// if let entry = try await client.get("greeting") {
 ///     print("written \(entry.version) times since revision \(entry.createdRevision)")
-///     try await client.put(
-///         entry.key, entry.value.text + "!", ttl: entry.ttl, lease: entry.lease,
-///         if: .revision(entry.revision))
+///     try await client.putKeepingTTL(entry.key, "\(entry.value)!", if: .revision(entry.revision))
 /// }
 /// ```
 public struct RastEntry: Hashable, Sendable {

@@ -18,6 +18,7 @@ public struct RastValue: Hashable, Sendable, ExpressibleByStringInterpolation {
     public var contentType: String
     /// The bytes as UTF-8, such as `"hi"`. Invalid sequences become U+FFFD.
     public var text: String { String(decoding: bytes, as: UTF8.self) }
+    var role = TransactionRole.bytes
 
     /// A value of any bytes.
     ///

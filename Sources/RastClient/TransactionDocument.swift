@@ -22,7 +22,29 @@ struct RequestObject: Encodable, ExpressibleByDictionaryLiteral {
     }
 }
 
+/// The meaning of a value within `RastCondition.value` or `RastOperation.put`.
+///
+/// Programs switch over all cases of those enums, so a new case would break them. Further conditions and
+/// operations are therefore static functions, which return one of these two cases with a marked value.
+enum TransactionRole: Hashable {
+    case bytes
+    /// A bound for a counter.
+    case number(Int64)
+    /// A new value for a key that keeps its expiry.
+    case keepingExpiry
+    /// A placeholder for the value that the key has.
+    case stored
+}
+
 extension RastValue {
+    static var stored: RastValue { RastValue(bytes: []).marked(as: .stored) }
+
+    func marked(as role: TransactionRole) -> RastValue {
+        var value = self
+        value.role = role
+        return value
+    }
+
     fileprivate var base64: String { Data(bytes).base64EncodedString() }
 }
 
@@ -38,7 +60,11 @@ extension RastCondition {
         case .version(let key, let relation, let number):
             ["key": key, "version": [relation.rawValue: number]]
         case .value(let key, let relation, let value):
-            ["key": key, "value": [relation.rawValue: ["base64": value.base64]]]
+            if case .number(let number) = value.role {
+                ["key": key, "value": [relation.rawValue: number]]
+            } else {
+                ["key": key, "value": [relation.rawValue: ["base64": value.base64]]]
+            }
         case .lease(let key, let lease): ["key": key, "lease": "\(lease?.id ?? 0)"]
         }
     }
@@ -59,11 +85,16 @@ extension RastOperation {
         case .count(let prefix): ["count": ["prefix": prefix]]
         case .add(let amount, let key, let ttl, let lease):
             ["add": ["key": key, "by": amount, "ttl": ttl?.parameter, "lease": lease?.id.description]]
+        case .put(let key, let value, _, let lease?) where value.role == .stored:
+            ["expire": ["key": key, "lease": lease.id.description]]
+        case .put(let key, let value, let ttl, _) where value.role == .stored:
+            ["expire": ["key": key, "ttl": ttl?.parameter ?? "none"]]
         case .put(let key, let value, let ttl, let lease):
             [
                 "put": [
                     "key": key, "base64": value.base64, "contentType": value.contentType,
-                    "ttl": ttl?.parameter, "lease": lease?.id.description,
+                    "ttl": value.role == .keepingExpiry ? "keep" : ttl?.parameter,
+                    "lease": lease?.id.description,
                 ]
             ]
         case .delete(let key): ["delete": ["key": key]]
@@ -84,13 +115,14 @@ struct TransactionDocument: Decodable {
         let count: CountDocument?
         let add: CounterDocument?
         let put: WriteDocument?
+        let expire: WriteDocument?
         let delete: DeletionDocument?
 
         func result() throws -> RastOperationResult {
             if let list { return .list(try list.entries.map(RastEntry.init), hasMore: list.more) }
             if let count { return .count(count.count) }
             if let add { return .add(sum: add.value) }
-            if let put { return .put(revision: put.revision) }
+            if let write = put ?? expire { return .put(revision: write.revision) }
             if let delete { return .delete(count: delete.deleted) }
             return .get(try get.map(RastEntry.init))
         }

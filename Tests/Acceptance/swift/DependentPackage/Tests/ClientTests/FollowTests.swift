@@ -127,7 +127,9 @@ struct FollowTests {
         let client = try client(of: server.url, timeout: .seconds(1), log: log)
         for _ in 0..<2 {
             #expect(await failure { try await client.get("a") } == "unavailable")
-            try await eventually { await failure { try await client.get("a", consistency: .local()) } == "none" }
+            try await eventually {
+                await failure { try await client.get("a", consistency: .local()) } == "none"
+            }
         }
         #expect(log.all.count == 1)
     }

@@ -6,6 +6,12 @@ internal import RastJSON
 /// ```json
 /// {"epoch":1800000000000,"keep":67108864,"do":{"at":123456,"put":{"key":"a","value":"x"}}}
 /// ```
+///
+/// A member reads no clock when it applies an entry. The time of a write is its cluster time plus the last
+/// `epoch` in the log, so all members compute the same one. If a new epoch puts the clock up to 1 s behind
+/// the last write, further writes keep that write's time. After a larger step back, some times occur twice,
+/// and the store refuses them as points in the past. For example, a clock that is set back from 10:05 to
+/// 10:00 makes those five minutes ambiguous.
 public struct LeaderClock: Equatable, Sendable {
     /// See ``Versions/Summary``.
     public let epoch: UInt64

@@ -46,6 +46,14 @@ extension RevertPlan {
     }
 
     /// The writes that give the keys of some revisions their states before these.
+    ///
+    /// An undo names only revisions, so it must first find their keys. The events have them, as far as the
+    /// history reaches. For an older revision, it searches all keys and all lists of versions, up to two
+    /// million together. An evicted version leaves no trace of its revision. So the undo compares the number
+    /// of keys that it has found with ``RevisionSizes``, and is refused if one is missing.
+    ///
+    /// A change leaves no version if the key is absent or has a TTL or lease, both before and after it. The
+    /// undo ignores such changes in the events too, so that its result does not depend on their age.
     public init(_ undo: Undo, in store: Store) throws(UndoRefusal) {
         guard undo.revisions.last ?? .empty <= store.revision else { throw .futureRevision }
         let found = try store.changes(for: undo)

@@ -14,6 +14,13 @@ struct UndoGuard: Sendable {
     }
 }
 
+/// The leader's search for the keys of an undo, before it proposes that undo.
+///
+/// Every member repeats the search when it applies the entry, and beyond the events it reads the whole store.
+/// Without this check, any token could stall all members by an undo that is then refused. The check ends at
+/// the first key that the token may not write, and at the 100,001st key. It reads 8,192 keys in a step, and
+/// the service gives these steps at most a quarter of the leader's time.
+///
 /// The store may change between two steps. No later entry lifts a refusal, and the undo's own entry finds any
 /// that this check misses.
 public struct UndoCheck: Sendable {

@@ -4,7 +4,7 @@
 ///
 /// Neighbours merge only within their folder, and not across a key that has versions or could have some.
 /// Such a gap leaves out the subfolders. So it takes nothing from other folders, unless the gaps exceed their
-/// memory.
+/// memory. That is 1/64 of the budget for each cause, at least 64 KiB, and from format 6 on at most 1 MiB.
 struct VersionGaps: Sendable {
     /// The records of the gaps since the last merge, one for each key.
     private var recent = Tree()

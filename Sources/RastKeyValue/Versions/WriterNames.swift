@@ -1,6 +1,7 @@
 // The names of the tokens that have written to the store (rule 40).
 
 /// Each name once, so that a version needs only a number. A name outlasts the revocation of its token.
+/// There are at most 4 million names. The changes of further tokens have no writer.
 public struct WriterNames: Sendable {
     /// In the order of their numbers, which begin at 1.
     public private(set) var names: [[UInt8]] = []

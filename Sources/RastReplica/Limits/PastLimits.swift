@@ -5,6 +5,19 @@ public import RastKeyValue
 internal import RastWire
 
 /// The limits of versions and history that this node proposes as leader.
+///
+/// The *past* is the kept versions and the events together. Its limits are replicated state, but each member
+/// has its own flags and its own disk. A lower limit drops data on all members, and raising it again brings
+/// nothing back. So no single member may lower it.
+///
+/// Members report their flags and their disk space. A limit changes only if a majority of the *seats* wants a
+/// higher or a lower value. The seats are the voters, and the learners that will become voters. The result is
+/// then lowered to fit the disks of a majority. Lost space and lost voters count only after 30 s, because
+/// other files may fill a disk for a moment, and a removed voter may be about to be replaced.
+///
+/// For example, the budget of versions is 64 MiB, and one of three voters restarts with 8 MiB. Nothing
+/// changes, even while that voter leads, or is one of two voters during a replacement. When a second of the
+/// three has 8 MiB, the leader proposes that budget.
 public struct PastLimits: Sendable {
     public private(set) var versionBytes: Int
     public private(set) var history: Store.HistoryLimits

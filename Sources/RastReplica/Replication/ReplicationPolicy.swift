@@ -141,6 +141,9 @@ struct ReplicationPolicy: Sendable {
 extension Replica {
     /// On the leader: whether bulk writes are to wait for a voter (rule 50). TCP shares a link unevenly, so
     /// a sound one would fall ever further behind the majority. A slow disk slows nobody.
+    ///
+    /// The wait begins when a voter with clients has 8 MiB of entries outstanding, so that further ones are
+    /// held back. It ends when the voter is sent the end of the log again, and after 2 s at the latest.
     public var hasOverrunFollower: Bool {
         leading.replication.hasOverrunFollower(at: now) {
             raft.membership.isVoter($0) && raft.isHeard($0) && !alarms(of: $0).contains(.slowSync)

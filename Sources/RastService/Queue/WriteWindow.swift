@@ -3,10 +3,28 @@ public import RaftCore
 
 /// A congestion window over the cost of writes, in bytes. It learns from the latency of completed writes.
 ///
-/// It times one write at a time, which makes a *round*. The window is the cost that completes within
-/// two to three times the *base latency*, which is that of a write without others before it. Slow
-/// rounds mean a backlog, or a slower disk or link. A *probe* tells which: it lets the writes in flight
-/// drain, and measures the base latency again.
+/// Too few writes in flight leave links and disks idle. Too many form a backlog in the log, where no write
+/// can overtake another. The right amount depends on the hardware, so the window measures it. It times one
+/// write at a time, which makes a *round*. The round's *sample* is that latency, and its *load* is the cost
+/// that was in flight. The *base latency* is that of a write without others before it.
+///
+/// The window is the cost that completes within the *target* latency. With group commit, even a write without
+/// a backlog waits for two syncs. So the target is twice the base latency, plus a margin of 15 ms or a
+/// quarter of the base, whichever is more. Unless the base comes from a write over 128 KiB, the target is
+/// also at least three times the base. A slow sync takes many writes as fast as one, so the window doubles
+/// while samples show no backlog.
+///
+/// Slow rounds mean a backlog, or a slower disk or link. A *probe* tells which: it lets the writes in flight
+/// drain, and measures the base latency again. A probe follows two slow samples in a row, so a single stall
+/// changes nothing. It also follows 32 rounds of over 15 ms under load. A burst after a light load begins
+/// with an assumed window of at most 768 KiB. One slow sample is enough to refute that.
+///
+/// Two writes of any size always fit, except during a probe. *Express* writes, of up to 4 KiB, have a further
+/// 32 KiB beside the window. An election forgets the writes in flight, but keeps the size.
+///
+/// For example, the base latency is 4 ms, so the target is 2 × 4 + 15 = 23 ms. A bulk job has 1 MB in flight,
+/// and two samples take 80 ms each. A probe finds the base latency unchanged, so the rest was backlog. The
+/// window becomes 1 MB × 23 / 80, about 290 kB.
 public struct WriteWindow: Sendable {
     /// An admitted write, until its owner passes it to ``WriteWindow/end(_:isApplied:at:)``.
     public struct Flight: Sendable {

@@ -37,6 +37,17 @@ extension CLI {
             try shell.run("rast move a/d/png c/; rast get c/png | cmp - v.png; ! rast get a/d/png")
         }
 
+        @Test("a move names the quotas and grants that stay at the old folder")
+        func rulesStay() throws {
+            try shell.run("rast token create root --admin --to root.token")
+            shell.profile += " RAST_TOKEN_FILE=root.token"
+            try shell.run(
+                "rast token create team --grant pay/:rw; rast quota set pay/ 1MiB; rast put pay/a 1")
+            try shell.run(
+                "rast move --prefix pay/ new/", 0, #"stay at "pay/". See `rast quota"#, #"of "team""#)
+            #expect(try !shell.run("rast move --prefix new/ pay/").contains("warning"))
+        }
+
         @Test("refusals and dry runs change nothing")
         func refusals() throws {
             try node.grant(7)

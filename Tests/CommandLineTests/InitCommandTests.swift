@@ -37,7 +37,8 @@ extension CLI {
             let output = try shell.run(
                 #"""
                 set -e; export HOME=$PWD XDG_CONFIG_HOME=$PWD RAST_SEGMENT_SIZE=1MiB RAST_CONTEXT=prod
-                trap 'kill -9 $(jobs -p)' EXIT
+                # The shell reports killed jobs on standard error, at any later time.
+                exec 2>errors; trap 'kill -9 $(jobs -p)' EXIT
                 rast init prod 127.0.0.1:\#(port) --install-to . >steps 2>/dev/null
                 grep '^rast context' steps | sh >/dev/null
                 names() { rast token list --timeout 60s -o json "$@" 2>/dev/null | jq -r .name | xargs; }

@@ -172,7 +172,8 @@ extension CLI {
             let hosts = try Ports.free(4).map { "127.0.0.1:\($0)" }
             let output = try shell.run(
                 #"""
-                set -e; trap 'kill -9 $(jobs -p)' EXIT
+                # The shell reports killed jobs on standard error, at any later time.
+                set -e; exec 2>errors; trap 'kill -9 $(jobs -p)' EXIT
                 stop() { { kill -9 $(jobs -p); wait; } 2>/dev/null; }
                 rast init prod \#(hosts.prefix(3).joined(separator: " ")) --install-to . |
                     grep -v status >steps

@@ -33,7 +33,7 @@ def run(visitor: Visitor, rast: pathlib.Path, folder: pathlib.Path) -> None:
         page = visitor.visit(1, is_open=False, is_patient=True)
         sign_in(page, token)
         for step in [first_page, recent_changes, edit, search, refused_moves, move, keyboard, masks, yaml_colours,
-                     expiry, old_expiry, clients, new_token, summary]:
+                     expiry, old_expiry, clients, new_token, file_token, summary]:
             step(page, store)
             expect(page.locator("img")).to_have_count(0)
             check("hunter2" not in page.content(), f"{step.__name__}: the page shows a secret")
@@ -318,6 +318,18 @@ def new_token(page: Page, store: Store) -> None:
     listed = json.loads(store.cluster.ask(1, "/cluster/tokens", timeout=90))["tokens"]
     grants = next(each["grants"] for each in listed if each["name"] == "ci")
     check(grants == wanted, f"the page has granted {grants}, and the command {wanted}")
+
+
+def file_token(page: Page, store: Store) -> None:
+    """A token of the nodes' file is listed, and can be revoked but not edited."""
+    assert store.cluster.secrets
+    store.cluster.secrets.token("leaver", "--admin")
+    expect(row(page, "leaver")).to_contain_text("in the tokens file")
+    expect(row(page, "leaver").locator("button:visible")).to_have_text(["Revoke…"])
+    press(row(page, "leaver").get_by_role("button", name="Revoke"))
+    press(page.locator("#ask-yes"))
+    expect(page.locator("#done")).to_contain_text("Revoked token “leaver”")
+    expect(row(page, "leaver")).to_have_count(0)
 
 
 def summary(page: Page, store: Store) -> None:

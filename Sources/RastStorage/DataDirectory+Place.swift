@@ -14,12 +14,22 @@ extension DataDirectory {
         return try Self.leads(absolutePath + name, to: raw(of: folder))
     }
 
+    /// Whether a start could use a new file in this folder. It creates a lost folder again if it can.
+    func prepareForNewFile(in folder: Folder) -> Bool {
+        // On FUSE and NFS, `rm -r` leaves the folders that have open files. Such a rest cannot be completed.
+        if !hasLock, isLost(.log) || isLost(.snapshot) { return false }
+        return !isLost(folder) || recreate(folder)
+    }
+
+    /// False also if that cannot be told. The check of rule 33 then warns.
+    func isLost(_ folder: Folder) -> Bool { (try? isInPlace(folder)) == false }
+
+    private var hasLock: Bool { (try? Self.leads(absolutePath + "/lock", to: rawLock)) == true }
+
     /// Creates `log` or `snapshot` again after its loss, under the same descriptor. Returns whether it has
     /// done so. Without the file `lock`, the directory may belong to another process by now.
-    func recreate(_ folder: Folder) -> Bool {
-        guard folder != .root, (try? Self.leads(absolutePath + "/lock", to: rawLock)) == true else {
-            return false
-        }
+    private func recreate(_ folder: Folder) -> Bool {
+        guard folder != .root, hasLock else { return false }
         let name = folder == .log ? "log" : "snapshot"
         // The next call fails if this one has, unless somebody else has created the folder.
         _ = calls.makeFolder(name, in: root.raw, mode: access.folder)

@@ -30,7 +30,7 @@ extension DataDirectory: Storage {
         do throws(DiskFailure) {
             return try names(in: raw(of: folder), path(of: folder))
         } catch {
-            guard error.reason == .absent, (try? isInPlace(folder)) == false else { throw error }
+            guard error.reason == .absent, isLost(folder) else { throw error }
             return []
         }
     }

@@ -209,9 +209,7 @@ package final class PosixDisk {
         let (folder, name) = file.location
         let deadline = monotonicNanoseconds() + Self.shortageNanosecondsMax
         // A file in a moved folder could be written, but no start would find it.
-        if (try? directory.isInPlace(folder)) == false, !directory.recreate(folder) {
-            throw failure("open \(path)/\(file)", ENOENT)
-        }
+        guard directory.prepareForNewFile(in: folder) else { throw failure("open \(path)/\(file)", ENOENT) }
         while true {
             let direct = file.isLog && usesDirectIO ? Descriptor.direct : 0
             let raw = openat(
@@ -223,7 +221,7 @@ package final class PosixDisk {
                 usesDirectIO = false
                 continue
             }
-            if code == ENOENT, (try? directory.isInPlace(folder)) == false, directory.recreate(folder) {
+            if code == ENOENT, directory.isLost(folder), directory.prepareForNewFile(in: folder) {
                 continue
             }
             guard SystemError("open", code: code).isShortageOfDescriptors,

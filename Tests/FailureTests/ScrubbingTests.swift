@@ -88,6 +88,8 @@ extension Failures {
             arguments: [
                 "rm lock && cd .. && until rm -rf 1; do :; done", "cd .. && mv 1 old",
                 "cd .. && mv 1 old && cp -a old 1",
+                // On FUSE and NFS, a deletion leaves the folder of the open files.
+                "rm -r lock snapshot && rm -f vote rast.json log/*",
             ])
         func wholeDirectory(mistake: String) throws {
             try withNode(after: mistake) { cluster in

@@ -67,9 +67,9 @@ extension Replica {
                 text + " This node has accepted writes since its restore, and keeps serving.",
                 Self.oldClusterStep)
         }
-        let caller = other.url == nil ? "its nodes" : "the node at \(url)"
+        let callers = other.url == nil ? "its nodes" : "its nodes, such as the one at \(url),"
         let correction =
-            other.calledAt == nil ? "correct --join" : "if that cluster is outdated, stop \(caller)"
+            other.calledAt == nil ? "correct --join" : "stop \(callers) if that cluster is outdated"
         guard isBlocking || identity.state.isInConflict else {
             return NodeWarning(
                 .otherCluster, node, text, "This node keeps serving its own cluster: \(correction).")

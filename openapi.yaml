@@ -59,7 +59,7 @@ paths:
         Returns the exact bytes of the value with its own `Content-Type`, or an object with both if `format=json` is
         given. A value without a stored type is `application/octet-stream`. If it is text, and `Accept` prefers
         `text/html`, as in browsers, it is `text/plain`. A UTF-8 text that is not ASCII gets `charset=utf-8`, if its type is
-        `text/*` or `application/*`, except JSON, and has no charset. `Range` and conditions with dates are ignored. The entity tag
+        `text/*` or `application/*`, except `application/json`, and has no charset. `Range` and conditions with dates are ignored. The entity tag
         of the JSON format is weak, so it cannot be used in `If-Match`.
       parameters:
         - $ref: '#/components/parameters/Format'

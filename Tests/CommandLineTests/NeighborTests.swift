@@ -47,8 +47,8 @@ extension CLI {
         @Test("a folder, a prefix without neighbors, and --yes get no warning")
         func silent() throws {
             let shell = try session()
-            try shell.run("rast put tenants/10 x; rast put user:1:name x")
-            for arguments in ["tenants/1/", "tenants/10", "user:1", "tenants/1 --yes"] {
+            try shell.run("rast put tenants/10 x; rast put user:1:name x; rast put a/user:1:name x")
+            for arguments in ["tenants/1/", "tenants/10", "user:1", "a/user:1", "tenants/1 --yes"] {
                 let output = try shell.run("rast delete --prefix \(arguments)", 0, "to undo this")
                 #expect(!output.contains("warning"), "\(arguments)")
             }

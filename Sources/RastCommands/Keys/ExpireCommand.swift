@@ -12,7 +12,8 @@ struct ExpireCommand: ParsableCommand {
         abstract: "Change or remove the TTL of a key, and print its revision.",
         discussion: """
             The key keeps its value and media type, and leaves its lease if it has one. This is an ordinary \
-            write: the key gets a new revision, and watchers get an event.
+            write: the key gets a new revision, and watchers get an event. `rast undo` skips keys that \
+            expire, so take a TTL back with `rast expire KEY none`.
 
             The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
             "Outcome unknown" (exit status 3) means that no response arrived in time: the TTL may have been \

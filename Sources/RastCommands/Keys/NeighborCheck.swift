@@ -44,10 +44,10 @@ struct NeighborCheck: ParsableArguments {
         }
     }
 
-    /// Keys such as `user:1:name` have colons in place of slashes.
+    /// Keys such as `user:1:name` or `shop/user:1:name` have colons in place of slashes.
     private static func separator(in prefix: [UInt8]) -> UInt8 {
-        let (slash, colon) = (UInt8(ascii: "/"), UInt8(ascii: ":"))
-        return prefix.contains(colon) && !prefix.contains(slash) ? colon : slash
+        let slash = UInt8(ascii: "/")
+        return prefix.last { $0 == slash || $0 == UInt8(ascii: ":") } ?? slash
     }
 
     /// The first neighbors of a folder, each up to its next separator; nil if the token may not read them.

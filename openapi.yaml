@@ -743,7 +743,7 @@ paths:
                 raft: { commitIndex: 1204, appliedIndex: 1204, firstIndex: 1, lastIndex: 1205, snapshotIndex: 0, lastLeaderContactMs: 0 }
                 store: { revision: 1198, keys: 266, bytes: 48213, leases: 0, watchers: 0, memoryBytes: 78480, maxBytes: 11811160064, full: false, idempotencyBytes: 674, idempotencyMaxBytes: 6207567872 }
                 disk: { logBytes: 402113, snapshotBytes: 0, freeBytes: 52000000000, reserveBytes: 67108864 }
-                access: { requiresTokens: false, tokens: 0, serveOptions: [], otherTokensFiles: [] }
+                access: { requiresTokens: false, tokens: 0, serveOptions: [] }
                 members:
                   - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, healthy: true, full: false, matchIndex: 1205, lag: 0, syncMs: 0.612, format: 8 }
                   - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 1204, lag: 1, rttMs: 0.342, syncMs: 0.587, format: 8 }
@@ -3002,7 +3002,7 @@ components:
             otherTokensFiles:
               type: array
               items: { type: integer, format: int64 }
-              description: The members that have a tokens file other than this node's.
+              description: The members that have a tokens file other than this node's, if there are any.
             tokensFile:
               type: object
               required: [sha256, reloadFailed]

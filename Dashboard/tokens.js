@@ -41,8 +41,8 @@ async function readTokens() {
 }
 /** A node lists only its own tokens file, and an older version lists none. */
 function unlistedFiles() {
-  const { tokensFile, otherTokensFiles } = status?.access ?? {};
-  if (!otherTokensFiles) return tokensFile ? ' This node’s version does not list its tokens file.' : '';
+  const { tokensFile, otherTokensFiles = [] } = status?.access ?? {};
+  if ((status?.cluster?.format?.supported ?? 1) < 8) return tokensFile ? ' This node’s version does not list its tokens file.' : '';
   return otherTokensFiles.map(id => ` Member ${id} has another tokens file, which “rast token list” includes.`).join('');
 }
 function newTokenRow(shown) {

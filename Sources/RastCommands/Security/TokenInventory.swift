@@ -8,8 +8,7 @@ internal import RastKeyValue
 /// file, so one list is complete. Otherwise the node's `/status` names the members with another file, and
 /// each of them is asked too.
 ///
-/// Nodes up to 0.6.0 list no file, and their status lacks `otherTokensFiles`. If such a node answers, a newer
-/// member is asked in its place.
+/// Nodes up to 0.6.0 list no file. If such a node answers, a newer member is asked in its place.
 struct TokenInventory {
     struct Item {
         let token: AccessToken
@@ -89,7 +88,7 @@ struct TokenInventory {
     }
 
     private static func listsFile(_ status: ClientResponse) -> Bool {
-        JSONValue(status.body)?["access"]?["otherTokensFiles"] != nil
+        JSONValue(status.body)?["cluster"]?["format"]?["supported"]?.number ?? 1 >= fileRevocationsFormat
     }
 
     /// Nil unless this very node answers, and lists its file.

@@ -99,6 +99,71 @@ extension CLI {
             }
         }
 
+        @Test("a member with another secret under the same name is named, also if it has never answered")
+        func otherSecret() throws {
+            try withCluster(isStarted: false) { cluster in
+                let files = try cluster.secure()
+                try FileManager.default.copyItem(atPath: files.path("tokens"), toPath: files.path("third"))
+                for file in ["tokens", "third"] {
+                    try TestCredentials.rast("token", "create", "twin", "--admin", "--file", files.path(file))
+                }
+                let patient = ["--election-timeout", "3s"]
+                for id in cluster.ids {
+                    try cluster.start(id, patient + (id == 3 ? ["--tokens", files.path("third")] : []))
+                }
+                try cluster.ready(seconds: 40)
+                let certificate = "export RAST_CERT=client.pem RAST_KEY=client-key.pem\n"
+                let listed = try shell(
+                    cluster, files,
+                    certificate + """
+                        until rast token list 2>&1 | grep -o 'member 3 differs. One row'; do sleep 0.2; done
+                        until rast token create ci --backup &>/dev/null; do sleep 0.2; done
+                        until rast token update ci --add-grant a/:r &>/dev/null; do sleep 0.2; done
+                        """)
+                #expect(listed == "member 3 differs. One row\n")
+                cluster.kill(cluster.ids)
+                for id in [1, 2] { try cluster.start(id, patient) }
+                try cluster.ready(seconds: 40)
+                let output = try shell(
+                    cluster, files,
+                    certificate + """
+                        until rast token list 2>&1 | grep -q ': member 3 did not'; do sleep 0.2; done
+                        for command in list 'revoke ci' 'revoke twin'; do
+                          rast token $command >/dev/null 2>error; echo $? $(grep -c 'member 3 did not' error)
+                        done
+                        """)
+                #expect(output == "0 1\n0 1\n1 1\n")
+            }
+        }
+
+        @Test("a revocation on nodes of 0.6.0, which do not list their file, names the cure")
+        func olderNodes() throws {
+            let shell = try ShellSession()
+            let port = try Ports.free(1)[0]
+            let node = """
+                import json
+                from http.server import BaseHTTPRequestHandler, HTTPServer
+                class Node(BaseHTTPRequestHandler):
+                    def do_GET(self) -> None:
+                        status = {"access": {"tokensFile": {}}, "members": [{"id": 1, "format": 7}]}
+                        body = json.dumps(status if "/status" in self.path else {"tokens": []}).encode()
+                        self.send_response(200)
+                        self.send_header("Content-Type", "application/json")
+                        self.send_header("Content-Length", str(len(body)))
+                        self.send_header("Connection", "close")
+                        self.end_headers()
+                        self.wfile.write(body)
+                    do_DELETE = do_GET
+                server = HTTPServer(("127.0.0.1", \(port)), Node)
+                print("listening", flush=True)
+                server.serve_forever()
+                """
+            try shell.start("python3 -c '\(node)'", until: "listening")
+            try shell.run(
+                "rast token revoke root --endpoints http://127.0.0.1:\(port)", 0, "older version",
+                "`rast token import FILE`")
+        }
+
         @Test(
             "an update prints the command that restores the removed rights",
             arguments: ["", "--hold-format 7", "file"])

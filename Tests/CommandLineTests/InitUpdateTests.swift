@@ -167,6 +167,71 @@ extension CLI {
             try shell.run("rast init prod --update", 1, "node2/tokens.json is newer than its original")
         }
 
+        @Test("no node joins on the host of another, where it would overwrite the files")
+        func occupiedHost() throws {
+            try shell.run("rast init prod kv1 kv2 kv3 && sums >before")
+            try shell.run("rast init prod --update kv1 kv2 kv3:8002", 2, "kv3:8001=kv3:8002")
+            try shell.run("rast init prod --update kv1 kv2=kv3:8002", 2, "host of node 3")
+            try shell.run("rast init prod --update --replica kv3:8002", 2, "host of node 3")
+            try shell.run("sums | diff before -")
+            try shell.run("rast init prod --update kv1 kv2 kv3:8001=kv3:8002", 0, "Node 3 moves")
+        }
+
+        @Test(
+            "a token that returns to a copy is named, with the command that removes it",
+            arguments: [
+                "rast token create ci --backup --file prod/admin/tokens.json", "rast init prod --update",
+            ])
+        func returningToken(command: String) throws {
+            try shell.run(
+                """
+                rast init prod a b c && rast token revoke prometheus --file prod/node2/tokens.json &&
+                touch -d yesterday prod/node2/tokens.json && \(command) 2>error
+                """)
+            #expect(
+                try shell.run(#"grep -o 'of node.* gains the token "[a-z]*"' error"#)
+                    == "of node2 gains the token \"prometheus\"\n")
+            try shell.run(#"eval "$(sed -n 's/.*before any step: //p' error)""#)
+            try shell.run("grep prometheus prod/{admin,node?}/tokens.json", 1)
+        }
+
+        @Test(
+            "the steps of a rotation record the revocation from any state, and can be repeated",
+            arguments: [".", "$PWD/host"],
+            [":", "rast token create root --admin", "rast token revoke root --force"])
+        func rotation(installFolder: String, preparation: String) throws {
+            let port = try Ports.free(1)[0]
+            let output = try shell.run(
+                #"""
+                set -e; exec 2>errors; trap 'kill -9 $(jobs -p)' EXIT; export RAST_CONTEXT=prod
+                ssh() { bash -c "${@: -1}"; }
+                sudo() { [ "$1" = chown ] || "$@"; }
+                export -f ssh sudo
+                start() { (cd prod/node1 && exec rast serve --config rast.json --data ../../data 2>>log) & }
+                target=\#(installFolder)
+                rast init prod 127.0.0.1:\#(port) --install-to $target >steps 2>/dev/null
+                grep '^rast context' steps | sh >/dev/null
+                cp -a prod/node1 host; cp -a prod/admin first
+                start
+                rast put a 1 --timeout 60s >/dev/null
+                active() {
+                  curl -s --noproxy '*' --cacert first/ca.pem -u ":$(cat first/root.token)" \
+                    https://127.0.0.1:\#(port)/status | jq .cluster.format.active
+                }
+                until [ "$(active)" -ge 8 ]; do sleep 0.2; done
+                \#(preparation) >/dev/null
+                rast init prod --update --rotate-root >/dev/null
+                [ $target != . ] || until rast whoami &>/dev/null; do sleep 0.2; done
+                for run in 1 2; do bash prod/admin/history/1/steps.sh &>log || { cat log; exit 1; }; done
+                { kill -9 $(jobs -p); wait; } 2>/dev/null
+                cp first/tokens.json host; cp first/tokens.json prod/node1
+                start
+                rast get a --timeout 60s 2>/dev/null; echo
+                rast get a --token-file first/root.token &>/dev/null || echo refused $?
+                """#)
+            #expect(output.split(separator: "\n") == ["1", "refused 1"])
+        }
+
         @Test("the printed steps replace a node and rotate root, and the new node restores a backup")
         func running() throws {
             let hosts = try Ports.free(4).map { "127.0.0.1:\($0)" }

@@ -43,7 +43,7 @@ struct ClusterFolder: ~Copyable {
 
     /// After a change of a tokens file: if it is the original of a cluster's folder, its copies follow.
     /// Otherwise a host that is set up later would accept a removed token.
-    static func copyTokens(ifOriginal file: String) {
+    static func copyTokens(ifOriginal file: String, created: String? = nil) {
         guard file.split(separator: "/").last == "tokens.json",
             let dir = ClusterLayout.folder(ofAdminFile: file)
         else { return }
@@ -52,9 +52,10 @@ struct ClusterFolder: ~Copyable {
             var layout = try ClusterLayout(reading: dir)
             layout.nodes.removeAll { $0.options.entries.isEmpty }
             var update = try ClusterUpdate(layout)
-            try update.copyTokens()
+            try update.copyTokens(created: created)
             if update.changes.isEmpty { return }
             printError("the nodes' folders have the new file too.\n\(try folder.apply(update))")
+            for warning in update.warnings { printError("warning: \(warning)") }
         } catch {
             printError("warning: the nodes' folders still have the old file. \(error)")
         }
@@ -65,8 +66,9 @@ struct ClusterFolder: ~Copyable {
         let record = try history.nextRecord()
         let steps = UpdateSteps.text(of: update, record: record)
         var notes = [FolderHistory.stepsFile: "set -e\n\n\(steps)\n"]
-        if let token = update.rotation?.token {
-            notes[UpdateSteps.newRootFile] = String(decoding: TokenSet.text(of: [token]), as: UTF8.self)
+        if let (old, new) = update.rotation {
+            notes[UpdateSteps.oldRootFile] = String(decoding: TokenSet.text(of: [old]), as: UTF8.self)
+            notes[UpdateSteps.newRootFile] = String(decoding: TokenSet.text(of: [new]), as: UTF8.self)
         }
         try history.apply(update.changes, notes: notes)
         let summary = Self.summary(of: update.changes).map { "#   \($0)" }

@@ -24,8 +24,8 @@ struct ClusterUpdate {
     private(set) var new: ClusterLayout
     private(set) var changes = FolderChanges()
     private(set) var warnings: [String] = []
-    /// The name of the admin token that ends, and its successor.
-    private(set) var rotation: (oldName: String, token: AccessToken)?
+    /// The name and hash of the admin token that ends, and its successor.
+    private(set) var rotation: (old: AccessToken, new: AccessToken)?
 
     private static let secondsPerDay: Int64 = 86_400
     private static let renewalWarningDays: Int64 = 30
@@ -48,6 +48,7 @@ struct ClusterUpdate {
             lastID += 1
             return lastID
         }
+        if !old.runsInPlace { try plan.checkHostsAreFree() }
         self.old = old
         new = old
         new.nodes = plan.nodes
@@ -83,9 +84,27 @@ struct ClusterUpdate {
 
     // Tokens ------------------------------------------------------------------------------------------------
 
-    mutating func copyTokens() throws {
-        _ = try TokenFileEditor(path: "\(old.adminFolder)/tokens.json").read()
+    /// `created`: the name of a token that the caller has just added to the original.
+    mutating func copyTokens(created: String? = nil) throws {
+        let original = "\(old.adminFolder)/tokens.json"
+        let tokens = try TokenFileEditor(path: original).read()
         for node in new.nodes { try copy("tokens.json", to: node, mode: 0o600) }
+        // The files do not tell whether a token was added to the original, or removed from a copy.
+        let copies = new.nodes.compactMap { node -> (name: String, hashes: Set<[UInt8]>)? in
+            let path = "\(old.folder)\(node.name)/tokens.json"
+            guard let present = try? TokenFileEditor(path: path).read() else { return nil }
+            return (node.name, Set(present.map(\.hash)))
+        }
+        for token in tokens where token.name != created && token.hash != rotation?.old.hash {
+            let gaining = copies.filter { !$0.hashes.contains(token.hash) }.map { $0.name }
+            if gaining.isEmpty { continue }
+            let folders = gaining.joined(separator: ", ")
+            let command =
+                "rast token revoke --file \(KeySelection.pasted(original)) \(lastArgument(token.name))"
+            warn(
+                "the tokens file of \(folders) gains the token \(quoted(Array(token.name.utf8))). If you had "
+                    + "removed it there, run this before any step: \(command)")
+        }
     }
 
     /// Replaces the token of `root.token`. The new one has another name, because a revocation ends a name.
@@ -104,7 +123,7 @@ struct ClusterUpdate {
         while tokens.contains(where: { $0.name == name }) { name = "root-\(date)-\(randomDigits(bytes: 2))" }
         let secret = AccessToken.secret(from: Crypto.randomBytes)
         let token = AccessToken(name: name, hash: Crypto.sha256(secret), isAdmin: true)
-        rotation = (tokens[index].name, token)
+        rotation = (AccessToken(name: tokens[index].name, hash: hash), token)
         tokens[index] = token
         try write("admin/tokens.json", TokenSet.text(of: tokens), mode: 0o600)
         try write("admin/root.token", secret + [UInt8(ascii: "\n")], mode: 0o600)

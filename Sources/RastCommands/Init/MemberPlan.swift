@@ -50,6 +50,23 @@ struct MemberPlan {
         leaving.filter { old in !joining.contains { predecessor(of: $0)?.id == old.id } }
     }
 
+    /// A host has one installation folder and one service. The steps for a second node there would overwrite
+    /// the files of the first, and those for a leaving node would stop its successor.
+    func checkHostsAreFree() throws {
+        for node in joining + renamed.map(\.new) {
+            guard let old = leaving.first(where: { $0.address.host == node.address.host }) else { continue }
+            let rename = KeySelection.pasted("\(old.address)=\(node.address)")
+            throw UsageError(
+                "\(node.address) is on the host of node \(old.id), which would leave, and a host runs one "
+                    + "node. To change the port of node \(old.id), list it as \(rename)")
+        }
+        let staying = nodes.filter { node in !joining.contains { $0.id == node.id } }
+        for node in joining {
+            guard let other = staying.first(where: { $0.address.host == node.address.host }) else { continue }
+            throw UsageError("\(node.address) is on the host of node \(other.id), and a host runs one node.")
+        }
+    }
+
     private mutating func add(
         _ text: String, isVoter: Bool, _ present: [ClusterNode], _ newID: (HostPort) -> Int
     ) throws {

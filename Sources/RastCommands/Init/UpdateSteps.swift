@@ -5,7 +5,7 @@ internal import RastSystem
 
 /// All other lines are comments, so that a shell accepts the whole text.
 ///
-/// 1. A new root token is imported and the old one revoked, while the nodes' files still have its hash.
+/// 1. A new root token is imported and the old one revoked.
 /// 2. Renamed nodes restart, one at a time.
 /// 3. New nodes join, one at a time. Each replaces a voter that leaves, if there is one.
 /// 4. The other nodes get their changed files, which needs no restart.
@@ -22,9 +22,13 @@ struct UpdateSteps {
     private var lines: [String] = []
 
     static let newRootFile = "new-root.json"
+    static let oldRootFile = "old-root.json"
+    /// Enough time for a node to notice its new tokens file.
+    private static let reloadSeconds = 5
 
     private var layout: ClusterLayout { update.new }
     private var plan: MemberPlan { update.plan }
+    private var rast: String { "rast --context \(Self.word(context.name))" }
 
     static func text(of update: ClusterUpdate, record: String) -> String {
         var steps = UpdateSteps(update, record: record)
@@ -51,7 +55,7 @@ struct UpdateSteps {
     }
 
     private mutating func addAll() {
-        if let (oldName, token) = update.rotation { rotateRoot(from: oldName, to: token.name) }
+        if let (old, new) = update.rotation { rotateRoot(from: old.name, to: new.name) }
         for (old, new) in plan.renamed { rename(old, to: new) }
         for node in plan.joining { join(node) }
         if hasOldEndpoints {
@@ -75,15 +79,52 @@ struct UpdateSteps {
         for node in plan.leaving { stop(node) }
     }
 
+    /// These steps work from any state: the nodes may have the old or the new file, an earlier run may have
+    /// stopped halfway, and the operator may have revoked the old token.
     private mutating func rotateRoot(from oldName: String, to newName: String) {
-        heading("The admin token \(newName) replaces \(Self.word(oldName)):")
-        // The context's file has the new secret already.
-        let usesRoot =
-            context.tokenFile.flatMap(resolvedPath) == resolvedPath("\(layout.adminFolder)/root.token")
-        let oldSecret = usesRoot ? " --token-file \(Self.word("\(record)/old/admin/root.token"))" : ""
-        ask("token import \(Self.word("\(record)/\(Self.newRootFile)"))\(oldSecret) >/dev/null")
-        let name = (oldName.hasPrefix("-") ? "-- " : "") + Self.word(oldName)
-        ask("token revoke \(name)")
+        heading("The admin token \(newName) replaces \(Self.word(oldName)). This is safe to repeat.")
+        addContextIfMissing()
+        importNewRoot()
+        revokeOldRoot(named: oldName)
+    }
+
+    private mutating func importNewRoot() {
+        let command = "\(rast) token import \(Self.word("\(record)/\(Self.newRootFile)"))"
+        let oldSecret = " --token-file \(Self.word("\(record)/old/admin/root.token"))"
+        let secrets = newSecret.isEmpty ? ["", oldSecret] : ["", newSecret, oldSecret]
+        lines.append(secrets.map { "\(command)\($0) &>/dev/null ||" }.joined(separator: "\n") + " {")
+        let start = lines.count
+        lines.append("# No secret works yet. The new one does once the nodes have read their new file.")
+        if !layout.runsInPlace {
+            for node in layout.nodes where !plan.joining.contains(where: { $0.id == node.id }) {
+                install(["tokens.json"], on: node)
+            }
+        }
+        lines.append("sleep \(Self.reloadSeconds)")
+        lines.append("\(command)\(newSecret) >/dev/null")
+        for index in start..<lines.count { lines[index] = "  " + lines[index] }
+        lines.append("}")
+    }
+
+    /// The cluster can only record a hash that it knows, and the nodes' files may lack it by now. So the old
+    /// hash is imported, without any rights. The import's refusal also tells that it is revoked already. The
+    /// second round is for another token of the same name, which prevents the first import.
+    private mutating func revokeOldRoot(named name: String) {
+        let file = Self.word("\(record)/\(Self.oldRootFile)")
+        lines += [
+            "# The cluster records the old token as revoked, so that no restore brings it back:",
+            "for round in 1 2; do",
+            "  \(rast) token import \(file)\(newSecret) 2>&1 | grep -q 'cannot be imported again' && break",
+            "  \(rast) token revoke\(newSecret) \(lastArgument(name)) || [ $round = 1 ]",
+            "done",
+        ]
+    }
+
+    /// The option for the new root token; empty if the context names its file.
+    private var newSecret: String {
+        let file = "\(layout.adminFolder)/root.token"
+        let usesRoot = context.tokenFile.flatMap(resolvedPath) == resolvedPath(file)
+        return usesRoot ? "" : " --token-file \(Self.word(file))"
     }
 
     private mutating func rename(_ old: ClusterNode, to node: ClusterNode) {
@@ -151,15 +192,22 @@ struct UpdateSteps {
         return (["rast", "context", "add", context.name] + words).map(Self.word).joined(separator: " ")
     }
 
-    private mutating func ask(_ command: String) {
+    private mutating func addContextIfMissing() {
         if lacksContext { lines.append(contextCommand(endpoints: update.old.endpoints)) }
         lacksContext = false
-        lines.append("rast --context \(Self.word(context.name)) \(command)")
+    }
+
+    private mutating func ask(_ command: String) {
+        addContextIfMissing()
+        lines.append("\(rast) \(command)")
     }
 
     /// Only changed files go to a running node, so that nothing else on its host is overwritten.
     private mutating func install(on node: ClusterNode, then last: String? = nil) {
-        let files = update.changedFiles(of: node)
+        install(update.changedFiles(of: node), on: node, then: last)
+    }
+
+    private mutating func install(_ files: [String], on node: ClusterNode, then last: String? = nil) {
         lines.append(layout.copyCommand(for: node, files: files.map(Self.word).joined(separator: " ")))
         run(layout.installCommands(changing: files, isFirst: false) + [last].compactMap { $0 }, on: node)
     }
@@ -172,3 +220,6 @@ struct UpdateSteps {
 
     private static func word(_ text: String) -> String { KeySelection.pasted(text) }
 }
+
+/// A token's name at the end of a command, where it must not be read as an option.
+func lastArgument(_ name: String) -> String { (name.hasPrefix("-") ? "-- " : "") + KeySelection.pasted(name) }

@@ -88,7 +88,7 @@ private struct CreateToken: ParsableCommand {
         } else if let secret {
             try writeLine(secret)
         }
-        if let file = options.file { ClusterFolder.copyTokens(ifOriginal: file) }
+        if let file = options.file { ClusterFolder.copyTokens(ifOriginal: file, created: name) }
         if token.grants.isEmpty, !admin, !backup {
             printError("\"\(name)\" has no --grant: it can read only /status and /metrics.")
         }
@@ -126,6 +126,14 @@ private struct ListTokens: ParsableCommand {
             try writeTokenTable(inventory.items.map { ($0.token, $0.rightsText) })
         }
         if let gap = inventory.gap { printError("warning: the list is incomplete: \(gap).") }
+        if let unknown = inventory.unknownFiles {
+            printError("warning: the list may be incomplete: \(unknown).")
+        }
+        if !inventory.otherFiles.isEmpty {
+            printError(
+                "warning: the tokens file of \(memberNames(inventory.otherFiles)) differs. One row may stand "
+                    + "for several tokens with the same name and rights, but different secrets.")
+        }
     }
 }
 
@@ -172,6 +180,8 @@ private struct RemoveToken: ParsableCommand {
             """,
         aliases: ["revoke"])
 
+    private static let importAdvice = "Run `rast token import FILE` with that file, and revoke it again."
+
     @Argument(help: "The token's name.")
     var name: String
     @Flag(help: "Allow revoking your own token, even if it is the last admin token.")
@@ -192,12 +202,21 @@ private struct RemoveToken: ParsableCommand {
             throw failed("This is the last admin token: create another one first, or add --force.")
         }
         let refusal = try client.remove(name)
-        if !before.fileItems(named: name).isEmpty { try checkFiles(before, &client) }
+        let isInFile = !before.fileItems(named: name).isEmpty
+        if isInFile { try checkFiles(before, &client) }
+        if let unknown = before.unknownFiles {
+            let doubt = "a token of this name may stay valid: \(unknown). Check `rast token list` later."
+            // The revocation of a cluster's token must not fail only because a node is down.
+            if isInFile, refusal == nil { throw failed("The token is revoked, but \(doubt)") }
+            printError("warning: \(doubt)")
+        }
         if let refusal { throw refused(refusal) }
         guard let gap = before.gap else { return }
         let doubt = "a token of this name in a file may stay valid: \(gap)."
         // The exit status stays that of the release which these nodes run.
-        if before.predatesFileLists { return printError("warning: \(doubt)") }
+        if before.predatesFileLists {
+            return printError("warning: \(doubt) \(Self.importAdvice)")
+        }
         throw failed(
             "The token is revoked, but \(doubt) Give all members the same version and file, and check "
                 + "`rast token list`."
@@ -215,7 +234,7 @@ private struct RemoveToken: ParsableCommand {
             ? "the nodes' tokens file" : "the tokens file of \(memberNames(item.holders))"
         throw failed(
             "A token of this name \(after == nil ? "may stay" : "stays") valid, because it is in \(owner). "
-                + "Run `rast token import FILE` with that file, and revoke it again.")
+                + Self.importAdvice)
     }
 }
 

@@ -6,7 +6,7 @@ internal import RastKeyValue
 
 /// A node lists the cluster's tokens, and those of its own `--tokens` file. Usually all members have the same
 /// file, so one list is complete. Otherwise the node's `/status` names the members with another file, and
-/// each of them is asked too.
+/// each of them is asked too. A member that has not answered since that node's start may have any file.
 ///
 /// Nodes up to 0.6.0 list no file. If such a node answers, a newer member is asked in its place.
 struct TokenInventory {
@@ -19,6 +19,11 @@ struct TokenInventory {
     private(set) var items: [Item]
     /// The members with another file that have not listed it.
     private(set) var unreadFiles: [UInt64] = []
+    /// The members with another file that have listed it. No list has hashes, so equal rows may hide tokens
+    /// with different secrets.
+    private(set) var otherFiles: [UInt64] = []
+    /// The members about whose files the node knows nothing.
+    private var silentMembers: [UInt64] = []
     /// The node has a file, and no member that is new enough to list it has answered.
     private var lacksAllFiles = false
     /// No member is known to be newer than 0.6.0.
@@ -53,11 +58,15 @@ struct TokenInventory {
         let holders = document?["access"]?["otherTokensFiles"]?.elements?.compactMap(\.number) ?? []
         let format = document?["cluster"]?["format"]?["active"]?.number ?? 1
         revokesFileTokens = holders.isEmpty && format >= Self.fileRevocationsFormat
+        // A member's format arrives in the same report as the hash of its file.
+        let members = document?.list("members") ?? []
+        silentMembers = members.filter { $0["format"]?.number == nil }.compactMap { $0["id"]?.number }
         for id in holders {
             guard let other = nodes[id].flatMap(Self.answers) else {
                 unreadFiles.append(id)
                 continue
             }
+            otherFiles.append(id)
             for token in other.tokens where token.origin == .file { add(token, of: id) }
         }
     }
@@ -71,6 +80,12 @@ struct TokenInventory {
         if lacksAllFiles { return "the node runs an older version, which does not list its tokens file" }
         if unreadFiles.isEmpty { return nil }
         return "the tokens file of \(memberNames(unreadFiles)) differs, and could not be listed"
+    }
+
+    /// Says which members may have further tokens, though nothing suggests that; nil if there are none.
+    var unknownFiles: String? {
+        if silentMembers.isEmpty { return nil }
+        return "\(memberNames(silentMembers)) did not answer, and may have another tokens file"
     }
 
     static func tokens(in response: ClientResponse) -> [AccessToken]? {

@@ -17,6 +17,14 @@ extension RastClient {
         return try await revision(after: call)
     }
 
+    /// Writes a text to a key, which keeps its TTL or lease, and returns its new revision.
+    @discardableResult
+    public func putKeepingTTL(
+        _ key: String, _ text: String, if condition: RastPrecondition? = nil
+    ) async throws -> UInt64 {
+        try await putKeepingTTL(key, RastValue(stringLiteral: text), if: condition)
+    }
+
     /// Gives a key a new TTL, and returns its new revision. The key keeps its value.
     ///
     /// This is an ordinary write, with an event. The cluster refuses an absent key with `key_not_found`.

@@ -2,35 +2,29 @@
 internal import NIOCore
 internal import NIOSSL
 
-#if canImport(FoundationEssentials)
-    internal import FoundationEssentials
-#else
-    internal import Foundation
-#endif
-
 /// The TLS settings that new connections share.
+///
+/// A handshake of swift-nio-ssl either lets BoringSSL verify the chain, or asks a callback instead. So if
+/// there are both CAs and pinned certificates, a server with a pinned one needs a second connection.
 struct ClientTLS: Sendable {
     private let context: NIOSSLContext
-    /// Nil for the system's CAs.
-    private let caFile: String?
-    /// The certificates of a CA file that has only those of servers. BoringSSL cannot trust them by itself.
-    private var pinned: [NIOSSLCertificate] = []
+    private let trust: ServerTrust
+    /// Whether handshakes accept only pinned certificates, and verify no chain.
+    private var usesPins: Bool
+    /// Whether `fallback(for:)` can have a result.
+    private(set) var hasFallback: Bool
 
     /// Throws `RastError.invalidArgument`.
     init(_ files: TLSFiles) throws {
         var configuration = Self.policy
-        if let ca = files.ca {
-            let trusted = try Self.trusted(in: ca)
-            if !trusted.contains(where: \.canBeAnchor) { pinned = trusted }
-            configuration.trustRoots = .certificates(try trusted.map { try $0.asTrustAnchor() })
-        } else {
-            Self.trustSystem(in: &configuration)
-        }
+        trust = try ServerTrust(files.ca)
+        try trust.setRoots(in: &configuration)
+        usesPins = trust.hasOnlyPins
+        hasFallback = !trust.hasOnlyPins && trust.needsPins
         if let file = files.certificate {
             configuration.certificateChain = try Self.chain(in: file).map { .certificate($0) }
             configuration.privateKey = .privateKey(try (files.key ?? file).privateKey())
         }
-        caFile = files.ca?.path
         do {
             context = try NIOSSLContext(configuration: configuration)
         } catch {
@@ -43,34 +37,48 @@ struct ClientTLS: Sendable {
         }
     }
 
-    /// Adds TLS to a connection. Writes wait for the handshake and for the checks of the certificate, so an
-    /// unverified server receives none of them.
-    func secure(_ pipeline: ChannelPipeline.SynchronousOperations, for urlHost: String) throws {
-        let host = urlHost.hasSuffix(".") ? String(urlHost.dropLast()) : urlHost
-        guard let session = try? session(for: host) else {
-            throw TLSFailure(description: "this host name is not valid for TLS", isRejection: true)
-        }
-        try pipeline.addHandlers(session, TLSErrorTranslator(session, caFile: caFile))
+    /// The settings for a second connection to a server whose chain was refused. Nil unless it is pinned.
+    func fallback(for refused: NIOSSLCertificate) -> ClientTLS? {
+        guard hasFallback, trust.isPinned(refused) else { return nil }
+        var settings = self
+        settings.usesPins = true
+        settings.hasFallback = false
+        return settings
     }
 
-    private func session(for host: String) throws -> NIOSSLClientHandler {
-        let serverName = Platform.addressBytes(of: host) == nil ? host : nil
-        @Sendable func problem(with certificate: NIOSSLCertificate) -> String? {
-            certificate.problem(forHost: host) ?? certificate.strengthProblem
+    /// Adds TLS to a connection. Writes wait for the handshake and for the checks of the certificate, so an
+    /// unverified server receives none of them.
+    func secure(
+        _ pipeline: ChannelPipeline.SynchronousOperations, for urlHost: String
+    ) throws -> RefusedCertificates {
+        let host = urlHost.hasSuffix(".") ? String(urlHost.dropLast()) : urlHost
+        let (refused, refusals) = RefusedCertificates.makeStream()
+        guard let session = try? session(for: host, refusals: refusals) else {
+            throw TLSFailure(description: "this host name is not valid for TLS", isRejection: true)
         }
-        guard pinned.isEmpty else {
+        let translator = TLSErrorTranslator(session, trust: trust, host: host, refusals: refusals)
+        try pipeline.addHandlers(session, translator)
+        return refused
+    }
+
+    private func session(
+        for host: String, refusals: RefusedCertificates.Continuation
+    ) throws -> NIOSSLClientHandler {
+        let serverName = Platform.addressBytes(of: host) == nil ? host : nil
+        if usesPins {
             return try NIOSSLClientHandler(context: context, serverHostname: serverName) {
-                (chain: [NIOSSLCertificate], verdict: EventLoopPromise<NIOSSLVerificationResult>) in
-                let isValid = pinned.contains {
-                    $0 == chain.first && $0.isForServers && $0.dateProblem == nil && problem(with: $0) == nil
+                [trust] (chain: [NIOSSLCertificate], verdict: EventLoopPromise<NIOSSLVerificationResult>) in
+                let isValid = chain.prefix(1).contains {
+                    trust.isPinned($0) && trust.problem(with: $0, forHost: host) == nil
                 }
                 verdict.succeed(isValid ? .certificateVerified : .failed)
             }
         }
         return try ._makeSSLClientHandler(context: context, serverHostname: serverName) {
-            certificate, channel in
-            channel.eventLoop.makeCompletedFuture {
-                if let text = problem(with: certificate) {
+            [trust] certificate, channel in
+            refusals.finish()
+            return channel.eventLoop.makeCompletedFuture {
+                if let text = trust.problem(with: certificate, forHost: host) {
                     throw TLSFailure(description: text, isRejection: true)
                 }
             }
@@ -93,24 +101,6 @@ struct ClientTLS: Sendable {
         // A node that hangs never confirms the end of a connection.
         configuration.shutdownTimeout = .zero
         return configuration
-    }
-
-    /// OpenSSL's variables name further CAs, such as those of a company.
-    private static func trustSystem(in configuration: inout TLSConfiguration) {
-        let variables = ProcessInfo.processInfo.environment
-        if let folder = variables["SSL_CERT_DIR"], Platform.exists(folder) {
-            configuration.trustRoots = .file(folder)
-        }
-        if let path = variables["SSL_CERT_FILE"], let found = try? PEMText(path: path).certificates() {
-            configuration.additionalTrustRoots = [.certificates(found)]
-        }
-    }
-
-    private static func trusted(in file: PEMText) throws -> [NIOSSLCertificate] {
-        let certificates = try file.certificates()
-        let problems = certificates.compactMap(\.dateProblem)
-        if problems.count == certificates.count { throw file.failure(problems[0]) }
-        return certificates
     }
 
     private static func chain(in file: PEMText) throws -> [NIOSSLCertificate] {

@@ -1,4 +1,5 @@
 // The checks of certificates that the command line gets from OpenSSL, and that swift-nio-ssl omits.
+internal import NIOCore
 internal import NIOSSL
 internal import RastClientCore
 
@@ -21,6 +22,9 @@ private enum DERIdentifier {
 extension NIOSSLCertificate {
     /// The size of the BIT STRING with an RSA key of 2,048 bits, and the shortest exponent.
     private static let rsaKeyBytesMin = 269
+    private static let derTrue: [UInt8] = [1, 1, 0xFF]
+    private static let derZero: [UInt8] = [2, 1, 0]
+    private static let hostsShownMax = 8
 
     private var name: String { subjectName.last { $0.type == .commonName }?.value ?? "" }
 
@@ -36,10 +40,18 @@ extension NIOSSLCertificate {
     /// As OpenSSL's security level 2: RSA keys have at least 2,048 bits, and signatures do not use SHA-1.
     var strengthProblem: String? {
         let der = (try? toDERBytes()) ?? []
-        let hasShortKey = Self.rsaKeyBytes(in: der).map { $0 < Self.rsaKeyBytesMin } ?? false
         let usesSHA1 = der.contains(DERIdentifier.sha1WithRSA) || der.contains(DERIdentifier.sha1WithECDSA)
-        guard hasShortKey || usesSHA1 else { return nil }
-        return "the certificate '\(name)' is too weak; "
+        return usesSHA1 ? weakness : keyProblem
+    }
+
+    /// The part of `strengthProblem` that also applies to a trusted certificate. Roots may use SHA-1.
+    var keyProblem: String? {
+        guard let bytes = Self.rsaKeyBytes(in: (try? toDERBytes()) ?? []) else { return nil }
+        return bytes < Self.rsaKeyBytesMin ? weakness : nil
+    }
+
+    private var weakness: String {
+        "the certificate '\(name)' is too weak; "
             + "issue one with SHA-256, and ECDSA P-256 or RSA of at least 2048 bits"
     }
 
@@ -59,16 +71,30 @@ extension NIOSSLCertificate {
         return "the certificate '\(name)' is not for clients; use one with the extended key usage clientAuth"
     }
 
-    var isForServers: Bool { extendedKeyUsage?.contains(DERIdentifier.serverAuth) ?? true }
-
-    /// Whether a chain can end at it: it is a CA, or self-signed.
-    var canBeAnchor: Bool {
-        let derTrue: [UInt8] = [1, 1, 0xFF]
-        return basicConstraints?.contains(derTrue) == true || subjectName == issuerName
+    var serverUsageProblem: String? {
+        guard extendedKeyUsage?.contains(DERIdentifier.serverAuth) == false else { return nil }
+        return "the certificate '\(name)' is not for servers; use one with the extended key usage serverAuth"
     }
 
+    var isSelfIssued: Bool { subjectName == issuerName }
+
+    /// Whether a server's chain can end at it.
+    var canBeAnchor: Bool { isCA && serverUsageProblem == nil && keyProblem == nil }
+
+    /// As in OpenSSL, an old root needs no basic constraints, if it has no extensions or has a key usage.
+    /// BoringSSL checks that the key usage of an issuer includes signing certificates.
+    var isCA: Bool {
+        guard let basicConstraints else { return isSelfIssued && (_extensions.isEmpty || keyUsage != nil) }
+        return basicConstraints.starts(with: Self.derTrue)
+    }
+
+    /// Whether it is a CA with `pathlen:0`.
+    var forbidsIntermediates: Bool { basicConstraints == Self.derTrue + Self.derZero }
+
+    private var keyUsage: [UInt8]? { extensionValue("2.5.29.15") }
     private var extendedKeyUsage: [UInt8]? { extensionValue("2.5.29.37") }
-    private var basicConstraints: [UInt8]? { extensionValue("2.5.29.19") }
+    /// The fields of the SEQUENCE, without its tag and length.
+    private var basicConstraints: [UInt8]? { extensionValue("2.5.29.19").map { Array($0.dropFirst(2)) } }
 
     private func extensionValue(_ identifier: String) -> [UInt8]? {
         _extensions.first { $0.objectIdentifier == NIOSSLObjectIdentifier(identifier) }.map { Array($0.data) }
@@ -90,10 +116,14 @@ extension NIOSSLCertificate {
                 dnsNames.contains { certificateName($0, covers: host) }
             }
         if isCovered { return nil }
-        if names.isEmpty {
+        let addresses = names.filter { $0.nameType == .ipAddress }.compactMap {
+            try? SocketAddress(packedIPAddress: ByteBuffer(bytes: $0.contents), port: 0).ipAddress
+        }
+        let hosts = (dnsNames + addresses).prefix(Self.hostsShownMax).joined(separator: ", ")
+        if hosts.isEmpty {
             return "the certificate '\(name)' has no subject alternative name; issue one for \(host)"
         }
-        return "the certificate '\(name)' is not for \(host); use one of its hosts, or issue a new one"
+        return "the certificate is for \(hosts), not for \(host); use such a host, or issue a new one"
     }
 
     /// The certificate with a mark that trusts it for servers, as by `openssl x509 -addtrust serverAuth`.

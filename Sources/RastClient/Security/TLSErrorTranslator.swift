@@ -9,21 +9,33 @@ struct TLSFailure: Error, CustomStringConvertible {
     let isRejection: Bool
 }
 
+/// Ends with a handshake. Its only element is the server's certificate, if that was not verified.
+typealias RefusedCertificates = AsyncStream<NIOSSLCertificate>
+
 final class TLSErrorTranslator: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
     private let session: NIOSSLClientHandler
-    private let caFile: String?
+    private let trust: ServerTrust
+    private let host: String
+    private let refusals: RefusedCertificates.Continuation
 
     /// BoringSSL's names of the alerts by which a server refuses the client's certificate (RFC 8446 §6.2).
     private static let certificateAlerts = [
         "UNKNOWN_CA", "BAD_CERTIFICATE", "CERTIFICATE_UNKNOWN", "CERTIFICATE_EXPIRED",
     ]
 
-    init(_ session: NIOSSLClientHandler, caFile: String?) {
+    init(
+        _ session: NIOSSLClientHandler, trust: ServerTrust, host: String,
+        refusals: RefusedCertificates.Continuation
+    ) {
         self.session = session
-        self.caFile = caFile
+        self.trust = trust
+        self.host = host
+        self.refusals = refusals
     }
+
+    func handlerRemoved(context: ChannelHandlerContext) { refusals.finish() }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         switch error {
@@ -46,9 +58,14 @@ final class TLSErrorTranslator: ChannelInboundHandler {
                 description: "the connection was closed during the TLS handshake", isRejection: false)
         }
         let reason = Self.reason(of: cause)
+        if reason == "CERTIFICATE_VERIFY_FAILED" {
+            let certificate = session.peerCertificate
+            if let certificate { refusals.yield(certificate) }
+            let description = trust.explainRefusal(of: certificate, forHost: host)
+            return TLSFailure(description: description, isRejection: true)
+        }
         let description =
             switch reason {
-            case "CERTIFICATE_VERIFY_FAILED": session.peerCertificate?.dateProblem ?? untrusted
             case "WRONG_VERSION_NUMBER":
                 "the other side does not use TLS; use http://, or give it a certificate"
             case "UNSUPPORTED_PROTOCOL", "TLSV1_ALERT_PROTOCOL_VERSION":
@@ -57,12 +74,6 @@ final class TLSErrorTranslator: ChannelInboundHandler {
             }
         // A server reports its own temporary problems as an internal error.
         return TLSFailure(description: description, isRejection: reason != "TLSV1_ALERT_INTERNAL_ERROR")
-    }
-
-    /// BoringSSL does not tell swift-nio-ssl why a chain is invalid.
-    private var untrusted: String {
-        "the certificate is not signed by a CA " + (caFile.map { "in \($0)" } ?? "that this system trusts")
-            + ", or is not for servers; use its issuer's CA file, or add missing intermediates to the chain"
     }
 
     private static func refusal(_ reason: String) -> String? {

@@ -3,6 +3,7 @@ internal import Dispatch
 internal import NIOCore
 internal import NIOHTTP1
 internal import NIOPosix
+internal import NIOSSL
 internal import RastClientCore
 
 /// A time of the clock that also counts while the machine is suspended, as leases need it.
@@ -13,6 +14,8 @@ final class NodeConnection: Sendable {
     let node: NodeRoute
     private let channel: any Channel
     private let inbox: NIOLoopBound<ResponseInbox>
+    /// Nil without TLS.
+    private let refused: RefusedCertificates?
 
     var endpoint: Endpoint { node.endpoint }
     var isOpen: Bool { channel.isActive }
@@ -22,7 +25,7 @@ final class NodeConnection: Sendable {
         self.channel = channel
         inbox = NIOLoopBound(ResponseInbox(), eventLoop: channel.eventLoop)
         let pipeline = channel.pipeline.syncOperations
-        try tls?.secure(pipeline, for: endpoint.host)
+        refused = try tls?.secure(pipeline, for: node.endpoint.host)
         try pipeline.addHTTPClientHandlers()
         try pipeline.addHandler(inbox.value)
     }
@@ -46,6 +49,28 @@ final class NodeConnection: Sendable {
     }
 
     private static func open(
+        to node: NodeRoute, at host: String, tls: ClientTLS?, on group: any EventLoopGroup,
+        until deadline: CallDeadline
+    ) async throws -> NodeConnection {
+        let connection = try await connect(to: node, at: host, tls: tls, on: group, until: deadline)
+        guard let tls, tls.hasFallback,
+            let certificate = try await connection.refusedCertificate(until: deadline),
+            let fallback = tls.fallback(for: certificate)
+        else { return connection }
+        return try await connect(to: node, at: host, tls: fallback, on: group, until: deadline)
+    }
+
+    /// Waits for the end of the handshake.
+    private func refusedCertificate(until deadline: CallDeadline) async throws -> NIOSSLCertificate? {
+        let timer = channel.eventLoop.scheduleTask(in: TimeAmount(deadline - .now)) { self.close() }
+        defer { timer.cancel() }
+        let certificate = await refused?.first { _ in true }
+        try Task.checkCancellation()
+        guard .now < deadline else { throw AttemptFailure.silent }
+        return certificate
+    }
+
+    private static func connect(
         to node: NodeRoute, at host: String, tls: ClientTLS?, on group: any EventLoopGroup,
         until deadline: CallDeadline
     ) async throws -> NodeConnection {

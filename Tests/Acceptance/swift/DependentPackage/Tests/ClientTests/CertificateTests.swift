@@ -81,10 +81,13 @@ struct CertificateTests {
             ("below-leaf", "127.0.0.1", "address", "not signed by a CA"),
             ("address", "127.0.0.1", "app", "not signed by a CA"),
             ("address", "127.0.0.1", "address", "accepted"),
-            ("address", "localhost", "address", "certificate"),
+            ("address", "localhost", "address", "is for 127.0.0.1, not for localhost"),
+            ("rsa1024", "127.0.0.1", "rsa1024", "too weak"),
+            ("client-only", "127.0.0.1", "client-only", "'localhost' is not for servers"),
+            ("chain", "127.0.0.1", "node", "accepted"),
             ("rsa2048", "127.0.0.1", "address", "not signed by a CA"),
-            ("address", "localhost", "node", "is not for localhost"),
-            ("name", "127.0.0.1", "node", "is not for 127.0.0.1"),
+            ("address", "localhost", "node", "is for 127.0.0.1, not for localhost"),
+            ("name", "127.0.0.1", "node", "is for localhost, not for 127.0.0.1"),
             ("common-name", "localhost", "node", "no subject alternative name"),
             ("client-only", "127.0.0.1", "node", "not for servers"),
             ("expired", "127.0.0.1", "node", "expired on"),
@@ -95,6 +98,56 @@ struct CertificateTests {
             let verdict = try await verdict(client(port, host: host, .init(caFile: secret("\(ca).pem"))))
             #expect(verdict.contains(words))
             #expect(requests.all.count == (words == "accepted" ? 1 : 0))
+        }
+    }
+
+    @Test(
+        "only a strong CA for servers can issue certificates, and any other certificate stands for itself",
+        arguments: [
+            ("below-leaf", ["app", "address"], "not signed by a CA"),
+            ("below-self-leaf", ["self-leaf"], "not signed by a CA"),
+            ("below-self-leaf", ["app", "self-leaf"], "not signed by a CA"),
+            ("below-self-plain", ["self-plain"], "not signed by a CA"),
+            ("below-signing-only", ["signing-only"], "not signed by a CA"),
+            ("below-self-client", ["self-client"], "'self-client' is not for servers"),
+            ("self-client", ["self-client"], "'self-client' is not for servers"),
+            ("below-weak-ca", ["app", "weak-ca"], "'weak-ca' is too weak"),
+            ("below-forbidden", ["last-ca"], "allow no intermediate"),
+            ("below-last-ca", ["last-ca"], "accepted"),
+            ("chain", ["last-ca", "node"], "accepted"),
+            ("below-old-ca", ["old-ca"], "accepted"),
+            ("below-sha1-ca", ["sha1-ca"], "accepted"),
+            ("sha1-ca", ["sha1-ca"], "accepted"),
+            ("self-plain", ["self-plain"], "accepted"),
+            ("self-leaf", ["app", "self-leaf"], "accepted"),
+            ("address", ["app", "address"], "accepted"),
+            ("app", ["app", "address"], "accepted"),
+            ("rsa2048", ["app", "address"], "not signed by a CA"),
+            ("name", ["app", "name"], "is for localhost, not for 127.0.0.1"),
+            ("expired", ["app", "expired"], "expired on"),
+        ])
+    func issuers(certificate: String, trusted: [String], words: String) async throws {
+        let ca = secret("ca-\(UUID())")
+        try Data(trusted.map { try text(of: "\($0).pem") }.joined().utf8).write(to: URL(filePath: ca))
+        try await withServer(certificate) { port, requests in
+            let verdict = try await verdict(client(port, .init(caFile: ca)))
+            #expect(verdict.contains(words))
+            #expect(requests.all.count == (words == "accepted" ? 1 : 0))
+        }
+    }
+
+    /// test-products sets the variables.
+    @Test(
+        "without a CA file, SSL_CERT_FILE and the hashed files of each folder in SSL_CERT_DIR are trusted",
+        arguments: [
+            ("below-old-ca", "accepted"), ("below-last-ca", "accepted"), ("below-sha1-ca", "accepted"),
+            ("self-leaf", "accepted"), ("below-self-leaf", "not signed by a CA"),
+            ("app", "not signed by a CA"),
+        ])
+    func variables(certificate: String, words: String) async throws {
+        try await withServer(certificate) { port, _ in
+            let verdict = try await verdict(client(port, .init()))
+            #expect(verdict.contains(words))
         }
     }
 

@@ -39,6 +39,20 @@ struct ExpiryTests {
         }
     }
 
+    @Test("a text in a variable is written as by put, and keeps the lease")
+    func text() async throws {
+        try await withClient { client in
+            let lease = try await client.grantLease(ttl: .seconds(100))
+            let text = String(42)
+            let revision = try await client.put("a", "old", lease: lease)
+            try await client.putKeepingTTL("a", text, if: .revision(revision))
+            try await client.put("b", text)
+            let entry = try #require(await client.get("a"))
+            #expect(entry.lease == lease)
+            #expect(try await client.get("b")?.value == entry.value)
+        }
+    }
+
     @Test("a counter is compared as a number, and a value as bytes")
     func counters() async throws {
         try await withClient { client in

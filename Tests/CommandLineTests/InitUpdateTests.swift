@@ -128,6 +128,15 @@ extension CLI {
             #expect(try shell.run("grep -c ENDPOINTS prod/node1/backup.env") == "1\n")
         }
 
+        @Test("files that a failed copy has emptied are reported")
+        func emptiedFiles() throws {
+            try shell.run("rast init prod a b c && : >prod/node2/backup.env")
+            try shell.run("rast init prod --update", 0, "node2/backup.env has no RAST_TOKEN")
+            try shell.run(": >prod/admin/tokens.json; rast init prod --update", 1, "has no tokens")
+            try shell.run(#"edit prod/node1/rast.json '.["cluster-name"]=""'"#)
+            try shell.run("rast init prod --update", 2, "node1/rast.json")
+        }
+
         @Test("a failure or a crash at any rename loses nothing")
         func failures() throws {
             try shell.run("rast init prod a b c && sums >before && cp -a prod first")

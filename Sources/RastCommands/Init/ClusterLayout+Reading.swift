@@ -18,6 +18,9 @@ extension ClusterLayout {
             throw StartFailure(
                 "\(folder) has no nodeN/rast.json: specify a folder that `rast init` has written.")
         }
+        if let name = first["cluster-name"] {
+            try checkClusterName(name, for: "\(files[0].path): \"cluster-name\"")
+        }
         var nodes = try files.map { try Self.node($0.id, $0.options, in: $0.path) }
         for file in files {
             for (id, address) in try Self.peers(of: file.options, in: file.path)

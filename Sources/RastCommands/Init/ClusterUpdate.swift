@@ -88,6 +88,10 @@ struct ClusterUpdate {
     mutating func copyTokens(created: String? = nil) throws {
         let original = "\(old.adminFolder)/tokens.json"
         let tokens = try TokenFileEditor(path: original).read()
+        if tokens.isEmpty {
+            throw StartFailure(
+                "\(original) has no tokens: restore it from a node's copy. Nothing was changed.")
+        }
         for node in new.nodes { try copy("tokens.json", to: node, mode: 0o600) }
         // The files do not tell whether a token was added to the original, or removed from a copy.
         let copies = new.nodes.compactMap { node -> (name: String, hashes: Set<[UInt8]>)? in
@@ -210,6 +214,9 @@ struct ClusterUpdate {
             return warn("no node has a backup.env, so the backup timers have no token.")
         }
         var text = try EditedText(file: old.folder + source)
+        if ["RAST_TOKEN", "RAST_TOKEN_FILE", "RAST_CERT"].allSatisfy({ text.variable($0) ?? "" == "" }) {
+            warn("\(source) has no RAST_TOKEN, so backups with these settings fail.")
+        }
         text.setVariable("RAST_ENDPOINTS", to: new.endpoints)
         guard text.isChanged || source != sources[0] else { return }
         try write(sources[0], text.bytes, mode: 0o600)

@@ -40,6 +40,8 @@ struct NodeIdentity: Sendable {
     /// It is forgotten when its calls end.
     var caller: OtherCluster?
     var duplicates = DuplicateCheck()
+    /// This restored node has had a client's write. Expiries may displace it from the store's history later.
+    fileprivate var hasSeenClientWrite = false
     /// A member that has answered at this time from a cluster that was restored after this node's last entry.
     var restoredMember: (id: NodeID, at: Instant)?
     /// A node without other voters first listens for callers. It neither founds a cluster nor campaigns
@@ -204,7 +206,9 @@ extension Replica {
     }
 
     var isRestored: Bool { raft.log.lastIndex >= .restoredMin }
-    var hasWrittenSinceRestore: Bool { isRestored && store.recallsClientWrite }
+    var hasWrittenSinceRestore: Bool {
+        isRestored && (identity.hasSeenClientWrite || store.recallsClientWrite)
+    }
 
     /// Whether this node may still stay out of its cluster: it has other voters, and has known no leader.
     private var mayYield: Bool { lastLeader == nil && !isAlone }
@@ -233,6 +237,7 @@ extension Replica {
 
     /// Called after new evidence, and as time passes.
     mutating func updateIdentity() {
+        identity.hasSeenClientWrite = hasWrittenSinceRestore
         identity.forgetCaller(at: now, in: bootstrap.cluster)
         identity.enter(identity.verdict(on: self), &effects)
         var start = raft.membership.voters == [settings.node] ? identity.listensUntil : now

@@ -58,7 +58,8 @@ extension Replica {
             request.round = round
             request.probe = nil
         } else if request.probe == nil {
-            request.probe = appendProbe()
+            // A leader that takes no writes at all must not keep an operator from restarting nodes.
+            request.probe = mayProposeUpkeep ? appendProbe() : raft.commit
         }
         // Disks usually fill together, and a full one is no better than the others.
         let isFull = id == settings.node ? raft.diskSpace != .plenty : raft.progress(of: id)?.isFull == true

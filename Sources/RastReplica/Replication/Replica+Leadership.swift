@@ -50,7 +50,8 @@ extension Replica {
     /// The voters that could not serve clients under this leader: it cannot call them, or they cannot call
     /// it.
     ///
-    /// All sides measure by announcements, so that leadership cannot move in a circle.
+    /// All sides measure by announcements, so that leadership does not move in a circle. Only failures of
+    /// forwarded writes end with a leadership. A preferred node then tries again, after ever longer pauses.
     private func unservedVoters(under leader: NodeID, silentPeers silent: [NodeID]) -> [NodeID] {
         raft.membership.all.filter { voter in
             guard voter != leader, raft.membership.isVoter(voter) else { return false }

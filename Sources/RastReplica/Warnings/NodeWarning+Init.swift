@@ -3,8 +3,9 @@
 extension NodeWarning {
     package var fittedToInit: NodeWarning {
         let update = "rast init DIR --update"
-        let startsNode = command?.hasPrefix("rast serve ") == true
-        let replacesNode = command?.hasPrefix("rast members replace ") == true
+        let words = command?.split(separator: " ").dropFirst() ?? []
+        let startsNode = words.starts(with: ["serve"])
+        let replacesNode = words.starts(with: ["members", "replace"])
         if code == .certificateExpires {
             return advising("Renew all certificates. No restart is needed.", command: "\(update) --renew")
         }

@@ -55,6 +55,7 @@ struct ExpireCommand: ParsableCommand {
 
 /// The query parameter `ttl` for the duration in an argument.
 func ttlParameter(_ text: String, of argument: String) throws(UsageError) -> String {
+    if text == "keep" { throw UsageError("to keep a key's expiry, use `rast put --keep-ttl`.") }
     // Round up, so that a key never expires too early.
     let milliseconds = interval(text).map { ($0.nanoseconds + 999_999) / 1_000_000 }
     guard let milliseconds, Lifetime.ttlMilliseconds.contains(milliseconds) else {

@@ -69,7 +69,7 @@ extension CLI {
             let run = try ProgramRun(
                 TestCluster.program, ["lock", "k", "--wait", "60s", "--", "sh", "-c", before],
                 environment: ["RAST_ENDPOINTS=\(cluster.urls.joined(separator: ","))"], seconds: 90)
-            let sizes = run.output.split(separator: "\n")
+            let sizes = run.output.split(separator: "\n").filter { !$0.hasPrefix("rast: waiting for") }
             #expect(run.end == 0 && sizes.count == 2 && sizes[0] == sizes[1], "\(run)")
         }
 

@@ -29,7 +29,7 @@ extension CLI {
             try withProgramShell { shell, _ in
                 let values = try shell.run(
                     #"""
-                    printf '\377\0' | put v/b; put v/t $'"\n'; put v/t2 2; put -7 x
+                    printf '\377\0' | put v/b -; put v/t $'"\n'; put v/t2 2; put -7 x
                     rast watch v/ --count 1 -- cat; rast watch --key v/t --count 1 -- cat
                     """#)
                 #expect(

@@ -137,6 +137,19 @@ import Testing
         #expect((try #require(network.leader) == 0) == isIntermittent)
     }
 
+    @Test("a follower that can forward to nobody moves leadership only once")
+    func followerForwardsToNobody() throws {
+        var network = try TestNetwork.led(3)
+        network.advance(2_000)
+        let term = network.members[0].replica.raft.term
+        for _ in 0..<120 {
+            network.members[2].replica.noteForwardingFailed()
+            network.advance(500)
+        }
+        #expect(network.leader == 1)
+        #expect(network.members[1].replica.raft.term == term.next)
+    }
+
     @Test("a follower that can call nobody causes no change of the leader")
     func followerCallsNobody() throws {
         var network = try TestNetwork.led(3)

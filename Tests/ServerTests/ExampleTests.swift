@@ -56,7 +56,12 @@ import Testing
         let caller = try TestClient(node.port)
         caller.commonFields = bearer("root")
         let play = ExamplePlayer(contract: contract, caller: caller)
-        try play.ask("listTokens", gives: 200, like: "")
+        // The example is that of a node without a tokens file.
+        let openNode = try TestNode()
+        try ExamplePlayer(contract: contract, caller: try TestClient(openNode.port))
+            .ask("listTokens", gives: 200, like: "")
+        withExtendedLifetime(openNode) {}
+        try play.ask("listTokens", gives: 200)
         try play.ask(
             "createToken", with: .example("application/json"), gives: 201, like: "", masked: ["token"])
         let json = Content.example("application/json")

@@ -57,7 +57,10 @@ extension Replica {
         if !keepQuorum(present, without: id, leaves: leaves) {
             request.round = round
             request.probe = nil
-        } else if request.probe == nil {
+            let absent = others.filter { !present.contains($0) }
+            return absent.isEmpty ? nil : absent
+        }
+        if request.probe == nil {
             // A leader that takes no writes at all must not keep an operator from restarting nodes.
             request.probe = mayProposeUpkeep ? appendProbe() : raft.commit
         }

@@ -19,6 +19,8 @@ struct ReplicationHealth: Sendable {
     private var awaited: (commit: LogIndex, since: Instant)?
     /// On a follower: when its connection for forwarded writes has failed, since its last response.
     fileprivate var forwardingFailures: (first: Instant, last: Instant)?
+    /// The leaders under which that has lasted, since the last response of any leader.
+    fileprivate var unforwardedLeaders: [NodeID] = []
 
     /// The role or the term has changed.
     mutating func reset(leads: Bool, at now: Instant) {
@@ -84,13 +86,24 @@ extension Replica {
     public mutating func noteForwardingFailed() {
         let first = failsToForward(for: .milliseconds(0)) ? health.forwardingFailures?.first : nil
         health.forwardingFailures = (first ?? now, now)
+        guard let leader = raft.leader, failsToForward(for: settings.electionTimeout) else { return }
+        if !health.unforwardedLeaders.contains(leader) { health.unforwardedLeaders.append(leader) }
     }
 
     /// The leader has responded to a forwarded write.
-    public mutating func noteForwardingWorks() { health.forwardingFailures = nil }
+    public mutating func noteForwardingWorks() {
+        health.forwardingFailures = nil
+        if !health.unforwardedLeaders.isEmpty { health.unforwardedLeaders = [] }
+    }
+
+    /// The members that get no forwarded writes from this node. Only a leader gets any, so earlier leaders
+    /// count while the present one fails too. Otherwise a fault of this node would move leadership for ever.
+    var unforwardedPeers: [NodeID] {
+        failsToForward(for: settings.electionTimeout) ? health.unforwardedLeaders : []
+    }
 
     /// Whether forwarded writes have kept failing for this time, and still do.
-    func failsToForward(for time: Interval) -> Bool {
+    private func failsToForward(for time: Interval) -> Bool {
         guard let (first, last) = health.forwardingFailures else { return false }
         return last - first >= time && now - last < settings.lagMax
     }

@@ -90,9 +90,9 @@ extension Replica {
 
     /// The peers that leave this node's announcements, or its forwarded writes, unanswered.
     var silentPeers: [NodeID] {
-        let time = settings.electionTimeout
+        let unforwarded = unforwardedPeers
         return contacts.all.filter {
-            $0.isSilent(at: now, for: time) || $0.id == raft.leader && failsToForward(for: time)
+            $0.isSilent(at: now, for: settings.electionTimeout) || unforwarded.contains($0.id)
         }.map(\.id)
     }
 

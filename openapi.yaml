@@ -1568,6 +1568,8 @@ paths:
       responses:
         '200':
           description: The cluster's tokens, oldest first, and then those of the file.
+          headers:
+            Rast-File-Tokens: { description: The number of tokens at the end of the list that come from the file., schema: { type: integer } }
           content:
             application/json:
               schema:
@@ -2905,7 +2907,6 @@ components:
         backup: { type: boolean }
         certificate: { type: string }
         expires: { type: string, format: date-time }
-        file: { type: boolean, description: 'In the list: the token is in the `--tokens` file, and not in the cluster.' }
         token: { type: string, description: 'The secret, only in the response that creates it.' }
     Status:
       type: object

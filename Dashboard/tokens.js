@@ -28,7 +28,8 @@ async function readTokens() {
     setText($('tokens-note'), isOld ? 'This node’s version keeps no tokens in the cluster.' : explain(answer));
     return;
   }
-  tokens.all = answer.body.tokens;
+  const firstOfFile = answer.body.tokens.length - Number(answer.headers.get('Rast-File-Tokens'));
+  tokens.all = answer.body.tokens.map((each, position) => position < firstOfFile ? each : { ...each, file: true });
   tokens.rows = new Map(tokens.all.map(each => {
     const content = JSON.stringify([each, hasEnded(each)]);
     return [content, tokens.rows.get(content) || newTokenRow(each)];

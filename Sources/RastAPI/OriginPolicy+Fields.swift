@@ -53,8 +53,8 @@ extension [UInt8] {
             literal: """
                 Access-Control-Expose-Headers: Accept-Encoding, Allow, Content-Disposition, Date, ETag, \
                 Idempotency-Replayed, Location, Rast-Applied-Index, Rast-Content-Type, \
-                Rast-Created-Revision, Rast-Leader, Rast-Leader-Contact, Rast-Lease, Rast-Node, \
-                Rast-Revision, Rast-TTL, Rast-Version, Retry-After, WWW-Authenticate\r\n
+                Rast-Created-Revision, Rast-File-Tokens, Rast-Leader, Rast-Leader-Contact, Rast-Lease, \
+                Rast-Node, Rast-Revision, Rast-TTL, Rast-Version, Retry-After, WWW-Authenticate\r\n
                 """)
     }
 

@@ -192,11 +192,13 @@ struct ClusterTokenTests {
         let root = "Authorization: Bearer root\r\n"
         let old = "Authorization: Bearer old\r\n"
         let twin = try node.createToken(#"{"name":"old","admin":true}"#, as: root)
-        let listedRoot = #"{"name":"root","grants":[],"admin":true,"file":true}"#
+        let listedRoot = #"{"name":"root","grants":[],"admin":true}"#
+        let list = try node.ask("GET /cluster/tokens", as: root)
+        #expect(list.field("rast-file-tokens") == "2")
         #expect(
-            try node.ask("GET /cluster/tokens", as: root).text
+            list.text
                 == #"{"tokens":[{"name":"old","grants":[],"admin":true},\#(listedRoot),"#
-                + #"{"name":"old","grants":[],"admin":true,"file":true}]}"# + "\n")
+                + #"{"name":"old","grants":[],"admin":true}]}"# + "\n")
         let watcher = LocalClient(node)
         watcher.send("GET /watch", fields: old)
         #expect(try node.ask("DELETE /cluster/tokens/old", as: twin).status == 200)

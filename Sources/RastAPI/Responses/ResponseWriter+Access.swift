@@ -23,11 +23,16 @@ extension ResponseWriter {
         return append(200, Self.object, object + [UInt8(ascii: "\n")], to: &out)
     }
 
-    /// `200` with a list of tokens, without their hashes.
+    /// `200` with a list of tokens, without their hashes. Those of the file must come last.
+    ///
+    /// A field of the head counts them, because released clients refuse a token with a further member.
     @discardableResult
     public func append(tokens: [AccessToken], to out: inout [UInt8]) -> Int {
-        let body = JSONWriter.line { $0.objects("tokens", tokens) { $1.write(to: &$0, as: .listed) } }
-        return append(200, Self.object, body, to: &out)
+        let body = JSONWriter.line { $0.objects("tokens", tokens) { $1.write(to: &$0) } }
+        let status = begin(200, Self.object, to: &out)
+        field("Rast-File-Tokens: ", UInt64(tokens.count { $0.origin == .file }), to: &out)
+        end(body.span, to: &out)
+        return status
     }
 
     /// `201` with a new token, and its secret if it has one.

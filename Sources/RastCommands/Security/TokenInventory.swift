@@ -92,7 +92,12 @@ struct TokenInventory {
         guard response.isSuccess, let tokens = JSONValue(response.body)?["tokens"]?.elements else {
             return nil
         }
-        return tokens.compactMap { try? AccessToken.read(Array(response.body[$0.range]), as: .listed) }
+        let fileCount = response.number("Rast-File-Tokens") ?? 0
+        return tokens.enumerated().compactMap { position, item -> AccessToken? in
+            let token = try? AccessToken.read(Array(response.body[item.range]), as: .visible)
+            return token?.with(
+                hash: [], origin: UInt64(tokens.count - position) <= fileCount ? .file : .created)
+        }
     }
 
     private mutating func add(_ token: AccessToken, of member: UInt64) {

@@ -42,7 +42,7 @@ public final class AccessToken: Sendable {
     public enum Form {
         /// None: for clients, and in forwarded requests.
         case visible
-        /// Whether it comes from a file, in the list of tokens.
+        /// Whether it comes from a file, in the output of `rast token list`.
         case listed
         /// The hash, unless it follows from the certificate.
         case file

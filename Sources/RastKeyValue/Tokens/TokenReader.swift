@@ -81,10 +81,7 @@ struct TokenReader {
         var (hash, origin, updateCount) = ([UInt8](), AccessToken.Origin.file, UInt64(0))
         var (known, seen) = (Self.visibleMembers, [String]())
         switch form {
-        case .visible: break
-        case .listed:
-            known += ["file"]
-            origin = .created
+        case .visible, .listed: break
         case .file, .imported: known += ["sha256"]
         case .stored: known += ["sha256", "origin", "updates"]
         }
@@ -95,7 +92,6 @@ struct TokenReader {
                     throw error("\"sha256\" expects the token's hash in 64 hexadecimal digits, not the token")
                 }
                 hash = bytes
-            case "file": origin = try boolean(member) ? .file : .created
             case "origin": origin = AccessToken.Origin(rawValue: try name(member)) ?? .file
             case "updates":
                 guard case .number(let digits) = try next(),

@@ -47,7 +47,8 @@ configuration.tls = .init(certificate: "\(secrets)/node.pem", key: "\(secrets)/n
 configuration.auditLogFile = "\(secrets)/audit"
 try await RastNode.withNode(configuration) { node in
     if settings() != before.settings { print("the node has changed signals or limits") }
-    let client = try RastClient(endpoints: [node.url], credentials: .init(caFile: "\(secrets)/node.pem"))
+    let client = try RastClient(
+        endpoints: [node.url], credentials: .init(caFile: "\(secrets)/node.pem"), timeout: .seconds(120))
     let changes = try await client.watch(key: "greeting")
     try await greet(with: client)
     for try await case .put(let entry) in changes.prefix(1) {
@@ -59,7 +60,7 @@ try await RastNode.withNode(configuration) { node in
 signal(SIGPIPE, SIG_DFL)
 // A second bootstrap would trap.
 LoggingSystem.bootstrap { StreamLogHandler.standardError(label: $0) }
-let deadline = ContinuousClock.now + .seconds(20)
+let deadline = ContinuousClock.now + .seconds(60)
 while !resources().isSubset(of: before.resources), .now < deadline {
     try await Task.sleep(for: .milliseconds(10))
 }

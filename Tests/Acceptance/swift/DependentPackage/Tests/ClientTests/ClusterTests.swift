@@ -3,16 +3,19 @@ import Foundation
 import RastClient
 import Testing
 
+@Suite("Clusters", .timeLimit(.minutes(5)))
 struct ClusterTests {
-    /// A node whose cluster is the last of `ids`. It acknowledges each write with this revision.
-    private func node(_ ids: Recorded<String>, revision: Int) throws -> ScriptedServer {
+    /// A node whose cluster is the last of `ids`. It declines the first `refusals` requests, and
+    /// acknowledges each further one with this revision.
+    private func node(_ ids: Recorded<String>, revision: Int, refusals: Int = 0) throws -> ScriptedServer {
         try ScriptedServer(
             status: {
                 .response(
                     200, #"{"node":{"id":1,"role":"leader"},"cluster":{"id":"\#(ids.all.last ?? "x")"}}"#)
             },
-            react: { _, _ in
-                .response(200, #"{"revision":\#(revision)}"#, field: "Rast-Revision: \(revision)")
+            react: { number, _ in
+                if number < refusals { return .response(503, #"{"code":"not_ready"}"#) }
+                return .response(200, #"{"revision":\#(revision)}"#, field: "Rast-Revision: \(revision)")
             })
     }
 
@@ -32,12 +35,14 @@ struct ClusterTests {
     @Test("a client leaves a node that has changed its cluster, and follows when all have")
     func changes() async throws {
         let (firstIDs, secondIDs) = (Recorded<String>(), Recorded<String>())
-        let (first, second) = try (node(firstIDs, revision: 1), node(secondIDs, revision: 2))
+        let first = try node(firstIDs, revision: 1, refusals: 1)
+        let second = try node(secondIDs, revision: 2)
         let client = try client(of: first.url, second.url)
-        #expect(try await client.put("a", "") == 1)
-        firstIDs.add("z")
+        // The refusal makes the client learn both ids, however late the second node responds.
         #expect(try await client.put("a", "") == 2)
         secondIDs.add("z")
-        #expect(try await client.put("a", "") == 2)
+        #expect(try await client.put("a", "") == 1)
+        firstIDs.add("z")
+        #expect(try await client.put("a", "") == 1)
     }
 }

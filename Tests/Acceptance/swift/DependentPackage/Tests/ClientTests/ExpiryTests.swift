@@ -2,7 +2,7 @@
 import RastClient
 import Testing
 
-@Suite("Expiries and numeric conditions", .timeLimit(.minutes(2)))
+@Suite("Expiries and numeric conditions", .timeLimit(.minutes(5)))
 struct ExpiryTests {
     @Test("a write keeps, replaces or removes an expiry", arguments: [false, true])
     func expiries(inTransaction: Bool) async throws {
@@ -19,7 +19,7 @@ struct ExpiryTests {
                 #expect(results == [.put(revision: entry.revision)])
                 return entry
             }
-            let lease = try await client.grantLease(ttl: .seconds(100))
+            let lease = try await client.grantLease(ttl: lastingTTL)
             let value = RastValue(bytes: "é".utf8, contentType: "text/x")
             try await client.put("a", "old", lease: lease)
             var entry = try await write(.putKeepingTTL("a", value)) {
@@ -42,7 +42,7 @@ struct ExpiryTests {
     @Test("a text in a variable is written as by put, and keeps the lease")
     func text() async throws {
         try await withClient { client in
-            let lease = try await client.grantLease(ttl: .seconds(100))
+            let lease = try await client.grantLease(ttl: lastingTTL)
             let text = String(42)
             let revision = try await client.put("a", "old", lease: lease)
             try await client.putKeepingTTL("a", text, if: .revision(revision))

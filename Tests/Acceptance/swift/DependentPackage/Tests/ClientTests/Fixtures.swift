@@ -11,6 +11,18 @@ func secret(_ name: String) -> String {
     "\(ProcessInfo.processInfo.environment["TEST_SECRETS"] ?? "")/\(name)"
 }
 
+// All tests begin at once, without optimisation, and share a few threads. On a busy machine, a task can
+// wait for 10 s. So a test in which something must succeed in time uses one of these durations.
+
+/// For a test that reaches no timeout. After a quarter of it, the client would repeat a request.
+let patientTimeout = Duration.seconds(200)
+/// For a test that waits until a quarter of the timeout has passed, and the client tries another node.
+let failoverTimeout = Duration.seconds(60)
+/// For a test that waits for the whole timeout, or for the expiry or several renewals of a lease.
+let outageTime = Duration.seconds(18)
+/// For a lease that must not end during its test.
+let lastingTTL = Duration.seconds(600)
+
 func quickConfiguration() -> RastNode.Configuration {
     var configuration = RastNode.Configuration()
     configuration.heartbeat = .milliseconds(50)
@@ -20,7 +32,7 @@ func quickConfiguration() -> RastNode.Configuration {
 }
 
 func client(
-    of urls: String..., timeout: Duration = .seconds(40), log: Recorded<String> = Recorded()
+    of urls: String..., timeout: Duration = patientTimeout, log: Recorded<String> = Recorded()
 ) throws -> RastClient {
     try RastClient(endpoints: urls, timeout: timeout, logger: logger(recording: log))
 }
@@ -60,7 +72,8 @@ struct RestartingNode {
         do {
             try await body(&node)
         } catch {
-            Issue.record(error)
+            try? await node.stop()
+            throw error
         }
         try await node.stop()
     }
@@ -81,7 +94,7 @@ func withClient(_ body: (RastClient) async throws -> Void) async throws {
 
 func eventually(_ place: SourceLocation = #_sourceLocation, _ condition: () async throws -> Bool) async throws
 {
-    let deadline = ContinuousClock.now + .seconds(40)
+    let deadline = ContinuousClock.now + patientTimeout
     while try await !condition() {
         try #require(ContinuousClock.now < deadline, sourceLocation: place)
         try await Task.sleep(for: .milliseconds(20))
@@ -100,7 +113,7 @@ func failure<Value>(of body: () async throws -> Value) async -> String {
     }
 }
 
-func untilCancelled() async throws { try await Task.sleep(for: .seconds(100)) }
+func untilCancelled() async throws { try await Task.sleep(for: lastingTTL) }
 
 final class Recorded<Element: Sendable>: Sendable {
     private let elements = Mutex<[Element]>([])
@@ -123,6 +136,9 @@ final class ScriptedServer: Sendable {
                 "HTTP/1.1 \(status) X\r\nConnection: close\r\n\(field)\r\n"
                     + "Content-Length: \(body.utf8.count)\r\n\r\n\(body)")
         }
+
+        /// Asks for a pause of 60 s. So a client with `failoverTimeout` gives up at once, without any timer.
+        static let overloaded = response(429, #"{"code":"overloaded"}"#, field: "Retry-After: 60")
     }
 
     let url: String

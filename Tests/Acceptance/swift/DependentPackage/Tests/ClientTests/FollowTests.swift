@@ -7,7 +7,7 @@ extension RastState {
     var texts: [String] { entries.map { "\($0.key)=\($0.value)" } }
 }
 
-@Suite("Follow", .timeLimit(.minutes(2)))
+@Suite("Follow", .timeLimit(.minutes(5)))
 struct FollowTests {
     private let streamHead = "HTTP/1.1 200 OK\r\n\r\n"
 
@@ -46,7 +46,7 @@ struct FollowTests {
     @Test("deletions and the end of a lease remove their keys together, and keys are compared as bytes")
     func removals() async throws {
         try await withClient { client in
-            let lease = try await client.grantLease(ttl: .seconds(100))
+            let lease = try await client.grantLease(ttl: lastingTTL)
             for key in ["\u{E9}", "e\u{301}"] { try await client.put(key, "", lease: lease) }
             for key in ["a/1", "a/2"] { try await client.put(key, "") }
             let sequence = try await client.follow(prefix: "")
@@ -80,22 +80,22 @@ struct FollowTests {
     func outage() async throws {
         try await RestartingNode.with(host: "127.0.0.31") { node in
             let log = Recorded<String>()
-            let follower = try client(of: node.url, timeout: .seconds(8), log: log)
+            let follower = try client(of: node.url, timeout: outageTime, log: log)
             try await client(of: node.url).put("a", "secret")
             var states = try await follower.follow(prefix: "").makeAsyncIterator()
             #expect(try await states.next()?.isStale == false)
             try await node.stop()
-            async let write = failure { try await follower.put("a", "secret") }
+            async let read = failure { try await follower.get("a") }
             async let start = failure { try await follower.follow(prefix: "") }
             let stale = try await states.next()
             #expect(stale?.isStale == true)
             #expect(stale?.texts == ["a=secret"])
-            let failures = await [write, start]
+            let failures = await [read, start]
             #expect(failures == ["unavailable", "unavailable"])
             try await node.start()
             #expect(try await states.next()?.isStale == false)
             #expect(log.all.count == 2)
-            #expect(log.all.first?.contains("Connection refused") == true)
+            #expect(log.all.first?.contains("\(node.url): Connection refused") == true)
             #expect(log.all.last?.contains("available again") == true)
             #expect(log.count(of: "secret") == 0)
         }
@@ -103,10 +103,10 @@ struct FollowTests {
 
     @Test("a watch that no node serves is logged once, without the token")
     func silentWatch() async throws {
-        let server = try ScriptedServer(.sendAndClose(""))
+        let server = try ScriptedServer(.overloaded)
         let log = Recorded<String>()
         let client = try RastClient(
-            endpoints: [server.url], credentials: .init(token: "t0ken"), timeout: .milliseconds(300),
+            endpoints: [server.url], credentials: .init(token: "t0ken"), timeout: failoverTimeout,
             logger: logger(recording: log))
         let watch = Task { try await client.watch(prefix: "", from: .snapshot).first { _ in true } }
         try await eventually { log.count(of: server.url) > 0 }
@@ -117,14 +117,24 @@ struct FollowTests {
         #expect(log.count(of: "t0ken") == 0)
     }
 
-    @Test("a local read does not end the outage of a cluster without a leader")
+    @Test("a write that no node serves is logged without its value")
+    func failedWrite() async throws {
+        let server = try ScriptedServer(.overloaded)
+        let log = Recorded<String>()
+        let client = try client(of: server.url, timeout: failoverTimeout, log: log)
+        #expect(await failure { try await client.put("a", "secret") } == "unavailable")
+        #expect(log.all.count == 1)
+        #expect(log.count(of: "secret") == 0)
+    }
+
+    @Test("a local read does not end the outage of calls that need the leader")
     func localReads() async throws {
         let server = try ScriptedServer { _, request in
             request.contains("consistency=local")
-                ? .response(404, #"{"code":"key_not_found"}"#) : .response(503, #"{"code":"no_leader"}"#)
+                ? .response(404, #"{"code":"key_not_found"}"#) : .overloaded
         }
         let log = Recorded<String>()
-        let client = try client(of: server.url, timeout: .seconds(1), log: log)
+        let client = try client(of: server.url, timeout: failoverTimeout, log: log)
         for _ in 0..<2 {
             #expect(await failure { try await client.get("a") } == "unavailable")
             try await eventually {

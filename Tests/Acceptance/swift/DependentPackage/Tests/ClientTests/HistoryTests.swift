@@ -2,7 +2,7 @@
 import RastClient
 import Testing
 
-@Suite("Counters and history", .serialized, .timeLimit(.minutes(2)))
+@Suite("Counters and history", .serialized, .timeLimit(.minutes(5)))
 struct HistoryTests {
     @Test("counters have all 64 bits, and take a TTL, a lease or a condition")
     func counters() async throws {

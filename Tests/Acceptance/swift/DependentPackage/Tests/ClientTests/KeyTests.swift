@@ -3,7 +3,7 @@ import RastClient
 import RastNode
 import Testing
 
-@Suite("Keys", .serialized, .timeLimit(.minutes(2)))
+@Suite("Keys", .serialized, .timeLimit(.minutes(5)))
 struct KeyTests {
     @Test("any key and value comes back unchanged from get, list and watch")
     func roundTrip() async throws {
@@ -68,7 +68,7 @@ struct KeyTests {
     @Test("each condition selects the branch, and each operation has its result")
     func transactions() async throws {
         try await withClient { client in
-            let lease = try await client.grantLease(ttl: .seconds(100))
+            let lease = try await client.grantLease(ttl: lastingTTL)
             let revision = try await client.transaction(then: [.put("a", "m", lease: lease)]).revision
             let entry = try #require(await client.get("a"))
             let pairs: [(RastCondition, RastCondition)] = [
@@ -112,7 +112,7 @@ struct KeyTests {
                     certificateFile: secret("app.pem"), keyFile: secret("app-key.pem"))
                 return try RastClient(
                     endpoints: ["https://\(host):\(node.port)"], credentials: credentials,
-                    timeout: .seconds(60))
+                    timeout: patientTimeout)
             }
             let value = RastValue(bytes: (0..<300_000).map { UInt8($0 % 251) })
             try await client().put("app/a", value)

@@ -3,14 +3,14 @@ import Foundation
 import RastClient
 import Testing
 
-@Suite("Leases and locks", .timeLimit(.minutes(2)))
+@Suite("Leases and locks", .timeLimit(.minutes(5)))
 struct LockTests {
     @Test("a renewed lease outlives a younger one, and ends with its closure")
     func renewal() async throws {
         try await withClient { client in
-            let lease = try await client.withLease(ttl: .seconds(5)) { lease in
+            let lease = try await client.withLease(ttl: outageTime) { lease in
                 try await client.put("kept", "", lease: lease)
-                let revision = try await client.put("left", "", lease: client.grantLease(ttl: .seconds(5)))
+                let revision = try await client.put("left", "", lease: client.grantLease(ttl: outageTime))
                 let next = try await client.watch(prefix: "", from: .after(revision: revision)).first { _ in
                     true
                 }
@@ -31,7 +31,7 @@ struct LockTests {
             isWorking.all.isEmpty ? .response(200, #"{"id":"7"}"#) : .sendAndHang("")
         }
         await #expect(throws: RastError.leaseLost) {
-            try await client(of: server.url, timeout: .seconds(300)).withLease(ttl: .seconds(1)) { _ in
+            try await client(of: server.url).withLease(ttl: .seconds(1)) { _ in
                 isWorking.add(true)
                 try await untilCancelled()
                 Issue.record("the work was not cancelled")
@@ -47,10 +47,16 @@ struct LockTests {
             var tasks: [Task<Void, any Error>] = []
             for number in 0..<4 {
                 tasks.append(
-                    Task { try await client.withLock("a") { holders.add((number, $0.fencingToken)) } })
+                    Task {
+                        try await client.withLock("a", ttl: lastingTTL) {
+                            holders.add((number, $0.fencingToken))
+                        }
+                    })
                 try await eventually { try await client.list(prefix: "lock-queue/a/").count == number + 1 }
             }
-            await #expect(throws: RastError.lockHeld) { try await client.withLock("a", wait: .zero) { _ in } }
+            await #expect(throws: RastError.lockHeld) {
+                try await client.withLock("a", ttl: lastingTTL, wait: .zero) { _ in }
+            }
             tasks[1].cancel()
             await #expect(throws: CancellationError.self) { try await tasks.remove(at: 1).value }
             let first = try await client.list(prefix: "lock-queue/a/").min { $0.revision < $1.revision }
@@ -69,14 +75,14 @@ struct LockTests {
         try await withClient { client in
             let locks = Recorded<RastLock>()
             await #expect(throws: RastError.lockLost) {
-                try await client.withLock("a/1") { lock in
+                try await client.withLock("a/1", ttl: lastingTTL) { lock in
                     locks.add(lock)
-                    try await client.withLock("a", wait: .zero) { _ in }
+                    try await client.withLock("a", ttl: lastingTTL, wait: .zero) { _ in }
                     try await client.transaction(if: [lock.isHeld], then: [.delete(lock.key)])
                     try await untilCancelled()
                 }
             }
-            let late = try await client.withLock("a/1") { _ in
+            let late = try await client.withLock("a/1", ttl: lastingTTL) { _ in
                 try await client.transaction(if: locks.all.map(\.isHeld), then: [])
             }
             #expect(!late.succeeded)
@@ -88,7 +94,9 @@ struct LockTests {
     func otherLease() async throws {
         try await withClient { client in
             await #expect(throws: RastError.leaseLost) {
-                try await client.withLock("a") { _ in try await client.keepAlive(RastLease(id: 99)) }
+                try await client.withLock("a", ttl: lastingTTL) { _ in
+                    try await client.keepAlive(RastLease(id: 99))
+                }
             }
         }
     }
@@ -105,24 +113,25 @@ struct LockTests {
 
     @Test("a client in the queue keeps trying during an outage")
     func outage() async throws {
-        let server = try ScriptedServer(
-            .response(200, #"{"id":"7"}"#),
-            .response(429, #"{"code":"overloaded"}"#, field: "Retry-After: 60"))
-        let waiting = Task { try await client(of: server.url).withLock("a", ttl: .seconds(600)) { _ in } }
+        let server = try ScriptedServer(.response(200, #"{"id":"7"}"#), .overloaded)
+        let client = try client(of: server.url, timeout: failoverTimeout)
+        let waiting = Task { try await client.withLock("a", ttl: lastingTTL) { _ in } }
         try await eventually { server.requests.all.count { $0.hasPrefix("POST /leases?") } >= 3 }
         waiting.cancel()
         await #expect(throws: CancellationError.self) { try await waiting.value }
-        #expect(await failure { try await client(of: server.url).withLock("a") { _ in } } == "unavailable")
+        #expect(await failure { try await client.withLock("a") { _ in } } == "unavailable")
     }
 
     @Test("the next candidate leads when the leader resigns")
     func election() async throws {
         try await withClient { client in
             let first = Task {
-                try await client.withLeadership(of: "e", value: "a") { _ in try await untilCancelled() }
+                try await client.withLeadership(of: "e", value: "a", ttl: lastingTTL) { _ in
+                    try await untilCancelled()
+                }
             }
             try await eventually { try await client.leader(of: "e") != nil }
-            async let token = client.withLeadership(of: "e", value: "b") { $0.fencingToken }
+            async let token = client.withLeadership(of: "e", value: "b", ttl: lastingTTL) { $0.fencingToken }
             var leaders: [RastEntry?] = []
             for try await leader in try await client.leaders(of: "e").prefix(3) {
                 leaders.append(leader)

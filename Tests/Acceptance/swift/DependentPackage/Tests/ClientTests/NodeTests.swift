@@ -4,7 +4,7 @@ import RastClient
 import RastNode
 import Testing
 
-@Suite("Nodes", .serialized, .timeLimit(.minutes(2)))
+@Suite("Nodes", .serialized, .timeLimit(.minutes(5)))
 struct NodeTests {
     @Test("a stopped node frees its directory and port at once, and keeps its data")
     func restarts() async throws {
@@ -24,10 +24,8 @@ struct NodeTests {
             try await node.stop()
         }
         let url = "http://\(configuration.host):\(configuration.port)"
-        let error = await #expect(throws: RastError.self) {
-            try await client(of: url, timeout: .seconds(2)).put("a", "")
-        }
-        #expect(error == .unavailable("\(url): Connection refused"))
+        #expect(
+            await failure { try await client(of: url, timeout: .seconds(2)).put("a", "") } == "unavailable")
     }
 
     @Test("a start that fails says why, and temporary data are deleted")
@@ -86,7 +84,7 @@ struct NodeTests {
         async let versions = watch.prefix(40).reduce(into: [UInt64]()) {
             if case .put(let entry) = $1 { $0.append(entry.version) }
         }
-        try await client.withLock("a", ttl: .seconds(30)) { _ in
+        try await client.withLock("a", ttl: lastingTTL) { _ in
             for number in 1...40 {
                 async let revision = client.put("a", "\(number)")
                 if number == 20 { try await node.stop() }

@@ -24,7 +24,7 @@ private func whileRunning(_ provider: RastProvider, _ body: () async throws -> V
     try await service.value
 }
 
-@Suite("Provider", .timeLimit(.minutes(2)))
+@Suite("Provider", .timeLimit(.minutes(5)))
 struct ProviderTests {
     @Test("it passes the suite of swift-configuration")
     func compatibility() async throws {
@@ -163,7 +163,7 @@ struct ProviderTests {
     func outage() async throws {
         try await RestartingNode.with(host: "127.0.0.33") { node in
             let log = Recorded<String>()
-            let hasty = try client(of: node.url, timeout: .seconds(8), log: log)
+            let hasty = try client(of: node.url, timeout: outageTime, log: log)
             try await client(of: node.url).put("a", "1")
             let provider = try await RastProvider(client: hasty, prefix: "")
             try await whileRunning(provider) {

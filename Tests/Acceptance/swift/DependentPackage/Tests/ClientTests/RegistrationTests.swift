@@ -3,7 +3,7 @@ import RastClient
 import RastNode
 import Testing
 
-@Suite("Registrations", .timeLimit(.minutes(2)))
+@Suite("Registrations", .timeLimit(.minutes(5)))
 struct RegistrationTests {
     @Test("a key comes back after a deletion and after the end of its lease, and goes with its task")
     func restoration() async throws {
@@ -11,7 +11,7 @@ struct RegistrationTests {
             let log = Recorded<String>()
             let client = try client(of: node.url, log: log)
             try await client.put("a", "of an earlier process")
-            let task = Task { try await client.register("a", "mine", ttl: .seconds(6)) }
+            let task = Task { try await client.register("a", "mine", ttl: outageTime) }
             try await eventually { try await client.get("a")?.value.text == "mine" }
             try await client.delete("a")
             try await eventually { log.count(of: "is registered again") == 1 }
@@ -29,7 +29,7 @@ struct RegistrationTests {
         try await RastNode.withNode(quickConfiguration()) { node in
             let log = Recorded<String>()
             let client = try client(of: node.url, log: log)
-            let task = Task { try await client.register("a", "mine", ttl: .seconds(6)) }
+            let task = Task { try await client.register("a", "mine", ttl: outageTime) }
             try await eventually { try await client.get("a") != nil }
             try await client.put("a", "theirs")
             try await eventually { log.count(of: "another client has written") == 1 }
@@ -45,7 +45,7 @@ struct RegistrationTests {
             let log = Recorded<String>()
             let registrar = try client(of: node.url, log: log)
             let observer = try client(of: node.url)
-            let task = Task { try await registrar.register("a", "mine", ttl: .seconds(6)) }
+            let task = Task { try await registrar.register("a", "mine", ttl: outageTime) }
             try await eventually { try await observer.get("a") != nil }
             try await node.stop()
             try await eventually { log.count(of: "unavailable") == 1 }

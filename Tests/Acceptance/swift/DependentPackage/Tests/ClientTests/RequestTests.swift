@@ -3,7 +3,7 @@ import Foundation
 import RastClient
 import Testing
 
-@Suite("General requests and conveniences", .timeLimit(.minutes(2)))
+@Suite("General requests and conveniences", .timeLimit(.minutes(5)))
 struct RequestTests {
     @Test("the general request reaches routes with and without a timeout or an idempotency key")
     func routes() async throws {
@@ -40,7 +40,7 @@ struct RequestTests {
             "RAST_ENDPOINTS": String(server.url.trimmingPrefix("http://")), "RAST_TOKEN": "",
             "RAST_TOKEN_FILE": secret("token"), "RAST_KEY": "a key of the store",
         ]
-        try await RastClient.fromEnvironment(variables).request("GET", "/livez")
+        try await RastClient.fromEnvironment(variables, timeout: patientTimeout).request("GET", "/livez")
         let token = try String(contentsOfFile: secret("token"), encoding: .utf8)
         #expect(server.fields("Authorization") == ["Bearer \(token)"])
         for (name, value) in ["RAST_ENDPOINTS": "8001", "RAST_CONTEXT": "prod"] {

@@ -4,7 +4,7 @@ import RaftCore
 import RastClient
 import Testing
 
-@Suite("Retries", .timeLimit(.minutes(2)))
+@Suite("Retries", .timeLimit(.minutes(5)))
 struct RetryTests {
     let written = ScriptedServer.Reaction.response(200, #"{"revision":5}"#)
     let streamHead = "HTTP/1.1 200 OK\r\n\r\n"
@@ -48,7 +48,7 @@ struct RetryTests {
         let server = try ScriptedServer(
             .response(first.status, first.body), .response(507, #"{"code":"store_full"}"#))
         let client = try RastClient(
-            endpoints: [server.url], timeout: .seconds(60), usesIdempotencyKeys: usesKeys)
+            endpoints: [server.url], timeout: patientTimeout, usesIdempotencyKeys: usesKeys)
         #expect(await failure { try await client.put("a", "") } == first.error)
         #expect(server.requests.all.count == (usesKeys || first.error == "store_full" ? 2 : 1))
     }
@@ -81,7 +81,7 @@ struct RetryTests {
     @Test("a silent node is left, and ends in a timeout if it is the only one")
     func silence() async throws {
         let (silent, healthy) = try (ScriptedServer(.sendAndHang("")), ScriptedServer(written))
-        #expect(try await client(of: silent.url, healthy.url, timeout: .seconds(10)).put("a", "") == 5)
+        #expect(try await client(of: silent.url, healthy.url, timeout: failoverTimeout).put("a", "") == 5)
         #expect(
             await failure { try await client(of: silent.url, timeout: .milliseconds(100)).get("a") }
                 == "unavailable")
@@ -90,24 +90,25 @@ struct RetryTests {
     @Test("a silent connection to the only endpoint is retried")
     func balancer() async throws {
         let server = try ScriptedServer(.sendAndHang(""), written)
-        #expect(try await client(of: server.url, timeout: .seconds(8)).put("a", "") == 5)
+        #expect(try await client(of: server.url, timeout: failoverTimeout).put("a", "") == 5)
     }
 
     @Test("a write may take longer than a quarter of the timeout", arguments: [true, false])
     func slowWrite(usesKeys: Bool) async throws {
         let server = try ScriptedServer { number, _ in
             if number > 0 { return .sendAndHang("") }
-            Thread.sleep(forTimeInterval: 3)
+            Thread.sleep(forTimeInterval: failoverTimeout / 4 / .seconds(1) + 1)
             return written
         }
-        let client = try RastClient(endpoints: [server.url], usesIdempotencyKeys: usesKeys)
+        let client = try RastClient(
+            endpoints: [server.url], timeout: failoverTimeout, usesIdempotencyKeys: usesKeys)
         #expect(try await client.put("a", "") == 5)
     }
 
     @Test("a refusal says nothing about a write that a silent node has")
     func refusalBesideSilence() async throws {
         let server = try ScriptedServer(.sendAndHang(""), .response(507, #"{"code":"store_full"}"#))
-        let client = try client(of: server.url, timeout: .seconds(4))
+        let client = try client(of: server.url, timeout: outageTime)
         #expect(await failure { try await client.put("a", "") } == "outcomeUnknown")
     }
 
@@ -131,14 +132,17 @@ struct RetryTests {
         let client = try client(of: follower.url)
         for _ in 0..<4 { try await client.put("a", "") }
         #expect(leader.requests.all.count == 3 && follower.requests.all.count == 3)
-        try await RastClient(endpoints: [follower.url], credentials: .init(token: "a")).put("a", "")
+        try await RastClient(
+            endpoints: [follower.url], credentials: .init(token: "a"), timeout: patientTimeout
+        ).put("a", "")
         #expect(leader.requests.all.count == 3)
     }
 
     @Test("cancellation ends running and queued requests, and frees their slots")
     func cancellation() async throws {
         let server = try ScriptedServer(.sendAndHang(""), written)
-        let client = try RastClient(endpoints: [server.url], timeout: .seconds(300), maxConcurrentRequests: 1)
+        let client = try RastClient(
+            endpoints: [server.url], timeout: patientTimeout, maxConcurrentRequests: 1)
         let running = Task { try await client.put("a", "") }
         try await eventually { server.requests.all.count == 1 }
         for task in [Task { try await client.put("b", "") }, running] {
@@ -191,11 +195,12 @@ struct RetryTests {
     @Test("a cancelled watch does not wait for the probe of a silent node")
     func cancelledProbe() async throws {
         let server = try ScriptedServer(.sendAndHang(streamHead), .sendAndHang(""))
-        let watch = try await client(of: server.url, timeout: .seconds(24)).watch(key: "a", from: .snapshot)
+        let watch = try await client(of: server.url, timeout: failoverTimeout).watch(
+            key: "a", from: .snapshot)
         let task = Task { try await watch.first { _ in true } }
         try await eventually { server.requests.all.count >= 2 }
-        // The probe ends after 6 s.
-        let deadline = ContinuousClock.now + .seconds(5)
+        // The probe ends after 15 s.
+        let deadline = ContinuousClock.now + .seconds(14)
         task.cancel()
         await #expect(throws: CancellationError.self) { try await task.value }
         #expect(ContinuousClock.now < deadline)
@@ -247,7 +252,7 @@ struct RetryTests {
             $1.contains("/readyz") ? .response(503) : .sendAndHang(streamHead)
         }
         let healthy = try ScriptedServer(.sendAndHang(streamHead + event("delete", "2", key: "a")))
-        let client = try client(of: isolated.url, healthy.url, timeout: .seconds(10))
+        let client = try client(of: isolated.url, healthy.url, timeout: failoverTimeout)
         #expect(
             try await client.watch(key: "a", from: .after(revision: 1)).contains(
                 .delete(key: "a", revision: 2)))

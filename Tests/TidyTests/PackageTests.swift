@@ -66,7 +66,7 @@ struct PackageTests {
     func portability() {
         let client: Set = [
             "RastClient", "RastClientCore", "RastJSON", "Logging", "NIOCore", "NIOHTTP1", "NIOPosix",
-            "NIOSSL",
+            "NIOTLS", "NIOSSL",
         ]
         let provider = client.union(["RastConfiguration", "Configuration", "ServiceLifecycle"])
         #expect(Rules.closure(of: "RastClient", declared: declared) == client)

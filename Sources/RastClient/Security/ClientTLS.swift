@@ -14,6 +14,8 @@ struct ClientTLS: Sendable {
     /// Whether `fallback(for:)` can have a result.
     private(set) var hasFallback: Bool
 
+    var isOutdated: Bool { trust.isOutdated }
+
     /// Throws `RastError.invalidArgument`.
     init(_ files: TLSFiles) throws {
         var configuration = Self.policy
@@ -46,42 +48,34 @@ struct ClientTLS: Sendable {
         return settings
     }
 
-    /// Adds TLS to a connection. Writes wait for the handshake and for the checks of the certificate, so an
-    /// unverified server receives none of them.
-    func secure(
-        _ pipeline: ChannelPipeline.SynchronousOperations, for urlHost: String
-    ) throws -> RefusedCertificates {
+    /// Adds TLS to a new connection. The caller must write nothing before the outcome is `accepted`, because
+    /// the checks of the host and of the chain follow the handshake.
+    func secure(_ channel: any Channel, for urlHost: String) throws -> EventLoopFuture<HandshakeOutcome> {
         let host = urlHost.hasSuffix(".") ? String(urlHost.dropLast()) : urlHost
-        let (refused, refusals) = RefusedCertificates.makeStream()
-        guard let session = try? session(for: host, refusals: refusals) else {
+        let report = ChainReport()
+        guard let session = try? session(for: host, report) else {
             throw TLSFailure(description: "this host name is not valid for TLS", isRejection: true)
         }
-        let translator = TLSErrorTranslator(session, trust: trust, host: host, refusals: refusals)
-        try pipeline.addHandlers(session, translator)
-        return refused
+        let outcome = channel.eventLoop.makePromise(of: HandshakeOutcome.self)
+        let observer = TLSObserver(session, report, trust: trust, host: host, outcome: outcome)
+        do {
+            try channel.pipeline.syncOperations.addHandlers(session, observer)
+        } catch {
+            outcome.succeed(.failed)
+            throw error
+        }
+        return outcome.futureResult
     }
 
-    private func session(
-        for host: String, refusals: RefusedCertificates.Continuation
-    ) throws -> NIOSSLClientHandler {
+    private func session(for host: String, _ report: ChainReport) throws -> NIOSSLClientHandler {
         let serverName = Platform.addressBytes(of: host) == nil ? host : nil
-        if usesPins {
-            return try NIOSSLClientHandler(context: context, serverHostname: serverName) {
-                [trust] (chain: [NIOSSLCertificate], verdict: EventLoopPromise<NIOSSLVerificationResult>) in
-                let isValid = chain.prefix(1).contains {
-                    trust.isPinned($0) && trust.problem(with: $0, forHost: host) == nil
-                }
-                verdict.succeed(isValid ? .certificateVerified : .failed)
+        guard usesPins else { return try report.session(context: context, serverName: serverName) }
+        return try NIOSSLClientHandler(context: context, serverHostname: serverName) {
+            [trust] (chain: [NIOSSLCertificate], verdict: EventLoopPromise<NIOSSLVerificationResult>) in
+            let isValid = chain.prefix(1).contains {
+                trust.isPinned($0) && trust.problem(with: $0, chain: [], forHost: host) == nil
             }
-        }
-        return try ._makeSSLClientHandler(context: context, serverHostname: serverName) {
-            [trust] certificate, channel in
-            refusals.finish()
-            return channel.eventLoop.makeCompletedFuture {
-                if let text = trust.problem(with: certificate, forHost: host) {
-                    throw TLSFailure(description: text, isRejection: true)
-                }
-            }
+            verdict.succeed(isValid ? .certificateVerified : .failed)
         }
     }
 
@@ -96,7 +90,7 @@ struct ClientTLS: Sendable {
             .rsaPkcs1Sha256, .rsaPkcs1Sha384, .rsaPkcs1Sha512,
         ]
         configuration.applicationProtocols = ["http/1.1"]
-        // `secure` checks the host.
+        // `ServerTrust` checks the host.
         configuration.certificateVerification = .noHostnameVerification
         // A node that hangs never confirms the end of a connection.
         configuration.shutdownTimeout = .zero

@@ -41,7 +41,8 @@ final class LoadedCredentials: ClientAuthentication {
             preconditionFailure("All endpoints of a client have its credentials.")
         }
         return try credentials.tls.withLock { tls in
-            if let files = try? tls.files.current(), files != tls.files {
+            let files = (try? tls.files.current()) ?? tls.files
+            if files != tls.files || tls.settings?.isOutdated == true {
                 tls.files = files
                 tls.settings = (try? ClientTLS(files)) ?? tls.settings
             }

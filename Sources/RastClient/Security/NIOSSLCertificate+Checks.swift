@@ -18,20 +18,49 @@ private enum DERIdentifier {
     static let clientAuth: [UInt8] = [6, 8, 0x2B, 6, 1, 5, 5, 7, 3, 2]
 }
 
+/// The extensions that OpenSSL knows (RFC 5280 §4.2).
+private enum CertificateExtension: String, CaseIterable {
+    case keyUsage = "2.5.29.15"
+    case subjectAlternativeName = "2.5.29.17"
+    case basicConstraints = "2.5.29.19"
+    case nameConstraints = "2.5.29.30"
+    case crlDistributionPoints = "2.5.29.31"
+    case certificatePolicies = "2.5.29.32"
+    case policyMappings = "2.5.29.33"
+    case policyConstraints = "2.5.29.36"
+    case extendedKeyUsage = "2.5.29.37"
+    case inhibitAnyPolicy = "2.5.29.54"
+    case netscapeCertificateType = "2.16.840.1.113730.1.1"
+
+    var identifier: NIOSSLObjectIdentifier? { NIOSSLObjectIdentifier(rawValue) }
+}
+
 /// Each problem is a part of a sentence, with the cause and the fix.
 extension NIOSSLCertificate {
     /// The size of the BIT STRING with an RSA key of 2,048 bits, and the shortest exponent.
     private static let rsaKeyBytesMin = 269
     private static let derTrue: [UInt8] = [1, 1, 0xFF]
-    private static let derZero: [UInt8] = [2, 1, 0]
+    /// Bits in the first byte of a key usage, and of a Netscape certificate type.
+    private static let signsCertificates: UInt8 = 0x04
+    private static let isForServers: UInt8 = 0x40
     private static let hostsShownMax = 8
 
-    private var name: String { subjectName.last { $0.type == .commonName }?.value ?? "" }
+    var name: String { Self.commonName(in: subjectName) }
+    var issuer: String { Self.commonName(in: issuerName) }
+
+    /// Any server can choose these names, and they go into logs.
+    private static func commonName(in parts: [SSLCertificateName]) -> String {
+        printable(Array((parts.last { $0.type == .commonName }?.value ?? "").utf8), charactersMax: 64)
+    }
+
+    var start: Date { Date(timeIntervalSince1970: Double(notValidBefore)) }
+    var end: Date { Date(timeIntervalSince1970: Double(notValidAfter)) }
+
+    /// The problems that depend neither on its position in a server's chain, nor on its strength.
+    var problemInAnyChain: String? { dateProblem ?? serverUsageProblem ?? extensionProblem }
 
     var dateProblem: String? {
         let now = Date()
-        let start = Date(timeIntervalSince1970: Double(notValidBefore))
-        let end = Date(timeIntervalSince1970: Double(notValidAfter))
         if end <= now { return "the certificate '\(name)' expired on \(end.ISO8601Format()); renew it" }
         guard start > now else { return nil }
         return "the certificate '\(name)' is not valid before \(start.ISO8601Format()); check the clock"
@@ -71,33 +100,91 @@ extension NIOSSLCertificate {
         return "the certificate '\(name)' is not for clients; use one with the extended key usage clientAuth"
     }
 
-    var serverUsageProblem: String? {
+    private var serverUsageProblem: String? {
         guard extendedKeyUsage?.contains(DERIdentifier.serverAuth) == false else { return nil }
         return "the certificate '\(name)' is not for servers; use one with the extended key usage serverAuth"
     }
 
+    /// The predecessor of the extended key usage. OpenSSL applies it to the server's own certificate.
+    var typeProblem: String? {
+        guard let types = bits(of: .netscapeCertificateType), types & Self.isForServers == 0 else {
+            return nil
+        }
+        return "the certificate '\(name)' is not for servers; issue one without nsCertType"
+    }
+
+    private var extensionProblem: String? {
+        let unknown = _extensions.first { field in
+            field.isCritical
+                && !CertificateExtension.allCases.contains { $0.identifier == field.objectIdentifier }
+        }
+        guard let identifier = unknown?.objectIdentifier else { return nil }
+        return "the certificate '\(name)' has the unknown critical extension \(identifier); issue a new one"
+    }
+
+    /// `ChainReport` has the reason for this limit.
+    var policyProblem: String? {
+        guard value(of: .policyConstraints) != nil else { return nil }
+        return "the certificate '\(name)' has policy constraints, which this client does not support; "
+            + "use a CA file with only the intermediate CA that has issued the server's certificate"
+    }
+
+    /// For a certificate that BoringSSL has refused after it has verified all signatures.
+    var constraintViolation: String {
+        "the certificate '\(name)' violates a name constraint, or has an invalid policy; issue a new one"
+    }
+
+    /// `intermediates` is the number of CAs between it and the server's certificate.
+    func problem(asIssuerAbove intermediates: Int) -> String? {
+        guard isCA else { return "the certificate '\(name)' is not a CA; issue the certificate with a CA" }
+        guard let limit = pathLength, intermediates > limit else { return nil }
+        return "the chain is longer than the CA '\(name)' allows (pathlen:\(limit)); use fewer intermediates"
+    }
+
     var isSelfIssued: Bool { subjectName == issuerName }
 
-    /// Whether a server's chain can end at it.
-    var canBeAnchor: Bool { isCA && serverUsageProblem == nil && keyProblem == nil }
+    /// Whether its subject is the issuer of `other`. It ignores at least the differences that BoringSSL
+    /// ignores: case, spaces, and the order within a part of the name.
+    func mayHaveIssued(_ other: NIOSSLCertificate) -> Bool {
+        func normalized(_ parts: [SSLCertificateName]) -> [[UInt8]] {
+            parts.map { part in
+                part.value.utf8.filter { $0 > UInt8(ascii: " ") }.map { $0 | 0x20 }
+            }.sorted { $0.lexicographicallyPrecedes($1) }
+        }
+        return normalized(subjectName) == normalized(other.issuerName)
+    }
+
+    /// Whether a server's chain can end at it, while its dates are valid.
+    var canBeAnchor: Bool { isCA && (serverUsageProblem ?? extensionProblem ?? keyProblem) == nil }
 
     /// As in OpenSSL, an old root needs no basic constraints, if it has no extensions or has a key usage.
-    /// BoringSSL checks that the key usage of an issuer includes signing certificates.
     var isCA: Bool {
-        guard let basicConstraints else { return isSelfIssued && (_extensions.isEmpty || keyUsage != nil) }
+        let usage = bits(of: .keyUsage)
+        if let usage, usage & Self.signsCertificates == 0 { return false }
+        guard let basicConstraints else { return isSelfIssued && (_extensions.isEmpty || usage != nil) }
         return basicConstraints.starts(with: Self.derTrue)
     }
 
-    /// Whether it is a CA with `pathlen:0`.
-    var forbidsIntermediates: Bool { basicConstraints == Self.derTrue + Self.derZero }
+    /// The number of intermediate CAs that may follow a CA. Nil also for a limit beyond any chain's length.
+    private var pathLength: Int? {
+        let oneByteInteger: [UInt8] = [2, 1]
+        guard let fields = basicConstraints, fields.dropLast().elementsEqual(Self.derTrue + oneByteInteger)
+        else { return nil }
+        return fields.last.map(Int.init)
+    }
 
-    private var keyUsage: [UInt8]? { extensionValue("2.5.29.15") }
-    private var extendedKeyUsage: [UInt8]? { extensionValue("2.5.29.37") }
+    private var extendedKeyUsage: [UInt8]? { value(of: .extendedKeyUsage) }
     /// The fields of the SEQUENCE, without its tag and length.
-    private var basicConstraints: [UInt8]? { extensionValue("2.5.29.19").map { Array($0.dropFirst(2)) } }
+    private var basicConstraints: [UInt8]? { value(of: .basicConstraints).map { Array($0.dropFirst(2)) } }
 
-    private func extensionValue(_ identifier: String) -> [UInt8]? {
-        _extensions.first { $0.objectIdentifier == NIOSSLObjectIdentifier(identifier) }.map { Array($0.data) }
+    /// The first byte of a BIT STRING. It follows the tag, the length, and the number of unused bits.
+    private func bits(of field: CertificateExtension) -> UInt8? {
+        value(of: field).map { $0.dropFirst(3).first ?? 0 }
+    }
+
+    private func value(of field: CertificateExtension) -> [UInt8]? {
+        let identifier = field.identifier
+        return _extensions.first { $0.objectIdentifier == identifier }.map { Array($0.data) }
     }
 
     /// Compares the host of a URL with the subject alternative names (RFC 9525 §6).
@@ -119,7 +206,8 @@ extension NIOSSLCertificate {
         let addresses = names.filter { $0.nameType == .ipAddress }.compactMap {
             try? SocketAddress(packedIPAddress: ByteBuffer(bytes: $0.contents), port: 0).ipAddress
         }
-        let hosts = (dnsNames + addresses).prefix(Self.hostsShownMax).joined(separator: ", ")
+        let hosts = (dnsNames + addresses).prefix(Self.hostsShownMax).map { printable(Array($0.utf8)) }
+            .joined(separator: ", ")
         if hosts.isEmpty {
             return "the certificate '\(name)' has no subject alternative name; issue one for \(host)"
         }

@@ -9,8 +9,9 @@ internal import NIOSSL
 
 /// The certificates that a client trusts: those of its CA file, or else those of the system.
 ///
-/// An *anchor* is a certificate at which a chain can end. BoringSSL does not check whether an anchor is a CA,
-/// is for servers or has a strong key. So it receives only the certificates that pass these checks here.
+/// An *anchor* is a certificate at which a chain can end. BoringSSL builds a chain and verifies its
+/// signatures. But it accepts weak keys and SHA-1, and ignores most limits of an anchor, such as its
+/// `pathlen`. So this type checks each certificate of the verified chain again, as OpenSSL would.
 ///
 /// A *pinned* certificate is accepted from a server that presents exactly this certificate. It needs no
 /// issuer, and being pinned gives it no right to issue others.
@@ -20,88 +21,107 @@ internal import NIOSSL
 struct ServerTrust: Sendable {
     /// Nil for the system's CAs.
     private let caFile: String?
+    /// Only certificates that are valid now, because BoringSSL would not prefer a CA to its expired namesake.
     private let anchors: Set<NIOSSLCertificate>
     private let pinned: Set<NIOSSLCertificate>
-    private let trustsSystem: Bool
+    /// Further anchors, which swift-nio-ssl loads.
+    private let systemRoots: NIOSSLTrustRoots?
+    /// The next time at which a certificate becomes valid or expires.
+    private let nextChange: Date
 
     /// Throws `RastError.invalidArgument`.
     init(_ file: PEMText?) throws {
         caFile = file?.path
+        let now = Date()
+        let candidates: Set<NIOSSLCertificate>
         if let file {
             let certificates = try file.certificates()
             let problems = certificates.compactMap(\.dateProblem)
             if problems.count == certificates.count { throw file.failure(problems[0]) }
             pinned = Set(certificates)
-            anchors = pinned.filter(\.canBeAnchor)
-            trustsSystem = false
+            candidates = pinned.filter(\.canBeAnchor)
+            systemRoots = nil
         } else {
-            // OpenSSL's variables name other CAs, such as those of a company.
-            let variables = ProcessInfo.processInfo.environment
-            let folders = variables["SSL_CERT_DIR"]
-            var paths = Self.hashedFiles(in: folders ?? "")
-            if let path = variables["SSL_CERT_FILE"] { paths.append(path) }
-            let certificates = Set(paths.flatMap { (try? PEMText(path: $0).certificates()) ?? [] })
-            anchors = certificates.filter(\.canBeAnchor)
-            pinned = certificates.filter(\.isSelfIssued)
-            trustsSystem = folders == nil
+            let system = SystemTrust()
+            pinned = system.certificates.filter(\.isSelfIssued)
+            candidates = system.certificates
+            systemRoots = system.remainingRoots
         }
+        anchors = candidates.filter { $0.dateProblem == nil }
+        nextChange = candidates.flatMap { [$0.start, $0.end] }.filter { $0 > now }.min() ?? .distantFuture
     }
 
-    /// The files that `openssl rehash` has named, such as `7f44456a.0`, in folders that colons separate.
-    /// swift-nio-ssl would accept only one folder.
-    private static func hashedFiles(in folders: String) -> [String] {
-        folders.split(separator: ":").flatMap { folder in
-            let names = (try? FileManager.default.contentsOfDirectory(atPath: String(folder))) ?? []
-            return names.filter { $0.wholeMatch(of: /[0-9a-f]{8}\.[0-9]+/) != nil }.map { "\(folder)/\($0)" }
-        }
-    }
+    /// Whether the same files would give other anchors now.
+    var isOutdated: Bool { nextChange <= Date() }
 
     /// Whether no chain can be valid.
-    var hasOnlyPins: Bool { !trustsSystem && anchors.isEmpty }
+    var hasOnlyPins: Bool { systemRoots == nil && anchors.isEmpty }
 
-    /// Whether BoringSSL would refuse a pinned certificate. It accepts an anchor that is self-signed.
-    var needsPins: Bool { pinned.contains { !$0.isSelfIssued || !anchors.contains($0) } }
+    /// Whether BoringSSL may refuse a pinned certificate. It accepts a CA that is self-signed.
+    var needsPins: Bool { pinned.contains { !$0.isSelfIssued || !$0.canBeAnchor } }
 
     func isPinned(_ certificate: NIOSSLCertificate) -> Bool { pinned.contains(certificate) }
 
     func setRoots(in configuration: inout TLSConfiguration) throws {
-        if caFile != nil {
-            configuration.trustRoots = .certificates(try anchors.map { try $0.asTrustAnchor() })
-        } else if trustsSystem {
-            configuration.additionalTrustRoots = [.certificates(Array(anchors))]
-        } else {
-            configuration.trustRoots = .certificates(Array(anchors))
-        }
+        let roots = caFile == nil ? Array(anchors) : try anchors.map { try $0.asTrustAnchor() }
+        configuration.trustRoots = systemRoots ?? .certificates([])
+        configuration.additionalTrustRoots = [.certificates(roots)]
     }
 
-    /// The reason to refuse a server's certificate, although it is pinned or BoringSSL has verified it.
-    func problem(with certificate: NIOSSLCertificate, forHost host: String) -> String? {
-        let problem =
-            certificate.dateProblem ?? certificate.serverUsageProblem ?? certificate.problem(forHost: host)
-        if let problem { return problem }
+    /// The reason to refuse a server after a successful handshake, in which BoringSSL has verified `chain`.
+    func problem(with server: NIOSSLCertificate, chain: [NIOSSLCertificate], forHost host: String) -> String?
+    {
+        if let problem = server.problem(forHost: host) { return problem }
         // Trust in a pinned certificate does not depend on its signature or its issuer.
-        if isPinned(certificate) { return certificate.keyProblem }
-        return certificate.strengthProblem ?? pathLengthProblem(of: certificate)
-    }
-
-    /// The reason why a handshake did not verify a certificate. BoringSSL does not tell it to swift-nio-ssl.
-    func explainRefusal(of certificate: NIOSSLCertificate?, forHost host: String) -> String {
-        if let certificate {
-            if isPinned(certificate), let text = problem(with: certificate, forHost: host) { return text }
-            let issuer = pinned.first { $0.isCA && $0.subjectName == certificate.issuerName }
-            if let text = certificate.dateProblem ?? issuer?.serverUsageProblem ?? issuer?.keyProblem {
-                return text
-            }
+        if isPinned(server) { return Self.problem(in: [server]) }
+        if Platform.verifiesDefaultRoots, systemRoots == .default {
+            return Self.problem(in: [server]) ?? server.strengthProblem
         }
-        return "the certificate is not signed by a CA "
-            + (caFile.map { "in \($0)" } ?? "that this system trusts")
-            + ", or is not for servers; use its issuer's CA file, or add missing intermediates to the chain"
+        guard chain.first == server, let last = chain.last else { return untrusted(server, last: server) }
+        if caFile == nil { return Self.problem(in: chain) }
+        if let end = chain.firstIndex(where: anchors.contains) {
+            return Self.problem(in: Array(chain[...end]))
+        }
+        // BoringSSL has not reported the anchor, so each one that it may have used must pass.
+        let issuers = anchors.filter { $0.mayHaveIssued(last) }
+        if issuers.isEmpty { return untrusted(server, last: last) }
+        return issuers.compactMap { Self.problem(in: chain + [$0]) }.min()
     }
 
-    /// The chain is not visible. So a limit is certain to apply only if all anchors forbid intermediates.
-    private func pathLengthProblem(of certificate: NIOSSLCertificate) -> String? {
-        guard let caFile, anchors.allSatisfy(\.forbidsIntermediates) else { return nil }
-        if anchors.contains(where: { $0.subjectName == certificate.issuerName }) { return nil }
-        return "the CAs in \(caFile) allow no intermediate CA; issue the certificate with one of them"
+    /// Checks a chain from the server's certificate to its anchor, except for signatures and names.
+    private static func problem(in chain: [NIOSSLCertificate]) -> String? {
+        var intermediates = 0
+        for (depth, certificate) in chain.enumerated() {
+            let isAnchor = depth == chain.count - 1
+            let problem =
+                certificate.problemInAnyChain
+                ?? (isAnchor ? certificate.keyProblem : certificate.strengthProblem)
+                ?? (depth == 0 ? certificate.typeProblem : certificate.problem(asIssuerAbove: intermediates))
+            if let problem { return problem }
+            // A CA's certificate for its own new key does not lengthen the path (RFC 5280 §4.2.1.9).
+            if depth > 0, !certificate.isSelfIssued { intermediates += 1 }
+        }
+        return nil
+    }
+
+    /// The reason why a handshake did not verify a server. BoringSSL tells only the refused certificate.
+    func explainRefusal(of server: NIOSSLCertificate, _ report: ChainReport, forHost host: String) -> String {
+        if isPinned(server), let text = problem(with: server, chain: [], forHost: host) { return text }
+        let refused = report.refused ?? server
+        if let text = refused.problemInAnyChain ?? refused.policyProblem { return text }
+        if refused != server, let text = refused.problem(asIssuerAbove: 0) { return text }
+        if report.verified.contains(refused) { return refused.constraintViolation }
+        let issuers = pinned.filter { $0.isCA && $0.mayHaveIssued(refused) }
+        let problems = issuers.compactMap { $0.problemInAnyChain ?? $0.keyProblem }
+        if problems.count == issuers.count, let text = problems.min() { return text }
+        return untrusted(server, last: refused)
+    }
+
+    /// `last` is the certificate whose issuer is missing.
+    private func untrusted(_ server: NIOSSLCertificate, last: NIOSSLCertificate) -> String {
+        "the certificate '\(server.name)' is not signed by a CA "
+            + (caFile.map { "in \($0)" } ?? "that this system trusts")
+            + ", or its chain is invalid; use the CA file with '\(last.issuer)', "
+            + "or add missing intermediates to the chain"
     }
 }

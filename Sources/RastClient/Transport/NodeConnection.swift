@@ -14,8 +14,8 @@ final class NodeConnection: Sendable {
     let node: NodeRoute
     private let channel: any Channel
     private let inbox: NIOLoopBound<ResponseInbox>
-    /// Nil without TLS.
-    private let refused: RefusedCertificates?
+    /// Without TLS, it is `accepted` from the start.
+    private let handshake: EventLoopFuture<HandshakeOutcome>
 
     var endpoint: Endpoint { node.endpoint }
     var isOpen: Bool { channel.isActive }
@@ -24,8 +24,10 @@ final class NodeConnection: Sendable {
         self.node = node
         self.channel = channel
         inbox = NIOLoopBound(ResponseInbox(), eventLoop: channel.eventLoop)
+        handshake =
+            try tls?.secure(channel, for: node.endpoint.host)
+            ?? channel.eventLoop.makeSucceededFuture(.accepted)
         let pipeline = channel.pipeline.syncOperations
-        refused = try tls?.secure(pipeline, for: node.endpoint.host)
         try pipeline.addHTTPClientHandlers()
         try pipeline.addHandler(inbox.value)
     }
@@ -54,20 +56,20 @@ final class NodeConnection: Sendable {
     ) async throws -> NodeConnection {
         let connection = try await connect(to: node, at: host, tls: tls, on: group, until: deadline)
         guard let tls, tls.hasFallback,
-            let certificate = try await connection.refusedCertificate(until: deadline),
+            case .unverified(let certificate) = try await connection.handshakeOutcome(until: deadline),
             let fallback = tls.fallback(for: certificate)
         else { return connection }
         return try await connect(to: node, at: host, tls: fallback, on: group, until: deadline)
     }
 
-    /// Waits for the end of the handshake.
-    private func refusedCertificate(until deadline: CallDeadline) async throws -> NIOSSLCertificate? {
+    private func handshakeOutcome(until deadline: CallDeadline) async throws -> HandshakeOutcome {
         let timer = channel.eventLoop.scheduleTask(in: TimeAmount(deadline - .now)) { self.close() }
         defer { timer.cancel() }
-        let certificate = await refused?.first { _ in true }
+        let outcome = try await withTaskCancellationHandler(
+            operation: { try await handshake.get() }, onCancel: close)
         try Task.checkCancellation()
         guard .now < deadline else { throw AttemptFailure.silent }
-        return certificate
+        return outcome
     }
 
     private static func connect(
@@ -98,8 +100,10 @@ final class NodeConnection: Sendable {
         return AttemptFailure(description: Platform.text(ofError: code))
     }
 
+    /// Only an accepted server gets the request. For any other, `receive` throws the reason.
     func send(_ head: HTTPRequestHead, body: ByteBuffer?) {
-        channel.eventLoop.execute { [channel] in
+        handshake.whenSuccess { [channel] outcome in
+            guard case .accepted = outcome else { return }
             channel.write(HTTPClientRequestPart.head(head), promise: nil)
             if let body { channel.write(HTTPClientRequestPart.body(.byteBuffer(body)), promise: nil) }
             channel.writeAndFlush(HTTPClientRequestPart.end(nil), promise: nil)

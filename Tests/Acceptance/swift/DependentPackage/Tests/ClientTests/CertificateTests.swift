@@ -10,11 +10,22 @@ import Testing
 private final class Responder: ChannelInboundHandler, Sendable {
     typealias InboundIn = ByteBuffer
     let requests: Recorded<String>
+    /// Whether it responds together with the end of the handshake, before any request.
+    let isEager: Bool
 
-    init(_ requests: Recorded<String>) { self.requests = requests }
+    init(_ requests: Recorded<String>, isEager: Bool) {
+        self.requests = requests
+        self.isEager = isEager
+    }
+
+    func channelActive(context: ChannelHandlerContext) { if isEager { respond(context) } }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         requests.add(String(buffer: unwrapInboundIn(data)))
+        respond(context)
+    }
+
+    private func respond(_ context: ChannelHandlerContext) {
         let response = "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n"
         context.channel.writeAndFlush(ByteBuffer(string: response), promise: nil)
     }
@@ -22,11 +33,13 @@ private final class Responder: ChannelInboundHandler, Sendable {
 
 /// Serves TLS with a certificate. With `clientCA`, it requires a certificate of the client.
 private func withServer(
-    _ name: String, clientCA: String? = nil, _ body: (_ port: Int, Recorded<String>) async throws -> Void
+    _ name: String, clientCA: String? = nil, version: TLSVersion = .tlsv13, isEager: Bool = false,
+    _ body: (_ port: Int, Recorded<String>) async throws -> Void
 ) async throws {
     var configuration = TLSConfiguration.makeServerConfiguration(
         certificateChain: try NIOSSLCertificate.fromPEMFile(secret("\(name).pem")).map { .certificate($0) },
         privateKey: .privateKey(try NIOSSLPrivateKey(file: secret("\(name)-key.pem"), format: .pem)))
+    configuration.maximumTLSVersion = version
     if let clientCA {
         configuration.certificateVerification = .noHostnameVerification
         configuration.verifySignatureAlgorithms = [.ecdsaSecp256R1Sha256, .rsaPssRsaeSha256, .ed25519]
@@ -38,7 +51,7 @@ private func withServer(
         .childChannelInitializer { channel in
             channel.eventLoop.makeCompletedFuture {
                 try channel.pipeline.syncOperations.addHandlers(
-                    NIOSSLServerHandler(context: context), Responder(requests))
+                    NIOSSLServerHandler(context: context), Responder(requests, isEager: isEager))
             }
         }.bind(host: "127.0.0.1", port: 0).get()
     defer { listener.close(promise: nil) }
@@ -49,7 +62,26 @@ private func text(of name: String) throws -> String {
     try String(contentsOfFile: secret(name), encoding: .utf8)
 }
 
-@Suite("Certificates", .timeLimit(.minutes(2)))
+/// A certificate with another expiry. Its signature is then wrong, which does not matter in a CA file.
+private func text(of name: String, expiringAt end: Date) throws -> String {
+    func digits(_ date: Date) -> [UInt8] {
+        Array(date.ISO8601Format().filter(\.isNumber).dropFirst(2).utf8)
+    }
+    let certificate = try #require(NIOSSLCertificate.fromPEMFile(secret(name)).first)
+    var der = try certificate.toDERBytes()
+    let oldEnd = digits(Date(timeIntervalSince1970: Double(certificate.notValidAfter)))
+    der.replaceSubrange(try #require(der.firstRange(of: oldEnd)), with: digits(end))
+    return "-----BEGIN CERTIFICATE-----\n\(Data(der).base64EncodedString())\n-----END CERTIFICATE-----\n"
+}
+
+/// Returns the path of a new file with these certificates.
+private func caFile(_ texts: [String]) throws -> String {
+    let path = secret("ca-\(UUID())")
+    try Data(texts.joined().utf8).write(to: URL(filePath: path))
+    return path
+}
+
+@Suite("Certificates", .timeLimit(.minutes(5)))
 struct CertificateTests {
     private func client(
         _ port: Int, host: String = "127.0.0.1", _ credentials: RastCredentials
@@ -57,7 +89,7 @@ struct CertificateTests {
         -> RastClient
     {
         try RastClient(
-            endpoints: ["https://\(host):\(port)"], credentials: credentials, timeout: .seconds(60),
+            endpoints: ["https://\(host):\(port)"], credentials: credentials, timeout: patientTimeout,
             logger: logger(recording: Recorded()))
     }
 
@@ -68,6 +100,17 @@ struct CertificateTests {
             return "accepted"
         } catch RastError.tls(let text) {
             return text
+        }
+    }
+
+    /// Checks the verdict about a server with this certificate. Only an accepted one may get the request.
+    private func expect(
+        _ words: String, from certificate: String, _ credentials: RastCredentials
+    ) async throws {
+        try await withServer(certificate) { port, requests in
+            let verdict = try await verdict(client(port, credentials))
+            #expect(verdict.contains(words))
+            #expect(requests.all.count == (words == "accepted" ? 1 : 0))
         }
     }
 
@@ -92,6 +135,8 @@ struct CertificateTests {
             ("client-only", "127.0.0.1", "node", "not for servers"),
             ("expired", "127.0.0.1", "node", "expired on"),
             ("sha1", "127.0.0.1", "node", "too weak"), ("rsa1024", "127.0.0.1", "node", "too weak"),
+            ("netscape-client", "127.0.0.1", "node", "not for servers"),
+            ("netscape-server", "127.0.0.1", "node", "accepted"),
         ])
     func servers(certificate: String, host: String, ca: String, words: String) async throws {
         try await withServer(certificate) { port, requests in
@@ -112,7 +157,9 @@ struct CertificateTests {
             ("below-self-client", ["self-client"], "'self-client' is not for servers"),
             ("self-client", ["self-client"], "'self-client' is not for servers"),
             ("below-weak-ca", ["app", "weak-ca"], "'weak-ca' is too weak"),
-            ("below-forbidden", ["last-ca"], "allow no intermediate"),
+            ("below-odd-ca", ["app", "odd-ca"], "'odd-ca' has the unknown critical extension 1.2.3.4"),
+            ("odd-ca", ["odd-ca"], "unknown critical extension"),
+            ("signing-only", ["signing-only"], "accepted"),
             ("below-last-ca", ["last-ca"], "accepted"),
             ("chain", ["last-ca", "node"], "accepted"),
             ("below-old-ca", ["old-ca"], "accepted"),
@@ -127,28 +174,77 @@ struct CertificateTests {
             ("expired", ["app", "expired"], "expired on"),
         ])
     func issuers(certificate: String, trusted: [String], words: String) async throws {
-        let ca = secret("ca-\(UUID())")
-        try Data(trusted.map { try text(of: "\($0).pem") }.joined().utf8).write(to: URL(filePath: ca))
-        try await withServer(certificate) { port, requests in
-            let verdict = try await verdict(client(port, .init(caFile: ca)))
+        try await expect(
+            words, from: certificate, .init(caFile: caFile(trusted.map { try text(of: "\($0).pem") })))
+    }
+
+    @Test(
+        "each CA of a chain is checked, up to the first one in the CA file",
+        arguments: [
+            ("below-weak-team", ["node"], "'weak-team' is too weak"),
+            ("below-sha1-team", ["node"], "'sha1-team' is too weak"),
+            ("below-sha1-team", ["sha1-team"], "accepted"),
+            ("below-sha1-team", ["node", "sha1-team"], "accepted"),
+            ("below-expired-team", ["node"], "'expired-team' expired on"),
+            ("below-expired-team", ["app", "expired-team"], "'expired-team' expired on"),
+            ("below-no-team", ["node"], "'no-team' is not a CA"),
+            ("below-forbidden", ["last-ca", "node"], "'last-ca' allows (pathlen:0)"),
+            ("below-forbidden", ["last-ca", "forbidden"], "accepted"),
+            ("below-new-key", ["last-ca"], "accepted"),
+            ("below-first-team", ["short-ca"], "accepted"),
+            ("below-second-team", ["short-ca"], "'short-ca' allows (pathlen:1)"),
+            ("below-last-team", ["last-team"], "accepted"),
+            ("below-extra-team", ["app", "last-team"], "'last-team' allows (pathlen:0)"),
+            ("below-narrow-ca", ["narrow-ca"], "violates a name constraint"),
+            ("below-policy-team", ["node"], "'policy-team' has policy constraints"),
+            ("below-policy-team", ["policy-team"], "accepted"),
+            ("chain", ["app"], "use the CA file with 'node'"),
+        ])
+    func chains(certificate: String, trusted: [String], words: String) async throws {
+        try await expect(
+            words, from: certificate, .init(caFile: caFile(trusted.map { try text(of: "\($0).pem") })))
+    }
+
+    @Test(
+        "a CA ends at its expiry, unless the file also has its renewed certificate", arguments: [false, true])
+    func expiry(isRenewed: Bool) async throws {
+        let end = Date(timeIntervalSince1970: Date().timeIntervalSince1970.rounded(.up) + 3)
+        let other = try text(of: isRenewed ? "intermediate.pem" : "app.pem")
+        let ca = try caFile([text(of: "intermediate.pem", expiringAt: end), other])
+        try await withServer("below-intermediate") { port, _ in
+            let client = try client(port, .init(caFile: ca))
+            try await eventually { Date() > end }
+            let verdict = try await verdict(client)
+            #expect(verdict.contains(isRenewed ? "accepted" : "'intermediate' expired on"))
+        }
+    }
+
+    @Test(
+        "TLS 1.2 has the same checks, and a refused server cannot respond with the end of its handshake",
+        arguments: [("chain", "accepted"), ("below-weak-team", "too weak"), ("name", "not for 127.0.0.1")])
+    func olderVersion(certificate: String, words: String) async throws {
+        try await withServer(certificate, version: .tlsv12, isEager: words != "accepted") { port, requests in
+            let verdict = try await verdict(client(port, .init(caFile: secret("node.pem"))))
             #expect(verdict.contains(words))
             #expect(requests.all.count == (words == "accepted" ? 1 : 0))
         }
     }
 
-    /// test-products sets the variables.
+    /// test-products runs it with both variables, and with each alone.
     @Test(
         "without a CA file, SSL_CERT_FILE and the hashed files of each folder in SSL_CERT_DIR are trusted",
         arguments: [
-            ("below-old-ca", "accepted"), ("below-last-ca", "accepted"), ("below-sha1-ca", "accepted"),
-            ("self-leaf", "accepted"), ("below-self-leaf", "not signed by a CA"),
-            ("app", "not signed by a CA"),
+            ("below-old-ca", "DIR", "accepted"), ("below-last-ca", "DIR", "accepted"),
+            ("app", "DIR", "not signed by a CA"), ("below-forbidden", "DIR", "'last-ca' allows (pathlen:0)"),
+            ("below-sha1-ca", "FILE", "accepted"), ("self-leaf", "FILE", "accepted"),
+            ("below-self-leaf", "FILE", "'self-leaf' is not a CA"),
+            ("below-weak-ca", "FILE", "'weak-ca' is too weak"),
+            ("below-self-client", "FILE", "'self-client' is not for servers"),
+            ("below-odd-ca", "FILE", "unknown critical extension"),
         ])
-    func variables(certificate: String, words: String) async throws {
-        try await withServer(certificate) { port, _ in
-            let verdict = try await verdict(client(port, .init()))
-            #expect(verdict.contains(words))
-        }
+    func variables(certificate: String, variable: String, words: String) async throws {
+        let isSet = ProcessInfo.processInfo.environment["SSL_CERT_\(variable)"] != nil
+        try await expect(isSet ? words : "not signed by a CA", from: certificate, .init())
     }
 
     @Test("without a CA file, a private CA is not trusted")

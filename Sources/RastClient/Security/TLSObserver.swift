@@ -1,6 +1,7 @@
-// Explains the errors of swift-nio-ssl, and decides which of them another attempt would repeat.
+// Checks the server after a handshake, and explains the errors of swift-nio-ssl.
 internal import NIOCore
 internal import NIOSSL
+internal import NIOTLS
 
 /// The failure of a TLS connection.
 struct TLSFailure: Error, CustomStringConvertible {
@@ -9,16 +10,25 @@ struct TLSFailure: Error, CustomStringConvertible {
     let isRejection: Bool
 }
 
-/// Ends with a handshake. Its only element is the server's certificate, if that was not verified.
-typealias RefusedCertificates = AsyncStream<NIOSSLCertificate>
+enum HandshakeOutcome: Sendable {
+    /// Only after this may the connection carry a request.
+    case accepted
+    /// BoringSSL has refused the chain of this server.
+    case unverified(NIOSSLCertificate)
+    case failed
+}
 
-final class TLSErrorTranslator: ChannelInboundHandler {
+/// Follows the TLS session in a pipeline. It passes on no bytes of a server that it has refused.
+final class TLSObserver: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
     private let session: NIOSSLClientHandler
+    private let report: ChainReport
     private let trust: ServerTrust
     private let host: String
-    private let refusals: RefusedCertificates.Continuation
+    /// The first completion counts.
+    private let outcome: EventLoopPromise<HandshakeOutcome>
+    private var isAccepted = false
 
     /// BoringSSL's names of the alerts by which a server refuses the client's certificate (RFC 8446 §6.2).
     private static let certificateAlerts = [
@@ -26,16 +36,36 @@ final class TLSErrorTranslator: ChannelInboundHandler {
     ]
 
     init(
-        _ session: NIOSSLClientHandler, trust: ServerTrust, host: String,
-        refusals: RefusedCertificates.Continuation
+        _ session: NIOSSLClientHandler, _ report: ChainReport, trust: ServerTrust, host: String,
+        outcome: EventLoopPromise<HandshakeOutcome>
     ) {
         self.session = session
+        self.report = report
         self.trust = trust
         self.host = host
-        self.refusals = refusals
+        self.outcome = outcome
     }
 
-    func handlerRemoved(context: ChannelHandlerContext) { refusals.finish() }
+    func handlerRemoved(context: ChannelHandlerContext) { outcome.succeed(.failed) }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        if isAccepted { context.fireChannelRead(data) }
+    }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        guard case .handshakeCompleted? = event as? TLSUserEvent else {
+            return context.fireUserInboundEventTriggered(event)
+        }
+        let problem = problemWithServer
+        isAccepted = problem == nil
+        outcome.succeed(isAccepted ? .accepted : .failed)
+        if let problem { context.fireErrorCaught(TLSFailure(description: problem, isRejection: true)) }
+    }
+
+    private var problemWithServer: String? {
+        guard let server = session.peerCertificate else { return "the server has sent no certificate" }
+        return trust.problem(with: server, chain: report.verified, forHost: host)
+    }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
         switch error {
@@ -58,10 +88,9 @@ final class TLSErrorTranslator: ChannelInboundHandler {
                 description: "the connection was closed during the TLS handshake", isRejection: false)
         }
         let reason = Self.reason(of: cause)
-        if reason == "CERTIFICATE_VERIFY_FAILED" {
-            let certificate = session.peerCertificate
-            if let certificate { refusals.yield(certificate) }
-            let description = trust.explainRefusal(of: certificate, forHost: host)
+        if reason == "CERTIFICATE_VERIFY_FAILED", let server = session.peerCertificate {
+            outcome.succeed(.unverified(server))
+            let description = trust.explainRefusal(of: server, report, forHost: host)
             return TLSFailure(description: description, isRejection: true)
         }
         let description =

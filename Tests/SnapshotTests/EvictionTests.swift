@@ -33,6 +33,16 @@ struct EvictionTests {
         #expect((99_500...100_000).contains(model.store.versions.bytes))
     }
 
+    @Test("the index of eviction grows with the folders, and not with their keys", arguments: [500, 2_000])
+    func indexSize(keyCount: Int) {
+        var model = Modelled(events: 1, budget: 100 * keyCount)
+        for number in 0..<keyCount {
+            for value in ["1", "2"] { model.put("team-\(number % 10)/\(number)", value) }
+        }
+        #expect(model.store.versions.displacedCount > keyCount / 2)
+        #expect(model.store.versions.peakEvictionLeafCount == 10)
+    }
+
     @Test("the leader's entries finish an eviction, 2,000 steps at a time")
     func upkeep() {
         var model = Modelled(events: 1, budget: 1 << 20)
@@ -154,6 +164,21 @@ struct EvictionTests {
         }
         #expect(model.store.versions.isIncremental)
     }
+
+    @Test(
+        "entries of format 7 have the results of 0.6.0, with keys and subfolders side by side",
+        arguments: [(1, 5_914_095_405_911_600_763), (2, 16_296_397_455_241_607_910)] as [(UInt64, UInt64)])
+    func releasedResults(seed: UInt64, expected: UInt64) throws {
+        var random = SplitMix64(seed: seed)
+        var model = Modelled(events: 1, budget: 150_000, format: 7)
+        var digest: UInt64 = 0
+        for step in 0..<4_000 {
+            model.changeUnevenFolders(&random)
+            if step % 50 == 0 { digest = digest &* 31 &+ model.versionsDigest }
+            if step % 1_000 == 999 { try model.reload() }
+        }
+        #expect(digest == expected)
+    }
 }
 
 extension Modelled {
@@ -164,6 +189,19 @@ extension Modelled {
             put(folder + "state", String(repeating: "x", count: number * number % 500))
             if number % 5 > 0 { delete(prefix: number % 101 == 0 ? String(folder.prefix(3)) : folder) }
         }
+    }
+
+    /// Changes one key or several, in folders of very different sizes. Some keys have a folder's name.
+    fileprivate mutating func changeUnevenFolders(_ random: inout SplitMix64) {
+        let parent = ["", "t/", "t/u/"][random.below(3)]
+        let keys = (0..<(random.below(5) == 0 ? 6 : 1)).map { _ in
+            let number = random.below(60)
+            return parent + "\(number)" + ["", "/", "/a", "/b"][random.below(4)]
+        }
+        let isSmall = keys[0].dropFirst(parent.count).hasPrefix("1")
+        let bytes = random.below(400) == 0 ? 70_000 : isSmall ? 0 : random.below(3_000)
+        if random.below(100) == 0 { return delete(prefix: keys[0]) }
+        put(Set(keys).sorted(), String(repeating: "x", count: bytes / keys.count))
     }
 
     fileprivate var versionsDigest: UInt64 {

@@ -3,13 +3,22 @@
 /// The older lists in a crit-bit tree: a binary trie that branches only where keys differ.
 ///
 /// Each folder is a subtree, and each branch has the totals of its subtree. An operation visits one path, of
-/// at most 9 branches for each byte of a key. The shape depends only on the keys, so snapshots omit it.
+/// at most 9 branches for each byte of a key.
 ///
 /// A folder consists of *parts*: each subfolder is one, and its *flat* keys, those directly in it, are one
 /// more. A part is *spared* if it has at most 1/8 of the mean size of the parts. Among 100 folders of 80 KB,
 /// one of 5 KB loses nothing, however old its versions are.
+///
+/// **Queues.** A leaf for each list would make the paths long, and each write would wait for their memory.
+/// But a folder loses its flat keys in the order of their age. So these share one leaf, which has their lists
+/// in a queue, and the folder's name. With 75,000 lists in 1,000 folders, the trie has 1,000 leaves.
+///
+/// A list gets a leaf of its own, with the name of its key, if it counts as a subfolder or if its revision
+/// has further lists. The search for a revision's lists depends on the positions of their keys, and returns
+/// them in that order. Any other list may have its own leaf too, because the totals of all folders and
+/// subfolders stay the same. So results depend only on the lists, and snapshots omit the index.
 struct EvictionIndex: Sendable {
-    /// The number of a branch, or the complement of a list's slot.
+    /// The number of a branch, or the complement of the number of a leaf.
     private typealias NodeNumber = Int32
 
     /// A subfolder, and the revision that it loses next.
@@ -70,12 +79,26 @@ struct EvictionIndex: Sendable {
         let sparedBytesMax: Int
     }
 
-    private struct TrieLeaf {
-        var bytes = 0
+    /// A list in the queue of its leaf.
+    private struct QueuedList {
         var lastChange: UInt64 = 0
+        var leaf = EvictionIndex.noNode
+        /// The slots of its neighbours.
+        var older = EvictionIndex.noSlot
+        var newer = EvictionIndex.noSlot
+    }
+
+    private struct TrieLeaf {
+        /// The bytes of its lists, and the last change of the oldest one.
+        var part = Candidate()
+        /// In an unused leaf, the next unused one.
         var parent = EvictionIndex.noNode
-        /// The number of slashes in the key.
+        var oldestSlot = EvictionIndex.noSlot
+        var newestSlot = EvictionIndex.noSlot
+        /// The number of slashes in its name.
         var depth: Int16 = 0
+        /// Whether it has the name of a folder, and not that of a key.
+        var isShared = false
     }
 
     private struct TrieBranch {
@@ -83,26 +106,33 @@ struct EvictionIndex: Sendable {
         /// In an unused branch, the next unused one.
         var parent = EvictionIndex.noNode
         var children: (low: NodeNumber, high: NodeNumber) = (0, 0)
-        /// The slot of its first key.
-        var firstSlot: Int32 = 0
+        var firstLeaf: NodeNumber = 0
         var bit = KeyBit()
         /// The number of slashes before that bit.
         var depth: Int16 = 0
     }
 
     private static var noNode: NodeNumber { .max }
+    private static var noSlot: Int32 { -1 }
     private static var sparedRatio: Int { 8 }
     /// A folder is large if it has more than this fraction of all bytes.
     private static var largeFolderDivisor: Int { 16 }
     /// A larger list counts as a subfolder, so that it does not displace the small keys beside it.
     private static var flatListBytesMax: Int { 64 << 10 }
 
+    /// By slot.
+    private var queued = ChunkedArray<QueuedList>()
     private var leaves = ChunkedArray<TrieLeaf>()
     private var branches = ChunkedArray<TrieBranch>()
     private var root = noNode
-    private var unused = noNode
+    private var unusedLeaf = noNode
+    private var unusedBranch = noNode
+    /// The latest change of any list that was inserted.
+    private var latestChange: UInt64 = 0
     /// The memory of all its lists.
     private(set) var bytes = 0
+
+    var peakLeafCount: Int { leaves.count }
 
     /// Descends into the largest subfolder while that is large, and returns the slots of the oldest revision
     /// there, in the order of their keys. The keys directly in a folder count as one subfolder.
@@ -121,7 +151,7 @@ struct EvictionIndex: Sendable {
                 return slots(of: folder.oldest, below: node, in: unsparedParts(of: node))
             }
         }
-        return [Int(~node)]
+        return [Int(leaves[~node].oldestSlot)]
     }
 
     private func unsparedParts(of folder: NodeNumber) -> FolderSelection {
@@ -132,79 +162,127 @@ struct EvictionIndex: Sendable {
 
     /// It visits only the paths to its results, of which there is at least one.
     private func slots(of revision: UInt64, below top: NodeNumber, in selection: FolderSelection) -> [Int] {
-        var (found, pending) = ([Int](), [(top, selection)])
-        while let (node, outer) = pending.popLast() {
-            let part = totals(of: node, inFolderAt: outer.depth)
-            guard
-                outer.hasFlat && part.flat.revision == revision
-                    || part.oldestSubfolder.unlessSpared(outer.sparedBytesMax).revision == revision
-            else { continue }
+        var found: [Int] = []
+        var pending: [(NodeNumber, FolderSelection)] = []
+        var next = Optional((top, selection))
+        while let (node, outer) = next.take() ?? pending.popLast() {
             guard node >= 0 else {
-                found.append(Int(~node))
+                found.append(Int(leaves[~node].oldestSlot))
                 continue
             }
             let inner = branches[node].depth == outer.depth ? outer : unsparedParts(of: node)
-            pending.append((branches[node].children.high, inner))
-            pending.append((branches[node].children.low, inner))
+            let (low, high) = branches[node].children
+            guard loses(revision, below: low, in: inner) else {
+                next = (high, inner)
+                continue
+            }
+            next = (low, inner)
+            if loses(revision, below: high, in: inner) { pending.append((high, inner)) }
         }
         return found
     }
 
-    /// The slot of a list whose key shares the most leading bits with this one.
-    func nearest(to key: Span<UInt8>) -> Int? {
+    @inline(__always)
+    private func loses(_ revision: UInt64, below node: NodeNumber, in selection: FolderSelection) -> Bool {
+        let part = totals(of: node, inFolderAt: selection.depth)
+        return selection.hasFlat && part.flat.revision == revision
+            || part.oldestSubfolder.unlessSpared(selection.sparedBytesMax).revision == revision
+    }
+
+    /// The leaf whose name shares the most leading bits with this one.
+    private func nearestLeaf(to name: LeafName) -> NodeNumber? {
         guard root != Self.noNode else { return nil }
         var node = root
         while node >= 0 {
             let branch = branches[node]
-            if branch.bit.offset > key.count { return Int(branch.firstSlot) }
-            node = branch.bit.isSet(in: key) ? branch.children.high : branch.children.low
+            if branch.bit.offset > name.count { return branch.firstLeaf }
+            node = branch.bit.isSet(in: name) ? branch.children.high : branch.children.low
         }
-        return Int(~node)
+        return node
     }
 
-    /// Adds a list with a new key. `nearest` is a record of the list that ``nearest(to:)`` names.
-    mutating func insert(_ list: VersionList, at slot: Int, key: Span<UInt8>, nearest: Record?) {
-        let leaf = ~NodeNumber(slot)
-        while leaves.count <= slot { leaves.append(TrieLeaf()) }
-        leaves[~leaf] = TrieLeaf(lastChange: list.lastChange.rawValue, depth: Self.depth(of: key))
-        if let bit = nearest?.withKey({ KeyBit(firstDifferenceOf: key, $0) }) {
-            var (parent, sibling) = (Self.noNode, root)
-            while sibling >= 0, case let branch = branches[sibling], branch.bit.precedes(bit) {
-                parent = sibling
-                sibling = branch.bit.isSet(in: key) ? branch.children.high : branch.children.low
-            }
-            let added = takeUnusedBranch()
-            branches[added] = TrieBranch(
-                children: bit.isSet(in: key) ? (sibling, leaf) : (leaf, sibling), bit: bit,
-                depth: Self.depth(of: key.extracting(first: bit.offset)))
-            replace(sibling, by: added, in: parent)
-            setParent(of: sibling, to: added)
-            setParent(of: leaf, to: added)
-        } else {
-            root = leaf
+    /// Adds a list with a new key.
+    ///
+    /// - Parameters:
+    ///   - list: the list.
+    ///   - slot: its slot.
+    ///   - endsRevision: whether it is known that no further list of its revision follows.
+    ///   - entry: returns an entry of the list in a slot.
+    mutating func insert(_ list: VersionList, at slot: Int, endsRevision: Bool, entry: (Int) -> Record) {
+        let (lastChange, bytes) = (list.lastChange.rawValue, list.storedBytes)
+        let isShared = endsRevision && lastChange > latestChange && bytes <= Self.flatListBytesMax
+        latestChange = max(latestChange, lastChange)
+        let leaf = findOrAddLeaf(LeafName(of: list.entries[0], isShared: isShared), entry: entry)
+        let newest = leaves[~leaf].newestSlot
+        while queued.count <= slot { queued.append(QueuedList()) }
+        queued[Int32(slot)] = QueuedList(lastChange: lastChange, leaf: leaf)
+        link(newest, to: Int32(slot), in: leaf)
+        link(Int32(slot), to: Self.noSlot, in: leaf)
+        add(bytes, to: slot)
+    }
+
+    private mutating func findOrAddLeaf(_ name: LeafName, entry: (Int) -> Record) -> NodeNumber {
+        guard let nearest = nearestLeaf(to: name) else {
+            root = addLeaf(name)
+            return root
         }
-        add(list.storedBytes, to: slot)
+        let other = LeafName(of: entry(Int(leaves[~nearest].newestSlot)), isShared: leaves[~nearest].isShared)
+        guard let bit = KeyBit(firstDifferenceOf: name, other) else { return nearest }
+        var (parent, sibling) = (Self.noNode, root)
+        while sibling >= 0, case let branch = branches[sibling], branch.bit.precedes(bit) {
+            parent = sibling
+            sibling = branch.bit.isSet(in: name) ? branch.children.high : branch.children.low
+        }
+        let (leaf, added) = (addLeaf(name), takeUnusedBranch())
+        branches[added] = TrieBranch(
+            children: bit.isSet(in: name) ? (sibling, leaf) : (leaf, sibling), bit: bit,
+            depth: name.depth(before: bit.offset))
+        replace(sibling, by: added, in: parent)
+        setParent(of: sibling, to: added)
+        setParent(of: leaf, to: added)
+        return leaf
+    }
+
+    /// Makes two lists neighbours in the queue of a leaf. `noSlot` stands for an end of the queue.
+    private mutating func link(_ older: Int32, to newer: Int32, in leaf: NodeNumber) {
+        if newer == Self.noSlot { leaves[~leaf].newestSlot = older } else { queued[newer].older = older }
+        if older == Self.noSlot {
+            leaves[~leaf].oldestSlot = newer
+            leaves[~leaf].part.revision = queued[newer].lastChange
+        } else {
+            queued[older].newer = newer
+        }
     }
 
     /// Changes the size of a list.
     mutating func add(_ difference: Int, to slot: Int) {
+        let leaf = queued[Int32(slot)].leaf
         bytes += difference
-        leaves[Int32(slot)].bytes += difference
-        updateTotals(from: leaves[Int32(slot)].parent)
+        leaves[~leaf].part.bytes += difference
+        updateTotals(from: leaves[~leaf].parent)
     }
 
-    mutating func remove(_ slot: Int) {
-        let leaf = leaves[Int32(slot)]
-        bytes -= leaf.bytes
+    mutating func remove(_ slot: Int, storedBytes: Int) {
+        let list = queued[Int32(slot)]
+        if list.older == Self.noSlot, list.newer == Self.noSlot { return removeLeaf(list.leaf) }
+        link(list.older, to: list.newer, in: list.leaf)
+        add(-storedBytes, to: slot)
+    }
+
+    private mutating func removeLeaf(_ node: NodeNumber) {
+        let leaf = leaves[~node]
+        bytes -= leaf.part.bytes
+        leaves[~node].parent = unusedLeaf
+        unusedLeaf = node
         guard leaf.parent != Self.noNode else {
             root = Self.noNode
             return
         }
         let branch = branches[leaf.parent]
-        let sibling = branch.children.low == ~NodeNumber(slot) ? branch.children.high : branch.children.low
+        let sibling = branch.children.low == node ? branch.children.high : branch.children.low
         replace(leaf.parent, by: sibling, in: branch.parent)
-        branches[leaf.parent].parent = unused
-        unused = leaf.parent
+        branches[leaf.parent].parent = unusedBranch
+        unusedBranch = leaf.parent
         updateTotals(from: branch.parent)
     }
 
@@ -215,13 +293,26 @@ struct EvictionIndex: Sendable {
         return depth
     }
 
+    /// Returns a leaf without lists, which is not yet in the trie.
+    private mutating func addLeaf(_ name: LeafName) -> NodeNumber {
+        let leaf = TrieLeaf(depth: name.depth(before: name.count), isShared: name.isShared)
+        guard unusedLeaf != Self.noNode else {
+            leaves.append(leaf)
+            return ~NodeNumber(leaves.count - 1)
+        }
+        let node = unusedLeaf
+        unusedLeaf = leaves[~node].parent
+        leaves[~node] = leaf
+        return node
+    }
+
     private mutating func takeUnusedBranch() -> NodeNumber {
-        guard unused != Self.noNode else {
+        guard unusedBranch != Self.noNode else {
             branches.append(TrieBranch())
             return NodeNumber(branches.count - 1)
         }
-        defer { unused = branches[unused].parent }
-        return unused
+        defer { unusedBranch = branches[unusedBranch].parent }
+        return unusedBranch
     }
 
     private mutating func setParent(of node: NodeNumber, to parent: NodeNumber) {
@@ -243,10 +334,12 @@ struct EvictionIndex: Sendable {
         var node = lowest
         while node != Self.noNode {
             let branch = branches[node]
-            branches[node].totals = totals(of: branch.children.low, inFolderAt: branch.depth)
-                .followed(by: totals(of: branch.children.high, inFolderAt: branch.depth))
-            let low = branch.children.low
-            branches[node].firstSlot = low < 0 ? ~low : branches[low].firstSlot
+            let (low, high) = branch.children
+            let sum = totals(of: low, inFolderAt: branch.depth)
+                .followed(by: totals(of: high, inFolderAt: branch.depth))
+            let firstLeaf = low < 0 ? low : branches[low].firstLeaf
+            branches[node].totals = sum
+            branches[node].firstLeaf = firstLeaf
             node = branch.parent
         }
     }
@@ -261,8 +354,8 @@ struct EvictionIndex: Sendable {
             part = Candidate(revision: branch.totals.oldest, bytes: branch.totals.bytes)
         } else {
             let leaf = leaves[~node]
-            part = Candidate(revision: leaf.lastChange, bytes: leaf.bytes)
-            if leaf.depth == depth, part.bytes <= Self.flatListBytesMax {
+            part = leaf.part
+            if leaf.depth == depth, leaf.isShared || part.bytes <= Self.flatListBytesMax {
                 return SubtreeTotals(bytes: part.bytes, flat: part)
             }
         }
@@ -270,24 +363,4 @@ struct EvictionIndex: Sendable {
             bytes: part.bytes, oldestSubfolder: part, largestSubfolderBytes: part.bytes,
             largestSubfolder: node, subfolderCount: 1)
     }
-}
-
-/// The position of a bit in keys. Each byte has a ninth, highest bit, which is clear beyond the key's end.
-private struct KeyBit {
-    private var byte: UInt16 = 0
-    private var mask: UInt16 = 0
-
-    init() {}
-
-    init(firstDifferenceOf one: Span<UInt8>, _ other: Span<UInt8>) {
-        byte = UInt16(commonPrefixCount(one, other))
-        mask = 0x8000 >> (bits(in: one) ^ bits(in: other)).leadingZeroBitCount
-    }
-
-    var offset: Int { Int(byte) }
-
-    func isSet(in key: Span<UInt8>) -> Bool { bits(in: key) & mask != 0 }
-    func precedes(_ other: KeyBit) -> Bool { byte == other.byte ? mask > other.mask : byte < other.byte }
-
-    private func bits(in key: Span<UInt8>) -> UInt16 { offset < key.count ? 0x100 | UInt16(key[offset]) : 0 }
 }

@@ -153,6 +153,9 @@ public struct Versions: Sendable {
         try slots.forEach(in: range) { slot throws(E) in try body(self[Int(slot.version)]) }
     }
 
+    /// The most leaves that this copy's index of eviction has had. A write visits a few paths to them.
+    public var peakEvictionLeafCount: Int { olderLists.peakLeafCount }
+
     /// The prefixes below which expiring keys have lost versions, as the keys of marks.
     public var vanishedMarks: [Record] {
         vanished.marks(.expiring) + ended.marks(.expired)
@@ -254,19 +257,20 @@ extension Versions {
         guard self[slot].isOlder else { return order.remove(slot) }
         olderSizes.moveCursors(from: slot, to: olderOrder.slot(before: slot))
         olderOrder.remove(slot)
-        olderLists.remove(slot)
-        addOlderBytes(-self[slot].storedBytes, of: slot)
+        let storedBytes = self[slot].storedBytes
+        olderLists.remove(slot, storedBytes: storedBytes)
+        addOlderBytes(-storedBytes, of: slot)
         self[slot].isOlder = false
     }
 
-    /// Makes a list the newest of the older ones.
-    mutating func makeOlder(_ slot: Int) {
+    /// Makes a list the newest of the older ones. The lists of a snapshot are not sorted until its end.
+    mutating func makeOlder(_ slot: Int, areListsSorted: Bool = true) {
         dequeue(slot)
         olderOrder.append(slot)
         let list = self[slot]
-        list.entries[0].withKey { key in
-            let nearest = olderLists.nearest(to: key).map { self[$0].entries[0] }
-            olderLists.insert(list, at: slot, key: key, nearest: nearest)
+        let endsRevision = areListsSorted && order.oldest.map { self[$0].lastChange } != list.lastChange
+        olderLists.insert(list, at: slot, endsRevision: endsRevision) { [lists] in
+            lists[$0 / Self.chunkLists][$0 % Self.chunkLists].entries[0]
         }
         addOlderBytes(self[slot].storedBytes, of: slot)
         self[slot].isOlder = true

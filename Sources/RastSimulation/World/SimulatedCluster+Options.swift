@@ -85,6 +85,9 @@ extension SimulatedCluster {
         settings.snapshotEntries = isOften ? node.random.draw(8...100) : node.random.draw(200...800)
         // A batch takes a page of 4 KiB.
         settings.snapshotBytes = 1 << Int(node.random.draw(isOften ? 15...22 : 20...22))
+        // As without the flags, the interval then follows the snapshot's size and the work of a replay.
+        settings.growsSnapshotEntries = node.random.happens(500_000)
+        settings.growsSnapshotBytes = node.random.happens(500_000)
         // Soon, to get a snapshot whose configuration has only this node.
         if !isGrown { settings.snapshotEntries = node.random.draw(2...30) }
         settings.chunkBytes = 1 << Int(node.random.draw(11...15))

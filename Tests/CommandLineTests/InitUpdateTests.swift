@@ -176,6 +176,14 @@ extension CLI {
             try shell.run("rast init prod --update", 1, "node2/tokens.json is newer than its original")
         }
 
+        @Test("a node that runs in its folder keeps its data when it leaves, and its id is not used again")
+        func leavingInPlace() throws {
+            try shell.run("rast init prod a b c --install-to . && mkdir prod/node3/data")
+            try shell.run("rast init prod --update a b", 0, "Then delete prod/node3")
+            try shell.run("[ -d prod/node3/data ] && rast init prod --update", 0, "Nothing has changed")
+            try shell.run("rm -r prod/node3 && rast init prod --update a b d", 0, "Node 4 at d")
+        }
+
         @Test("no node joins on the host of another, where it would overwrite the files")
         func occupiedHost() throws {
             try shell.run("rast init prod kv1 kv2 kv3 && sums >before")
@@ -255,7 +263,10 @@ extension CLI {
                 export RAST_CONTEXT=prod; cp prod/admin/root.token old.token
                 rast put a kept --timeout 60s >/dev/null
                 rast init prod --update \#(hosts.suffix(3).joined(separator: " ")) --rotate-root >steps
-                . ./steps &>log || { cat log; exit 1; }
+                # The node that leaves looks for its files every second.
+                sleep 2
+                . ./steps >log
+                grep -c disk_failed prod/node1/rast.log || true
                 rast members -o json | jq -c '[.members[] | select(.role == "voter").id]'
                 rast backup saved.gz &>/dev/null
                 stop; rm -r prod/node?/data
@@ -268,7 +279,7 @@ extension CLI {
                 until rast status | grep -q 'rast init DIR --update HOSTS'; do sleep 0.2; done
                 rast members add --url https://127.0.0.1:1 | grep -o 'rast init DIR --update'
                 """#)
-            #expect(output == "[2,3,4]\ncd prod/node4/\nkept\nrefused\nrast init DIR --update\n")
+            #expect(output == "0\n[2,3,4]\ncd prod/node4/\nkept\nrefused\nrast init DIR --update\n")
         }
     }
 }

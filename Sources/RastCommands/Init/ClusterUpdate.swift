@@ -64,7 +64,9 @@ struct ClusterUpdate {
     /// Derives every file. `renews`: also certificates that fit their hosts are issued again.
     mutating func deriveAll(renews: Bool) throws {
         for node in plan.leaving {
-            let paths = [node.name, "admin/\(node.name).pem", "admin/\(node.name)-key.pem"]
+            // A node that runs in its folder needs its data there, until the steps have replaced it.
+            let own = old.runsInPlace ? "\(node.name)/rast.json" : node.name
+            let paths = [own, "admin/\(node.name).pem", "admin/\(node.name)-key.pem"]
             changes.removed += paths.filter { CertificateFolder.exists(old.folder + $0) }
         }
         // Nodes would refuse an invalid file.

@@ -61,7 +61,7 @@ struct FolderHistory {
     /// The ids of nodes that have left, or whose update was taken back.
     func pastIDs() throws -> [Int] {
         try records().flatMap { try paths(of: "\(root)/\($0)") }.compactMap {
-            ClusterNode.id(inName: $0.path)
+            ClusterNode.id(inName: $0.path.prefix { $0 != "/" })
         }
     }
 

@@ -168,8 +168,8 @@ struct UpdateSteps {
 
     private mutating func stop(_ node: ClusterNode) {
         guard !layout.runsInPlace else {
-            let files = Self.word("\(record)/old/\(node.name)")
-            return heading("Stop the process of node \(node.id). Its folder is now \(files).")
+            let files = Self.word(layout.folder + node.name)
+            return heading("Stop the process of node \(node.id). Then delete \(files) with its data.")
         }
         heading("Stop node \(node.id), unless its host is gone. Its data and backups stay there:")
         run(["sudo systemctl disable --now rast rast-backup.timer"], on: node)

@@ -76,7 +76,8 @@ extension Raft {
             }
             self.leadership?.nextQuorumCheck = now + settings.heartbeat
         }
-        if let transfer = leadership.transfer, now >= transfer.deadline {
+        maybeSendTimeoutNow(into: &out)
+        if let transfer = self.leadership?.transfer, now >= transfer.deadline {
             self.leadership?.transfer = nil
             out.append(.transferred(false))
             if mustStepDown {

@@ -40,7 +40,7 @@ extension Raft {
         }
     }
 
-    var mayCampaign: Bool {
+    package var mayCampaign: Bool {
         votingStatus == .healthy && isStateTrusted && term.rawValue < maxSafeInteger
             && (membership.isVoter(id) || isVoterUntilCommit)
     }

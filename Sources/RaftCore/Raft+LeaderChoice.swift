@@ -70,8 +70,8 @@ struct LeaderChoice: Sendable {
 }
 
 extension Raft {
-    /// Whether this node wants to lead if it is the fittest voter.
-    package var wantsLeadership: Bool { mayCampaign && now >= handovers.pausedUntil }
+    /// Whether this node has recently given leadership up for a fault of its own.
+    package var isCandidacyPaused: Bool { now < handovers.pausedUntil }
 
     /// Transfers leadership if a voter is fitter. Called once in a heartbeat interval.
     package mutating func reviewLeadership(among candidacies: [Candidacy], into out: inout [RaftOutput]) {

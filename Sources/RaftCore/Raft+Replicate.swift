@@ -24,7 +24,8 @@ public struct LeaderState: Sendable {
 
     struct Transfer: Hashable, Sendable {
         let to: NodeID
-        let deadline: Instant
+        let beganAt: Instant
+        var deadline: Instant
         var isTimeoutNowSent = false
     }
 

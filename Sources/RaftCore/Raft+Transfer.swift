@@ -1,4 +1,9 @@
 // Leadership transfer (thesis §3.10): the target catches up, and then campaigns at once.
+//
+// The leader takes no proposals meanwhile. Usually the target has the whole log within a round trip, and wins
+// with the leader's vote. But the reason for a transfer may be a leader whose link is too narrow to deliver
+// its last entries. So after an election timeout, it is enough that the target can win with the votes of the
+// other voters. Entries that only the old leader has are not committed, and are lost as after any election.
 
 extension Raft {
     mutating func transfer(to wanted: NodeID?, into out: inout [RaftOutput]) {
@@ -36,21 +41,35 @@ extension Raft {
 
     mutating func beginTransfer(to target: NodeID, into out: inout [RaftOutput]) {
         // The target syncs the last entries, and then its vote.
-        let diskTime = leadership?.peers.first { $0.id == target && isHeard(target) }?.appendDelay.last
+        let peer = leadership?.peers.first { $0.id == target && isHeard(target) }
+        let diskTime = peer?.appendDelay.delay(at: now)
         let patience = 4 * min(diskTime?.nanoseconds ?? 0, 2 * settings.electionTimeout.nanoseconds)
-        leadership?.transfer = LeaderState.Transfer(
-            to: target, deadline: now + settings.electionTimeout + Interval(nanoseconds: patience))
+        let deadline = now + settings.electionTimeout + Interval(nanoseconds: patience)
+        leadership?.transfer = LeaderState.Transfer(to: target, beganAt: now, deadline: deadline)
         maybeSendTimeoutNow(into: &out)
     }
 
-    /// Tells the target to campaign, once it has the whole log. If it does not win in time, this leader
-    /// accepts proposals again.
+    /// Tells the target to campaign, once it can win. If it does not win in time, this leader accepts
+    /// proposals again.
     mutating func maybeSendTimeoutNow(into out: inout [RaftOutput]) {
         guard let leadership, let transfer = leadership.transfer, !transfer.isTimeoutNowSent,
-            let at = leadership.position(of: transfer.to),
-            leadership.peers[at].match == log.lastIndex
+            let at = leadership.position(of: transfer.to)
         else { return }
+        if leadership.peers[at].match < log.lastIndex {
+            guard now - transfer.beganAt >= settings.electionTimeout,
+                winsWithoutLeader(leadership.peers[at], among: leadership.peers)
+            else { return }
+            self.leadership?.transfer?.deadline = max(transfer.deadline, now + settings.electionTimeout)
+        }
         self.leadership?.transfer?.isTimeoutNowSent = true
         send(.timeoutNow, to: transfer.to, into: &out)
+    }
+
+    /// Whether a quorum of active peers has no longer log than the target, as far as this leader knows.
+    private func winsWithoutLeader(_ target: PeerProgress, among peers: [PeerProgress]) -> Bool {
+        guard target.match >= commit, isHeard(target.id) else { return false }
+        return membership.isQuorum { id in
+            isHeard(id) && peers.contains { $0.id == id && $0.match <= target.match }
+        }
     }
 }

@@ -82,6 +82,24 @@ struct HealthTests {
         #expect(member.replica.isReady)
     }
 
+    @Test(
+        "a leader whose entries reach all voters late blames itself, and not the slowest voter",
+        arguments: [0, 10] as [UInt64])
+    func narrowLink(lagOfFasterVoter lag: UInt64) {
+        var member = Member(1, of: [1, 2, 3])
+        member.elect()
+        let term = member.replica.raft.term.rawValue
+        for step in 1...200 as ClosedRange<UInt64> {
+            member.put("a", "1", ticket: step)
+            member.advance(100)
+            member.response(by: 2, term: term, .appended(match: LogIndex(1 + step - min(step, lag))))
+            member.response(by: 3, term: term, .appended(match: LogIndex(1 + step / 2)))
+            for peer in [2, 3] as [UInt64] { member.response(by: peer, term: term, .heard(round: 1)) }
+        }
+        let stuck = member.replica.clusterWarnings.filter { $0.code == .memberStuck }
+        #expect(stuck.map(\.member) == [NodeID(lag == 0 ? 3 : 1)])
+    }
+
     @Test("a voter that takes entries, but falls ever further behind, is not healthy until it has caught up")
     func fallsBehind() {
         var member = Member(1, of: [1, 2, 3])

@@ -193,6 +193,52 @@ import Testing
         #expect(network.leader == 1)
     }
 
+    @Test("a voter that pauses after faults still leads if only it reaches both ends of a cut link")
+    func cutLinkDuringPause() throws {
+        var network = try TestNetwork.led(3)
+        for _ in 0..<3 {
+            network.advance(2_000)
+            let leader = try #require(network.leader)
+            network.members[leader].replica.transferLeadership(to: NodeID(2))
+            network.advance(1_000)
+            try #require(network.leader == 1)
+            network.hangDisk(of: 1)
+            try network.put("a")
+            network.advance(3_000)
+            network.resumeDisk(of: 1)
+        }
+        try #require(network.leader != 1)
+        network.drops = { from, to, _ in Set([from, to]) == [0, 2] }
+        network.advance(12_000)
+        #expect(network.leader == 1)
+    }
+
+    @Test("a transfer succeeds although the leader's link does not deliver its last entries")
+    func transferWithoutLastEntries() throws {
+        var network = try TestNetwork.led(3)
+        network.advance(2_000)
+        network.drops = { from, _, bytes in from == 0 && bytes > 1_400 }
+        try network.put("a", String(repeating: "v", count: 3_000))
+        network.members[0].replica.transferLeadership(to: NodeID(3))
+        network.advance(400)
+        #expect(network.leader == 0)
+        network.advance(400)
+        #expect(network.leader == 2)
+    }
+
+    @Test("a follower that gets only pre-votes through to its leader does not become ready by their answers")
+    func onlyPreVotesPass() throws {
+        var network = try TestNetwork.led(3)
+        network.advance(2_000)
+        network.losesAnnouncements = [2]
+        network.advance(3_000)
+        for _ in 0..<50 {
+            network.advance(200)
+            let isReady = network.members[2].replica.isReady
+            try #require(!isReady)
+        }
+    }
+
     @Test("a preferred node that freezes again and again costs one election")
     func freezes() throws {
         var network = try network(priorities: [9, 1, 1])

@@ -12,6 +12,8 @@ struct TestNetwork {
     var isDown: Set<Int> = []
     /// Whether a request of this size is lost between these members.
     var drops: (_ from: Int, _ to: Int, _ bytes: Int) -> Bool = { _, _, _ in false }
+    /// Members whose announcements are lost.
+    var losesAnnouncements: Set<Int> = []
     /// The results of requests to change the members.
     var memberResults: [Result<MemberOutcome, MemberRefusal>] = []
     /// Members whose disks have no space for a snapshot.
@@ -68,6 +70,7 @@ struct TestNetwork {
             guard !isDown.contains(to) else { continue }
             let bytes = peerRequest.head + peerRequest.body.flatMap { $0.bytes[$0.range] }
             if drops(from, to, bytes.count) { continue }
+            if peerRequest.route == .announce, losesAnnouncements.contains(from) { continue }
             exchanges += 1
             pendingRequests[exchanges] = (from, peerRequest.route)
             members[to].replica.receivedRequest(

@@ -20,7 +20,17 @@ extension Replica {
         LeadershipReport(
             priority: settings.leaderPriority,
             storeBytesMax: min(settings.storeBytesMax, Int(maxSafeInteger)),
-            isReady: raft.wantsLeadership && isReady && !departure.intent.isEnding)
+            isReady: wantsLeadership && isReady && !departure.intent.isEnding)
+    }
+
+    /// A pause after faults of this node does not hold while only a new leader can serve some voter.
+    private var wantsLeadership: Bool {
+        guard raft.mayCampaign else { return false }
+        guard raft.isCandidacyPaused else { return true }
+        guard let leader = knownLeader, let silent = contacts[leader]?.vitals?.silent else { return false }
+        let theirs = unservedVoters(under: leader, silentPeers: silent)
+        let own = unservedVoters(under: settings.node, silentPeers: silentPeers)
+        return own.count < theirs.count && own.allSatisfy(theirs.contains)
     }
 
     /// On the leader: transfers leadership if another voter should lead.

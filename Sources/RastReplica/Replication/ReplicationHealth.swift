@@ -134,8 +134,25 @@ extension Replica {
                 && raft.progress(of: contact.id)?.isFull == false
                 && !leading.snapshots.sends(to: contact.id)
         }.map(\.id)
+        return isTrueOfAllFollowers(lagging.contains) ? [settings.node] : lagging
+    }
+
+    /// On the leader: whether entries reach every voter late, and their disks do not explain that.
+    ///
+    /// The window keeps the backlog short, so the followers of such a leader may never fall far behind.
+    var isOwnLinkNarrow: Bool {
+        isTrueOfAllFollowers { id in
+            // With group commit, an entry waits for two syncs.
+            let diskTime = 2_000 * min(syncMicroseconds(of: id) ?? 0, settings.lagMax.nanoseconds)
+            let limit = Interval(nanoseconds: settings.electionTimeout.nanoseconds / 2 + diskTime)
+            return contacts[id]?.lags(at: now, byMoreThan: limit) == true
+                && raft.progress(of: id)?.isFull == false
+        }
+    }
+
+    /// False unless two voters or more respond to this leader, because one has nothing to be compared with.
+    private func isTrueOfAllFollowers(_ condition: (NodeID) -> Bool) -> Bool {
         let followers = raft.membership.voters.filter { $0 != settings.node && raft.isHeard($0) }
-        guard followers.count > 1, followers.allSatisfy(lagging.contains) else { return lagging }
-        return [settings.node]
+        return followers.count > 1 && followers.allSatisfy(condition)
     }
 }

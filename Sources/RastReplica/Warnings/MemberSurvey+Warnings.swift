@@ -15,9 +15,6 @@ extension Replica {
         }
         guard isRunning, knownConfiguration.index > .zero else { return vitalSurvey.warnings }
         let (survey, members) = (survey, latestMembership)
-        let stuck = stuckMembers.filter { raft.membership.isVoter($0) && survey.isAnswering($0) }.map {
-            NodeWarning.stuck($0, under: settings.node)
-        }
         let mayChange = knownLeader != nil && !cannotCallLeader
         let absent = members.all.compactMap { id in
             let warning = survey.warning(of: id, in: members, mayChange: mayChange)
@@ -27,8 +24,16 @@ extension Replica {
         }
         let missing = [leaderlessWarning].compactMap { $0 } + absent
         let access = survey.protectionWarnings(about: members) + accessWarnings
-        return missing + survey.warnings(of: members) + access + stuck
+        return missing + survey.warnings(of: members) + access + stuckWarnings
             + vitalSurvey.warnings + past.warnings + quotaWarnings
+    }
+
+    private var stuckWarnings: [NodeWarning] {
+        let survey = survey
+        let voters = stuckMembers.filter { raft.membership.isVoter($0) && survey.isAnswering($0) }
+        guard isOwnLinkNarrow else { return voters.map { .stuck($0, under: settings.node) } }
+        let warning = NodeWarning.stuck(settings.node, under: settings.node)
+        return [voters.isEmpty ? warning.onceLasting : warning]
     }
 }
 
@@ -130,9 +135,11 @@ extension NodeWarning {
                 "Check its log and disk, and the bandwidth and the MTU between them.")
         }
         return NodeWarning(
-            .memberStuck, voter, "The voters respond to leader \(voter), but none keeps up with its log.",
-            "Unless their disks are slow, the leader's network link is narrow or loses packets. "
-                + "Then transfer leadership, and repair that link.", command: "rast transfer-leader")
+            .memberStuck, voter,
+            "The voters respond to leader \(voter), but its entries reach them all late.",
+            "Unless their disks are slow, the leader's link loses packets, or is too narrow for the load. "
+                + "Then transfer leadership and repair that link, or reduce the load.",
+            command: "rast transfer-leader")
     }
 
     static func linkDown(from caller: NodeID, to member: NodeID, at url: String?) -> NodeWarning {

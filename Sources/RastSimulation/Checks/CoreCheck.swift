@@ -29,10 +29,7 @@ final class CoreCheck {
     /// The highest term with a leader, and since when.
     private var term: (number: Int, since: UInt64) = (0, 0)
     private var electionCount = 0
-    /// The last term in which a warning has explained an outage at the limit, and in which an operator has
-    /// acted.
-    private var blamedTerm = 0
-    private var replacedTerm = 0
+    private lazy var limit = LimitCheck(core: core, faults.network)
     /// By node: when it was last served, or was cut off from a leader that served others.
     private var excusedAt: [UInt64]
 
@@ -151,6 +148,23 @@ final class CoreCheck {
         // The clients of keys return for the first elections, and with them the check of linearizability.
         workloads.callsEnd = world.after(6_000 * millisecond)
         (stage, electionCount) = (.failing, 0)
+        // A load matters most where a link cannot carry it, so the draw leans that way.
+        let isLikely = leader.map(limit.applies) == true
+        guard faults.plan.faults.contains(.clientGreedy), world.random.happens(isLikely ? 600_000 : 30_000)
+        else { return }
+        let shape = WriteShape(valueBytes: 4_096 << world.random.index(5))
+        let node = core[world.random.index(core.count)]
+        world.line(node, "gets a steady load of \(shape)")
+        for _ in 0..<world.random.draw(1...4) { keepWriting(shape, at: node) }
+    }
+
+    private func keepWriting(_ shape: WriteShape, at node: Machine) {
+        guard case .failing = stage else { return }
+        let connection = WriterConnection(from: "greedy", to: node, isMultiplexed: false, faults.network)
+        workloads.greedy.write(shape, on: connection, timeout: 5_000, patience: 6_000 * millisecond) {
+            [weak self] _ in
+            self?.world.after(500 * millisecond) { self?.keepWriting(shape, at: node) }
+        }
     }
 
     private var hasLease: Bool { leader?.process?.replica.store.lease(NodeProber.lease) != nil }
@@ -171,18 +185,29 @@ final class CoreCheck {
         }
     }
 
-    private func checkService() throws(Violation) {
+    private func checkOutages() throws(Violation) {
         let lastServedAt = workloads.probers.map(\.servedAt).max() ?? 0
         for node in core {
             let servedAt = isCutFromLeader(node) ? lastServedAt : workloads.probers[node.index].servedAt
             excusedAt[node.index] = max(excusedAt[node.index], servedAt, stageBegan)
-            if world.now - excusedAt[node.index] > Self.stepTime * 4 { noteBlame(for: node) }
-            guard world.now - excusedAt[node.index] > Self.outageMax else { continue }
-            guard let leader, isAtLimit(node, under: leader) else {
-                throw violation("node \(node.id) serves nothing")
-            }
-            try replace(leader, for: node)
         }
+        let waiting = core.filter { world.now - excusedAt[$0.index] > Self.stepTime * 4 }
+        if let leader {
+            for node in waiting {
+                limit.noteWarnings(about: node, isAlone: waiting.count < core.count, under: leader)
+            }
+            limit.repeatTransfer(of: leader)
+        }
+        guard let node = waiting.first(where: { world.now - excusedAt[$0.index] > Self.outageMax }) else {
+            return
+        }
+        guard let leader, limit.applies(to: leader) else { throw violation("node \(node.id) serves nothing") }
+        if let complaint = limit.replace(leader, for: node) { throw violation(complaint) }
+        for node in core { excusedAt[node.index] = world.now }
+    }
+
+    private func checkService() throws(Violation) {
+        try checkOutages()
         if electionCount > 1 + Self.termsMaxPerFaultyNode * (nodes.count - core.count) {
             throw violation("\(electionCount) leaders are elected")
         }
@@ -206,38 +231,6 @@ final class CoreCheck {
             world.random.happens(400_000)
         else { return }
         stage = .flooded(FloodCheck(at: core, workloads))
-    }
-
-    /// The limit of rule 36: only large packets are dropped between a working leader and this node.
-    private func isAtLimit(_ node: Machine, under leader: Machine) -> Bool {
-        [faults.network.link(leader, node), faults.network.link(node, leader)].contains {
-            $0.packetBytesMax != .max
-        }
-    }
-
-    private func noteBlame(for node: Machine) {
-        guard let leader, isAtLimit(node, under: leader) else { return }
-        let warnings = [node, leader].flatMap { $0.process?.service.warnings ?? [] }
-        let isNamed = warnings.contains {
-            $0.code == .linkDown && $0.member == leader.id || $0.code == .memberStuck && $0.member == node.id
-        }
-        if isNamed { blamedTerm = term.number }
-    }
-
-    /// At the limit, a warning must name the faulty link, and one transfer of leadership must end the outage.
-    private func replace(_ leader: Machine, for node: Machine) throws(Violation) {
-        guard blamedTerm == term.number else {
-            throw violation("no warning explains the outage of node \(node.id)")
-        }
-        guard exchange(&replacedTerm, with: term.number) != term.number else {
-            throw violation("leader \(leader.id) stays after a transfer")
-        }
-        let successor = core.max {
-            $0.process?.replica.applied ?? .zero < $1.process?.replica.applied ?? .zero
-        }
-        world.line(leader, "is asked to transfer leadership")
-        leader.iterate { $0.replica.transferLeadership(to: successor?.id) }
-        for node in core { excusedAt[node.index] = world.now }
     }
 
     /// With two faulty nodes, each leader may have to leave one node out, and cannot know which is sound.

@@ -10,18 +10,28 @@ struct MachineCondition: Equatable {
     var isDiskFull = false
     var pausesEvery: UInt64?
     var crashesEvery: UInt64?
+    /// The process runs for this part of each 100 ms, as under a cgroup's quota.
+    var processorPercent: UInt64 = 100
 
     static let sound = MachineCondition()
+    private static let quotaPeriod = 100 * millisecond
+
+    /// The time until the process may run again.
+    func throttledTime(at now: UInt64) -> UInt64 {
+        let elapsed = now % Self.quotaPeriod
+        return elapsed < Self.quotaPeriod / 100 * processorPercent ? 0 : Self.quotaPeriod - elapsed
+    }
 
     /// Draws each property by itself. Most stay sound.
     static func drawn(from random: inout Random) -> MachineCondition {
         var machine = MachineCondition()
         if random.happens(100_000) { machine.syncTime = random.draw(50...2_500) * millisecond }
         machine.writesHang = random.happens(150_000)
-        machine.readsHang = machine.writesHang && random.happens(500_000)
+        machine.readsHang = random.happens(100_000)
         machine.isDiskFull = random.happens(100_000)
         if random.happens(100_000) { machine.pausesEvery = random.draw(3_000...10_000) * millisecond }
         if random.happens(100_000) { machine.crashesEvery = random.draw(3_000...10_000) * millisecond }
+        if random.happens(70_000) { machine.processorPercent = random.draw(1...50) }
         return machine
     }
 }
@@ -35,6 +45,7 @@ extension MachineCondition: CustomStringConvertible {
         if isDiskFull { faults.append("has a full disk") }
         if let pausesEvery { faults.append("pauses every \(pausesEvery / millisecond) ms") }
         if let crashesEvery { faults.append("crashes every \(crashesEvery / millisecond) ms") }
+        if processorPercent < 100 { faults.append("has \(processorPercent) % of a processor") }
         return faults.isEmpty ? "is sound itself" : faults.joined(separator: ", ")
     }
 }

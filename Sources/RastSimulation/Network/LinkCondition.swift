@@ -33,6 +33,9 @@ struct LinkCondition: Equatable {
     /// Whether some requests cannot pass, however long they wait.
     var isBlocking: Bool { isCut || newConnections != .pass || packetBytesMax != .max }
 
+    /// Whether small messages may pass, while a load does not.
+    var isDegraded: Bool { loss > 0 && !isCut || bytesPerSecond != .max || packetBytesMax != .max }
+
     /// Draws each property by itself. At least one is faulty.
     static func drawn(from random: inout Random) -> LinkCondition {
         var link = LinkCondition()
@@ -41,9 +44,9 @@ struct LinkCondition: Equatable {
             if random.happens(300_000) { link.openConnections = random.happens(600_000) ? .drop : .reject }
             if random.happens(100_000) { link.delay = random.draw(1...150) * millisecond }
             if random.happens(250_000) {
-                link.loss = random.happens(700_000) ? totalLoss : random.draw(1_000...100_000)
+                link.loss = random.happens(600_000) ? totalLoss : 1_000 << random.draw(0...9)
             }
-            if random.happens(100_000) { link.bytesPerSecond = 1 << random.draw(16...20) }
+            if random.happens(200_000) { link.bytesPerSecond = 1 << random.draw(13...20) }
             if random.happens(100_000) { link.packetBytesMax = 1_400 }
         }
         return link

@@ -11,7 +11,7 @@ extension SimulatedCluster {
     func deliver(_ input: ProcessInput, to node: Machine) {
         guard let process = node.process else { return }
         process.inputs.append(input)
-        if world.isSteady || node.random.happens(600_000) { return iterate(node) { _ in } }
+        if world.isSteady || node.random.happens(600_000) { return iterateWithinQuota(node) }
         tick(node, after: node.random.draw(10_000...300_000))
     }
 
@@ -19,7 +19,12 @@ extension SimulatedCluster {
     func tick(_ node: Machine) {
         guard node.nextTick == world.now else { return }
         node.nextTick = .max
-        iterate(node) { _ in }
+        iterateWithinQuota(node)
+    }
+
+    private func iterateWithinQuota(_ node: Machine) {
+        let time = node.condition.throttledTime(at: world.now)
+        if time > 0 { tick(node, after: time) } else { iterate(node) { _ in } }
     }
 
     func tick(_ node: Machine, after time: UInt64) {

@@ -1,0 +1,67 @@
+// The faults of a leader that need an operator (rule 36), and the check of their warnings and their cure.
+internal import RaftCore
+internal import RastReplica
+internal import RastService
+
+/// A leader with a degraded link or hanging reads still commits, or seems to, so no election replaces it.
+///
+/// ``CoreCheck`` lets a node wait for an operator under such a leader, and under no other. This type is that
+/// operator. It acts only on a warning, and asks for one transfer.
+struct LimitCheck {
+    private let core: [Machine]
+    private let network: SimulatedNetwork
+    /// The last term in which a warning has explained an outage, and in which the operator has acted.
+    private var blamedTerm: UInt64 = 0
+    private var replacedTerm: UInt64 = 0
+
+    init(core: [Machine], _ network: SimulatedNetwork) {
+        self.core = core
+        self.network = network
+    }
+
+    func applies(to leader: Machine) -> Bool {
+        leader.condition.readsHang || links(of: leader).contains(where: \.isDegraded)
+    }
+
+    /// Looks at the warnings while `node` is not served. They may blame it only if it is the only such node.
+    mutating func noteWarnings(about node: Machine, isAlone: Bool, under leader: Machine) {
+        guard applies(to: leader) else { return }
+        let warnings = [node, leader].flatMap { $0.process?.service.warnings ?? [] }
+        let isExplained = warnings.contains {
+            $0.member == leader.id && [.linkDown, .memberStuck].contains($0.code)
+                || $0.member == node.id && isAlone && [.memberStuck, .behind].contains($0.code)
+        }
+        if isExplained { blamedTerm = leader.term }
+    }
+
+    /// Returns a complaint if the outage of `node` has no warning, or has outlasted a transfer.
+    mutating func replace(_ leader: Machine, for node: Machine) -> String? {
+        guard blamedTerm == leader.term else { return "no warning explains the outage of node \(node.id)" }
+        guard replacedTerm != leader.term else { return "leader \(leader.id) stays after a transfer" }
+        replacedTerm = leader.term
+        askForTransfer(leader)
+        return nil
+    }
+
+    /// A link that loses packets may lose the transfer too, so the operator repeats the command there.
+    func repeatTransfer(of leader: Machine) {
+        guard replacedTerm == leader.term, links(of: leader).contains(where: { $0.loss > 0 }) else { return }
+        askForTransfer(leader)
+    }
+
+    private func askForTransfer(_ leader: Machine) {
+        let successor = core.max { $0.lastIndex < $1.lastIndex }
+        network.world.line(leader, "is asked to transfer leadership")
+        leader.iterate { $0.replica.transferLeadership(to: successor?.id) }
+    }
+
+    private func links(of leader: Machine) -> [LinkCondition] {
+        guard leader.hasFailedForGood else { return [] }
+        return core.flatMap { [network.link(leader, $0), network.link($0, leader)] }
+    }
+}
+
+extension Machine {
+    fileprivate var term: UInt64 { process?.service.state.term ?? 0 }
+    fileprivate var lastIndex: LogIndex { process?.replica.raft.durable ?? .zero }
+}

@@ -1,17 +1,22 @@
 # Runs the tests, and builds the packages and the image, for x86-64 and arm64. Builds the portable
 # libraries on macOS.
 # For a tag such as v0.3.0, it then publishes the packages, the chart and the image.
+# Each night, it runs the long checks instead, with new seeds.
 name: CI
 on:
   push:
     branches: [main]
     tags: ["v*"]
   pull_request:
+  schedule:
+    - cron: "17 1 * * *"
+  workflow_dispatch:
 permissions:
   contents: read
 
 jobs:
   test:
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
     strategy:
       fail-fast: false
       matrix:
@@ -27,8 +32,45 @@ jobs:
       - uses: actions/checkout@v5
       - run: git config --global --add safe.directory "$PWD" && scripts/test
 
+  # A job is red unless all its parts have passed, so also if one was skipped.
+  long:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    strategy:
+      fail-fast: false
+      matrix:
+        # The groups of `scripts/test --long --list`.
+        group: [operations, clients, etcd, kubernetes, nemesis, seeds, mutants, fuzz, packaging, swift,
+          sanitize-nodes, sanitize-address, sanitize-thread, swift-test]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    container:
+      image: swift:6.3.1-bookworm
+      # podman cannot keep its layers on the container's own file system. Some tests listen on ::1.
+      options: --privileged --init --volume /tmp --sysctl net.ipv6.conf.all.disable_ipv6=0
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          # The previous release is built from its commit.
+          fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: git config --global --add safe.directory "$PWD" && scripts/test --long ${{ matrix.group }}
+      - if: always()
+        uses: actions/upload-artifact@v6
+        with:
+          name: long-${{ matrix.group }}
+          # The fuzzers add a failing input to their corpus.
+          path: |
+            .build-long
+            ${{ matrix.group == 'fuzz' && 'Fuzz/Corpus' || '' }}
+          include-hidden-files: true
+          retention-days: 30
+
   # These products need no Linux. The release does not wait for this job, whose Xcode changes.
   macos:
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
     runs-on: macos-26
     timeout-minutes: 20
     steps:

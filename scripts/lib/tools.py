@@ -8,6 +8,12 @@ import sys
 from lib.cluster import ROOT
 
 
+def set_up(name: str) -> None:
+    """Installs the packages that scripts/setup lists under this name."""
+    if status := subprocess.run([ROOT / "scripts/setup", name]).returncode:
+        raise SystemExit(status)
+
+
 def install_conda(name: str, packages: list[str]) -> pathlib.Path:
     """Returns the folder with the programs."""
     tools = ROOT / ".build-tools" / name

@@ -1,11 +1,12 @@
-"""Calls a cluster with clients that are generated from openapi.yaml, and from the previous release's file.
+"""Calls a cluster with clients that are generated from openapi.yaml, and from a released version of that file.
 
 Generators for other languages are stricter than this one. So each response must also match the file of its client.
 
-    .build-tools/generator/bin/python Tests/Acceptance/api/generated_client.py [--rast FILE] [--java]
+    .build-tools/generator/bin/python Tests/Acceptance/api/generated_client.py [--rast FILE] [--released FILE] [--java]
 
+The default for --released is the file of 0.5.0, the last one that forbids unknown fields and codes.
 The generator is openapi-python-client, which scripts/setup installs. --java takes openapi-generator instead. For that,
-install openapi-generator-cli, urllib3 and python-dateutil with pip.
+run `scripts/setup generator`, and use the Python of .build-tools/java-generator.
 """
 import argparse
 import concurrent.futures
@@ -164,9 +165,9 @@ def check_incident(client: PythonClient) -> None:
     assert client.put("a", b"", expected=[503]).code == "no_leader"
 
 
-def generate_clients(folder: pathlib.Path) -> list[PythonClient]:
+def generate_clients(folder: pathlib.Path, file: pathlib.Path) -> list[PythonClient]:
     current, released = ROOT / "openapi.yaml", folder / "released.yaml"
-    released.write_bytes(gzip.decompress((ROOT / "Tests/Releases/openapi.yaml.gz").read_bytes()))
+    released.write_bytes(gzip.decompress(file.read_bytes()) if file.suffix == ".gz" else file.read_bytes())
     new, old = map(YAML(typ="safe").load, (current, released))
     if closed := list(contract.closed_parts(new)):
         sys.exit("\n".join(f"openapi.yaml: {each}" for each in closed))
@@ -178,6 +179,7 @@ def generate_clients(folder: pathlib.Path) -> list[PythonClient]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rast", default=RAST)
+    parser.add_argument("--released", type=pathlib.Path, default=ROOT / "Tests/Releases/openapi.yaml.gz")
     parser.add_argument("--java", action="store_true")
     options = parser.parse_args()
     aliases = re.findall(r"[:-] \*[a-z]\w+", (ROOT / "openapi.yaml").read_text())
@@ -185,7 +187,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as scratch:
         folder = pathlib.Path(scratch)
         sys.path.insert(0, scratch)
-        clients = [] if options.java else generate_clients(folder)
+        clients = [] if options.java else generate_clients(folder, options.released)
         secrets = Secrets(options.rast, folder)
         cluster = Cluster("node", options.rast, folder, *SMALL_FILES, "--election-timeout", "2s", secrets=secrets)
         try:

@@ -14,6 +14,7 @@ import sys
 import tempfile
 
 from lib.cluster import NODES, ROOT, SMALL_FILES, Cluster, Process, Secrets, free_ports, wait_until
+from lib.tools import set_up
 
 EVERYTHING = {"key": "AA==", "range_end": "AA=="}
 
@@ -28,15 +29,6 @@ def option_parser(description):
     parser.add_argument("--baseline", action="store_true", help="test etcd in place of rast")
     parser.add_argument("--logs", metavar="FOLDER", help="keep the output of all servers")
     return parser
-
-
-def install_debian(package):
-    if os.geteuid() != 0:
-        raise SystemExit(f"{package} is missing: sudo apt-get install {package}")
-    print(f"installing {package}", file=sys.stderr)
-    subprocess.run(
-        ["apt-get", "-qy", "install", "--no-install-recommends", package], check=True, stdout=subprocess.DEVNULL,
-        env=os.environ | {"DEBIAN_FRONTEND": "noninteractive"})
 
 
 def install_python(name, packages, python=sys.executable):
@@ -84,8 +76,7 @@ class EtcdCluster:
     secrets = None
 
     def __init__(self, name, folder, *flags, nodes=NODES, tls=None):
-        if not shutil.which("etcd"):
-            install_debian("etcd-server")
+        set_up("etcd")
         self.name, self.folder, self.flags, self.tls, self.running = name, folder, flags, tls, {}
         ports = free_ports(2 * len(nodes))
         self.ports = dict(zip(nodes, ports))

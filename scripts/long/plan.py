@@ -1,0 +1,143 @@
+"""The parts of `scripts/test --long`, and their preparations. runner.py explains both.
+
+Commands run in the root of the checkout, with these variables:
+
+    SEED          a number that is new in each run
+    PROGRAM       the program `rast`, after the preparation `program`
+    OLD_PROGRAM   that of the previous release, after the preparation `old-program`
+
+The number after a name is its time limit in minutes. It must suffice on two cores without any earlier build.
+"""
+from runner import UNAVAILABLE, Command
+
+PROGRAM, OLD_PROGRAM = ".build/release/rast", ".build-tools/previous/rast"
+SEEDS_PER_PART, SEEDS_PER_PROCESS = 1000, 20
+
+
+def requirement(name: str, test: str, reason: str) -> Command:
+    return Command(name, 1, f"{test} || {{ echo '{reason}'; exit {UNAVAILABLE}; }}")
+
+
+def tools(name: str) -> Command:
+    return Command(name, 10, f"scripts/setup {name}")
+
+
+PREPARATIONS = [
+    Command("setup", 10, "scripts/setup"),
+    Command("program", 30, 'for product in rast rast-simulate; do '
+            'RAST_SERVER_ONLY=1 scripts/lib/swift-build -c release --product "$product"; done', ["setup"]),
+    Command("tests", 45, "scripts/lib/build-tests", ["setup"]),
+    Command("old-program", 30, 'scripts/lib/build-previous "$OLD_PROGRAM"', ["setup"]),
+    requirement("root", '[ "$(id -u)" -eq 0 ] && unshare --net --mount --pid --fork true',
+                "this user is not root, or may not create namespaces"),
+    *map(tools, ["actionlint", "chart", "conda", "containers", "etcd", "files", "generator", "java", "nftables",
+                 "opentofu", "package", "postgresql", "proxies", "rclone"]),
+]
+
+# Omissions that every run has. The table still names them.
+OF_ALL_TESTS = ["only scripts/nemesis runs it", r"needs \.\./shared/data"]
+OF_SANITIZERS = [*OF_ALL_TESTS, "sanitizer"]
+OF_AN_OLD_NODE = ["nodes that are all newer than"]
+
+
+def seeds(number: int) -> Command:
+    first = f"SEED + {(number - 1) * SEEDS_PER_PART}"
+    return Command(
+        f"seeds-{number}", 60,
+        f'seq "$(({first}))" {SEEDS_PER_PROCESS} "$(({first} + {SEEDS_PER_PART - 1}))" | '
+        f'xargs -P "$(nproc)" -I FIRST "$PROGRAM" simulate --seed FIRST --seeds {SEEDS_PER_PROCESS} --output json | '
+        "jq --compact-output --unbuffered '{runs, failed_seeds}'", ["program"])
+
+
+def nemesis(name: str, minutes: int, options: str, *needs: str, omits: list[str] | None = None) -> Command:
+    return Command(name, minutes, f'scripts/nemesis --seed "$SEED" {options}',
+                   ["nftables", "tests", *needs], omits or [])
+
+
+def acceptance(name: str, minutes: int, command: str, *needs: str) -> Command:
+    return Command(name, minutes, f'Tests/Acceptance/{command} --rast "$PROGRAM"', [*needs, "setup", "program"])
+
+
+CHART = """
+containers=Tests/Acceptance/packaging/try-containers
+$containers --no-test --rast "$PROGRAM" --save "$TMPDIR/new.tar"
+$containers --no-test --rast "$OLD_PROGRAM" --save "$TMPDIR/old.tar"
+PATH=$PWD/.build-tools/chart/bin:$PATH
+Tests/Acceptance/packaging/try-chart --released "$TMPDIR/old.tar" "$TMPDIR/new.tar"
+""".strip()
+
+GENERATED_CLIENTS = """
+git show "$(tail -n 1 Tests/Releases/releases.txt | awk '{ print $2 }'):openapi.yaml" >"$TMPDIR/openapi.yaml"
+client=(Tests/Acceptance/api/generated_client.py --rast "$PROGRAM")
+.build-tools/generator/bin/python -B "${client[@]}" --released "$TMPDIR/openapi.yaml"
+.build-tools/java-generator/bin/python -B "${client[@]}" --java
+""".strip()
+
+# The workflow runs each group as one job. The quick ones come first.
+GROUPS = {
+    "operations": [
+        Command("workflow", 5, ".build-tools/actionlint/bin/actionlint", ["actionlint", "setup"]),
+        acceptance("upgrade", 10, 'operations/try-upgrade --old "$OLD_PROGRAM"', "old-program"),
+        # The script writes beside itself.
+        Command("record", 5, 'cp Tests/Releases/record "$TMPDIR" && "$TMPDIR/record" "$PROGRAM" trial',
+                ["setup", "program"]),
+        acceptance("back-to-etcd", 15, "manual/check-manual --etcd"),
+        acceptance("terraform", 15, "manual/try-terraform --program .build-tools/opentofu/bin/tofu", "opentofu"),
+        acceptance("object-storage", 15, "manual/try-object-storage", "conda", "rclone"),
+        Command("soak", 20, 'scripts/soak --rast "$PROGRAM"', ["setup", "program"]),
+        Command("disk", 45, "Tests/Acceptance/operations/check-disk", ["tests"]),
+    ],
+    "clients": [
+        Command("generated-clients", 10, GENERATED_CLIENTS, ["java", "generator", "setup", "program"]),
+        acceptance("openapi", 30, "api/check-openapi --server"),
+        acceptance("http-clients", 20, "api/try-clients", "java", "proxies"),
+        acceptance("http-clients-secure", 15, "api/try-clients --secure", "java", "proxies"),
+        acceptance("servers", 15, "commands/try-servers"),
+        acceptance("file-formats", 20, 'commands/check-files --seed "$SEED" --java --helm .build-tools/files/bin/helm '
+                   "--compose .build-tools/files/bin/docker-compose", "java", "files"),
+        acceptance("dashboard", 30, "dashboard/check-page"),
+    ],
+    "etcd": [
+        acceptance("etcdctl", 15, "etcd/try-etcdctl", "proxies"),
+        acceptance("grpc-clients", 30, "etcd/try-grpc-clients", "conda", "etcd"),
+        acceptance("etcd-random", 20, 'etcd/try-etcd-random --seed "$SEED"', "etcd"),
+        acceptance("etcd-import", 15, "etcd/try-etcd-import", "etcd"),
+        acceptance("etcd-suites", 30, "etcd/try-etcd-suites"),
+        acceptance("patroni", 15, "etcd/try-etcd-patroni", "postgresql"),
+        acceptance("patroni-secure", 15, "etcd/try-etcd-patroni --secure", "postgresql"),
+    ],
+    "kubernetes": [
+        acceptance("kubeadm", 20, "kubernetes/try-kubeadm", "root", "conda"),
+        acceptance("kubernetes-storage", 45, "kubernetes/try-kubernetes-storage"),
+        acceptance("control-plane", 60, "kubernetes/try-kubernetes", "conda"),
+    ],
+    "nemesis": [
+        nemesis("nemesis-plain", 30, ""),
+        nemesis("nemesis-secure", 30, "--secure"),
+        nemesis("nemesis-old", 30, '--nodes 3 --old "$OLD_PROGRAM"', "old-program", omits=OF_AN_OLD_NODE),
+        nemesis("nemesis-slow", 30, "--nodes 3 --faults slowDisk,slowDisks,distance,kill,killLeader,killAll"),
+        nemesis("nemesis-kills", 20, "--kills 200"),
+        nemesis("nemesis-cuts", 30, "--cuts 60"),
+    ],
+    "seeds": [seeds(number) for number in range(1, 6)],
+    "mutants": [Command("mutants", 300, "scripts/check-mutants", ["setup"])],
+    "fuzz": [Command("fuzz", 90, "scripts/fuzz", ["setup"])],
+    "packaging": [
+        Command("package", 60, "Tests/Acceptance/packaging/try-package", ["root", "package"]),
+        Command("containers", 60, "Tests/Acceptance/packaging/try-containers", ["root", "containers"],
+                # As in Swift's own image. The workflow builds the whole Dockerfile with each push.
+                omits=["Swift is installed in /usr"]),
+        Command("chart", 75, CHART, ["root", "containers", "chart", "setup", "program", "old-program"]),
+    ],
+    "swift": [
+        Command("run", 30, "Tests/Acceptance/manual/try-run", ["setup"]),
+        acceptance("service", 60, "swift/try-service"),
+        Command("test-one", 45, "scripts/test-one FrontendTests && scripts/test-one ServerTests WaitTests", ["setup"]),
+    ],
+    "sanitize-nodes": [
+        Command("sanitize-nodes", 240, "TEST_IO_THREADS=2 scripts/sanitize thread --nodes", ["setup"], OF_SANITIZERS)],
+    "sanitize-address": [Command("sanitize-address", 300, "scripts/sanitize address", ["setup"], OF_SANITIZERS)],
+    "sanitize-thread": [Command("sanitize-thread", 300, "scripts/sanitize thread", ["setup"], OF_SANITIZERS)],
+    "swift-test": [Command("swift-test", 330, "swift test", ["setup"], OF_ALL_TESTS)],
+}
+PARTS = [part for group in GROUPS.values() for part in group]

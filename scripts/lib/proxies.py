@@ -41,6 +41,8 @@ def start_nginx(cluster: Cluster, port: int, default_port: int, folder: pathlib.
     (folder / "nginx.conf").write_text(f"""
 {"user root;" if os.getuid() == 0 else ""}
 daemon off;
+# A worker would outlive a killed master.
+master_process off;
 pid {folder}/nginx.pid;
 events {{}}
 http {{

@@ -82,7 +82,8 @@ GROUPS = {
         Command("record", 5, 'cp Tests/Releases/record "$TMPDIR" && "$TMPDIR/record" "$PROGRAM" trial',
                 ["setup", "program"]),
         acceptance("back-to-etcd", 15, "manual/check-manual --etcd"),
-        acceptance("terraform", 15, "manual/try-terraform --program .build-tools/opentofu/bin/tofu", "opentofu"),
+        acceptance("terraform", 15, 'manual/try-terraform --program "$PWD/.build-tools/opentofu/bin/tofu"',
+                   "opentofu"),
         acceptance("object-storage", 15, "manual/try-object-storage", "conda", "rclone"),
         Command("soak", 20, 'scripts/soak --rast "$PROGRAM"', ["setup", "program"]),
         Command("disk", 45, "Tests/Acceptance/operations/check-disk", ["tests"]),
@@ -93,8 +94,9 @@ GROUPS = {
         acceptance("http-clients", 20, "api/try-clients", "java", "proxies"),
         acceptance("http-clients-secure", 15, "api/try-clients --secure", "java", "proxies"),
         acceptance("servers", 15, "commands/try-servers"),
-        acceptance("file-formats", 20, 'commands/check-files --seed "$SEED" --java --helm .build-tools/files/bin/helm '
-                   "--compose .build-tools/files/bin/docker-compose", "java", "files"),
+        acceptance("file-formats", 20, 'commands/check-files --seed "$SEED" --java '
+                   '--helm "$PWD/.build-tools/files/bin/helm" --compose "$PWD/.build-tools/files/bin/docker-compose"',
+                   "java", "files"),
         acceptance("dashboard", 30, "dashboard/check-page"),
     ],
     "etcd": [

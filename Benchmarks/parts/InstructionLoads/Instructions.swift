@@ -9,6 +9,8 @@ struct Instructions {
     static let requests = 3_200
     /// Requests per loop iteration, as with 64 connections.
     static let batch = 32
+    /// A prime step through the numbers of the keys, for a fixed order that is not sorted.
+    static let keyStep = 1_237
     static let value = String(repeating: "v", count: 64)
     /// Whether to parse each head twice, which the check must detect.
     static let isSlowed = CommandLine.arguments.contains("--slowed")
@@ -52,6 +54,29 @@ struct Instructions {
             try $0.serve($1, expecting: "HTTP/1.1 200")
         }
         try countSteps()
+        try countWithFullBudget()
+    }
+
+    /// Counts updates of a store in use: each one creates a list of versions, and evicts another one.
+    private static func countWithFullBudget() throws {
+        let name = "PUT, on a follower, with a full budget of versions"
+        if let only, !name.contains(only) { return }
+        let keys = 2_000
+        let folders = 100
+        func update(_ number: Int) -> [UInt8] { put(path: "svc/team-\(number % folders)/key-\(number)") }
+        // This budget holds the versions of a few hundred keys.
+        var cluster = try LocalTestCluster(versionBytesMax: 128 << 10)
+        try cluster.elect()
+        for status in ["HTTP/1.1 201", "HTTP/1.1 200"] {
+            for start in stride(from: 0, to: keys, by: batch) {
+                let numbers = start..<min(start + batch, keys)
+                try cluster.serve(numbers.map { update($0 * keyStep % keys) }, expecting: status)
+            }
+        }
+        guard cluster.hasEvictedVersions else { throw UnexpectedResult.budgetNotFull }
+        try count(name, .follower, &cluster, keys: keys, update) {
+            try $0.serve($1, expecting: "HTTP/1.1 200")
+        }
     }
 
     private static func countSteps() throws {
@@ -68,13 +93,13 @@ struct Instructions {
         }
     }
 
-    /// As ``count(_:keys:size:_:_:)``, of what one member of `trio` does.
+    /// As ``count(_:keys:size:_:_:)``, of what one member of `cluster` does.
     private static func count(
         _ name: String, _ counting: LocalTestCluster.CountedMember, _ cluster: inout LocalTestCluster,
-        size: Int = batch,
+        keys: Int = keys, size: Int = batch,
         _ request: (Int) -> [UInt8], _ serve: (inout LocalTestCluster, [[UInt8]]) throws -> Void
     ) throws {
-        try count(name, size: size, request) { requests, isCounting in
+        try count(name, keys: keys, size: size, request) { requests, isCounting in
             cluster.counting = isCounting ? counting : .none
             try serve(&cluster, requests)
             cluster.counting = .none
@@ -94,8 +119,7 @@ struct Instructions {
             for _ in stride(from: 0, to: isCounting ? count : size, by: size) {
                 var batch: [[UInt8]] = []
                 for _ in 0..<size {
-                    // A fixed order of keys that is not sorted.
-                    batch.append(request(number * 1_237 % keys))
+                    batch.append(request(number * keyStep % keys))
                     number += 1
                 }
                 try serve(batch, isCounting)
@@ -108,10 +132,12 @@ struct Instructions {
 
     // The requests are those of curl and wrk.
 
-    private static func put(_ key: Int) -> [UInt8] {
+    private static func put(_ key: Int) -> [UInt8] { put(path: "k\(key)") }
+
+    private static func put(path: String) -> [UInt8] {
         Array(
             """
-            PUT /kv/k\(key) HTTP/1.1\r\nHost: 127.0.0.1:8001\r\nContent-Type: text/plain\r\n\
+            PUT /kv/\(path) HTTP/1.1\r\nHost: 127.0.0.1:8001\r\nContent-Type: text/plain\r\n\
             Content-Length: \(value.utf8.count)\r\n\r\n\(value)
             """.utf8)
     }

@@ -4,6 +4,7 @@ import RaftCore
 import RastAPI
 import RastFrontend
 import RastHTTP
+import RastKeyValue
 import RastLocalNode
 import RastReplica
 import RastService
@@ -24,9 +25,13 @@ struct LocalTestCluster {
 
     enum CountedMember { case none, leader, follower }
 
-    init() throws {
-        members = try (1...3).map { try LocalNode(FrontendSettings(node: NodeID($0)), of: 3) }
+    init(versionBytesMax: Int = Versions.defaultBytesMax) throws {
+        members = try (1...3).map { id in
+            try LocalNode(FrontendSettings(node: NodeID(id)), of: 3) { $0.versionBytesMax = versionBytesMax }
+        }
     }
+
+    var hasEvictedVersions: Bool { members[leader].service.replica.store.versions.displacedCount > 0 }
 
     /// Runs `body` on a member, and counts it if it is the selected one.
     private func with<Value>(_ index: Int, _ body: (LocalNode) throws -> Value) rethrows -> Value {
@@ -135,5 +140,6 @@ struct LocalTestCluster {
 enum UnexpectedResult: Error {
     case head
     case noLeader
+    case budgetNotFull
     case answers(Int)
 }

@@ -1,12 +1,14 @@
-# The systems that the benchmarks compare: how to start them, find the leader, write and read.
+# The systems that the benchmarks compare: how to start them, find the leader, and observe them.
 import argparse
-import base64
 import json
 import os
+import pathlib
 import re
 import shutil
+import ssl
 import subprocess
 import time
+from typing import Any
 
 from lib.cluster import ENVIRONMENT, NETWORK_ERRORS, ROOT, Process, call, free_port, missing, serve_command, wait_until
 from parts.hosts import Hosts
@@ -28,12 +30,12 @@ class Contender:
     nodes = 3
     scheme = "http"
     # The context of clients, for https.
-    tls = None
+    tls: ssl.SSLContext | None = None
     # Without hosts, all nodes are on loopback.
     hosts: Hosts | None = None
 
     def __init__(self, folder):
-        self.folder = os.path.abspath(os.path.join(folder, self.name.replace("/", "")))
+        self.folder = os.path.abspath(os.path.join(folder, self.name))
         self.processes = {}
         self.ports = []
 
@@ -84,6 +86,11 @@ class Contender:
             time.sleep(0.25)
         return seconds
 
+    def main_thread_seconds(self) -> float:
+        """CPU time of the leader's main thread."""
+        pid = self.processes[self.leader].pid
+        return int(pathlib.Path(f"/proc/{pid}/task/{pid}/schedstat").read_text().split()[0]) / 1e9
+
     def resident_bytes(self):
         """Resident memory of each node."""
         return [process.resident_bytes() for process in self.processes.values()]
@@ -95,6 +102,13 @@ class Contender:
         except NETWORK_ERRORS:
             return False
 
+    def is_ready(self, index: int) -> bool:
+        return bool(self.is_answering(index, "/"))
+
+    def wait_until_ready(self) -> None:
+        for index in self.processes:
+            wait_for(f"ready node {index + 1} of {self.name}", lambda: self.is_ready(index))
+
     def leads(self, index):
         return True
 
@@ -103,9 +117,26 @@ class Contender:
         self.leader = found[0]
         self.port = self.ports[self.leader]
 
-    def select_follower(self):
-        """Sends the next requests to a follower, if there is one."""
-        self.port = self.ports[(self.leader + 1) % self.nodes]
+    @property
+    def follower(self) -> int:
+        return (self.leader + 1) % self.nodes
+
+    def restart(self, index: int) -> float:
+        """Kills a node, and starts it. Returns the seconds until it is ready, and has all writes before the kill."""
+        revision = self.counter()
+        self.processes.pop(index).kill()
+        # The other nodes may be writing a snapshot, which would take the processors from the start.
+        self.settled_cpu_seconds()
+        began = time.monotonic()
+        self.run(index)
+        wait_for(
+            f"restarted node of {self.name}", lambda: self.is_ready(index) and self.local_revision(index) >= revision,
+            seconds=600, every=0.02)
+        return time.monotonic() - began
+
+    def local_revision(self, index: int) -> int:
+        status, _, body = self.call(index, "POST", "/v3/kv/range", '{"key":"AA==","serializable":true}')
+        return int(json.loads(body)["header"]["revision"]) if status == 200 else 0
 
     def http2_port(self):
         return self.port
@@ -114,23 +145,11 @@ class Contender:
         """A counter that grows by one with each applied write; None if there is none."""
         return None
 
-    # A request is (method, path, body, headers). In the path, %d stands for the number of the key.
-
-    def write(self, value):
-        return "PUT", "/kv/k%d", value, {"Content-Type": "text/plain"}
-
-    def read(self):
-        return "GET", "/kv/k%d", None, {}
-
-    def local(self):
-        return self.read()
-
 
 class Rast(Contender):
     name = "rast"
 
-    def __init__(self, folder, binary, options=("--max-connections", "15000")):
-        """With 10,000 client connections, some of the previous run are still closing, so the default is more."""
+    def __init__(self, folder, binary, options=()):
         super().__init__(folder)
         self.binary = os.path.abspath(binary)
         self.options = options
@@ -146,24 +165,38 @@ class Rast(Contender):
         data = os.path.join(self.folder, str(index + 1))
         self.spawn(index, [*serve_command(self.binary, index + 1, urls, data), *self.options])
 
-    def wait_until_ready(self):
-        for index in self.processes:
-            wait_for(f"ready node {index + 1} of rast", lambda: self.is_answering(index, "/readyz"))
+    def is_ready(self, index):
+        return self.is_answering(index, "/readyz")
 
     def leads(self, index):
         return self.is_answering(index, "/status", b'"role":"leader"')
 
-    def counter(self):
-        status = json.loads(call(self.port, "GET", "/status", tls=self.tls)[2])
-        return status["store"]["revision"]
+    def ask(self, method: str, path: str, request: Any = None, at: int | None = None) -> Any:
+        """The JSON of a successful response, by default from the leader."""
+        body = None if request is None else json.dumps(request)
+        status, _, content = self.call(self.leader if at is None else at, method, path, body, timeout=120)
+        if not 200 <= status < 300:
+            raise SystemExit(f"{method} {path} fails at {self.name}: {status} {content[:200]!r}")
+        return json.loads(content)
 
-    def local(self):
-        return "GET", "/kv/k%d?consistency=local", None, {}
+    def counter(self):
+        return self.ask("GET", "/status")["store"]["revision"]
+
+    def snapshot_names(self, index: int) -> set[str]:
+        return set(os.listdir(os.path.join(self.folder, str(index + 1), "snapshot")))
+
+    def take_snapshot(self, index: int) -> None:
+        """The first request may join a snapshot of an earlier state."""
+        for _ in range(2):
+            self.ask("POST", "/cluster/snapshot", at=index)
+        wait_for("removal of the old snapshot", lambda: len(self.snapshot_names(index)) == 1)
+
+
+class SingleNode(Rast):
+    nodes = 1
 
 
 class Etcd(Contender):
-    """Rates are measured over gRPC. Only the preload, the status and the writes during a failover use JSON."""
-
     name = "etcd"
 
     def __init__(self, folder, binary):
@@ -204,9 +237,8 @@ class Etcd(Contender):
             + ["--initial-advertise-peer-urls", peer, "--initial-cluster", cluster, "--log-level=error"],
         )
 
-    def wait_until_ready(self):
-        for index in self.processes:
-            wait_for(f"healthy node {index} of etcd", lambda: self.is_answering(index, "/health", b'"true"'))
+    def is_ready(self, index):
+        return self.is_answering(index, "/health", b'"true"')
 
     def leads(self, index):
         status = json.loads(self.call(index, "POST", "/v3/maintenance/status", "{}")[2])
@@ -214,11 +246,6 @@ class Etcd(Contender):
 
     def counter(self):
         return int(json.loads(call(self.port, "POST", "/v3/kv/range", '{"key":"AA=="}')[2])["header"]["revision"])
-
-    def write(self, value):
-        """In the body, %s stands for the key's name in base64."""
-        encoded = base64.b64encode(value.encode()).decode()
-        return "POST", "/v3/kv/put", '{"key":"%s","value":"' + encoded + '"}', {"Content-Type": "application/json"}
 
 
 class Nginx(Contender):
@@ -257,9 +284,6 @@ class Nginx(Contender):
         with open(file, "w") as configuration:
             configuration.write(self.CONFIGURATION % {"folder": self.folder, "port": port, "http2": http2})
         self.spawn(index, [self.binary(), "-c", file, "-p", self.folder])
-
-    def wait_until_ready(self):
-        wait_for("nginx", lambda: self.is_answering(0, "/"))
 
     def http2_port(self):
         """Before version 1.25, a port without TLS serves either HTTP/1.1 or HTTP/2."""

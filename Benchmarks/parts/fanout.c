@@ -1,4 +1,4 @@
-// Measures the delay from a write to its event at many watchers of one key. Run by Benchmarks/store.
+// Measures the delay from a write to its event at many watchers of one key. Run by Benchmarks/growth.
 //
 //     fanout WRITER_HOST:PORT WATCHERS RATE SECONDS HOST:PORT…
 //

@@ -2,8 +2,8 @@
 //
 //     handshakes PORT PATH CLIENTS SECONDS new|resumed CIPHER
 //
-// wrk neither controls nor reports resumption. This program counts each handshake of the other kind, or with
-// another cipher, as unexpected. Like wrk, it does not verify the certificate chain. Prints a JSON object.
+// h2load neither controls nor reports resumption. This program counts each handshake of the other kind, or with
+// another cipher, as unexpected. Like h2load, it does not verify the certificate chain. Prints a JSON object.
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
 #include <openssl/ssl.h>

@@ -1,9 +1,8 @@
-# The large requests that `fairness` sends beside small ones.
+# The large requests that `growth` sends beside small ones.
 #
 # Each kind is a function that prepares the cluster and returns steps. Each step runs in a thread of its own, again and
 # again, with a client of its own.
 import collections
-import functools
 import itertools
 import json
 import os
@@ -154,8 +153,8 @@ def stalled_watchers(cluster, seconds):
     return [watchers.step, sends(request("PUT", "/kv/large", MIB * b"x"))]
 
 
-def json_values(character, cluster, seconds):
-    Client(cluster).send(request("PUT", "/kv/large", MIB * character))
+def json_zeros(cluster, seconds):
+    Client(cluster).send(request("PUT", "/kv/large", bytes(MIB)))
     return 4 * [sends(request("GET", "/kv/large?format=json"))]
 
 
@@ -229,10 +228,6 @@ def lists(cluster, seconds):
     return 4 * [sends(request("GET", "/kv?prefix=listed/", fields=fields))]
 
 
-def statuses(cluster, seconds):
-    return 4 * [sends(request("GET", "/metrics"), request("GET", "/status"))]
-
-
 def chunks(cluster, seconds):
     lines = [b"%05d,42\n" % index for index in range(17_000)]
     body = b"".join(b"%x\r\n%s\r\n" % (len(line), line) for line in lines) + b"0\r\n\r\n"
@@ -240,27 +235,24 @@ def chunks(cluster, seconds):
 
 
 KINDS = {
-    "nothing": ("nothing", nothing),
-    "refused-transactions": ("refused transactions with 130,000 conditions", refused_transactions),
-    "listing-transactions": ("transactions with seven lists of 10,000 keys", listing_transactions),
-    "large-events": ("a value of 1 MiB to 100 watchers", large_events),
-    "json-letters": ("1 MiB of letters as JSON", functools.partial(json_values, b"x")),
-    "json-quotes": ("1 MiB of quotes as JSON", functools.partial(json_values, b'"')),
-    "json-zeros": ("1 MiB of zero bytes as JSON", functools.partial(json_values, b"\0")),
-    "range-deletes": ("range deletes of 10,000 keys", range_deletes),
-    "put-transactions": ("10,000 puts by transactions", put_transactions),
-    "long-polls": ("1,000 long polls that end together", long_polls),
-    "leases": ("2,000 leases that expire together", leases),
-    "lists": ("lists of 100,000 keys", lists),
-    "status": ("`/metrics` and `/status`", statuses),
-    "stalled-watchers": ("PUTs of 1 MiB, and 900 watchers that read nothing", stalled_watchers),
-    "chunks": ("values in 17,000 chunks", chunks),
+    "nothing": nothing,
+    "refused transactions with 130,000 conditions": refused_transactions,
+    "transactions with seven lists of 10,000 keys": listing_transactions,
+    "a value of 1 MiB to 100 watchers": large_events,
+    "1 MiB of zero bytes as JSON": json_zeros,
+    "range deletes of 10,000 keys": range_deletes,
+    "10,000 puts by transactions": put_transactions,
+    "1,000 long polls that end together": long_polls,
+    "2,000 leases that expire together": leases,
+    "lists of 100,000 keys": lists,
+    "PUTs of 1 MiB, and 900 watchers that read nothing": stalled_watchers,
+    "values in 17,000 chunks": chunks,
 }
 
 
-def run(send, kind, cluster, seconds, over):
+def run(send, prepare, cluster, seconds, over):
     """Sends None when the load begins, and after its end the number of responses with each status."""
-    steps = KINDS[kind][1](cluster, seconds)
+    steps = prepare(cluster, seconds)
     clients = [Client(cluster) for _ in steps]
     # Leave the processors to the cluster and the small requests.
     os.nice(10)

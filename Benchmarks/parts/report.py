@@ -1,32 +1,26 @@
-# Formats benchmark results as text and as Markdown tables.
+"""Formats benchmark results as text and as Markdown tables."""
 import statistics
 
 
-def summary(values):
-    return {"median": statistics.median(values), "lowest": min(values), "highest": max(values)}
-
-
-def spread(values, form="{:,.0f}", unit=""):
-    """The median and the range, as text."""
-    middle, low, high = (form.format(value) for value in summary(values).values())
-    return f"{middle}{unit} ({low}–{high})"
+def rounded(value: float) -> str:
+    """Two significant digits, or three from 100 on: 0.47, 5.0, 26, 173 and 42,200."""
+    if value >= 9.95 or value == 0:
+        return f"{float(f'{value:.3g}'):,.0f}"
+    return f"{value:.1f}" if value >= 0.995 else f"{value:.2f}"
 
 
 def cell(values: list[float], form: str | None = None, unit: str = "") -> str:
-    """Like `spread`, but a single value has no range. By default, values below 100 have a decimal."""
-    form = form or ("{:.1f}" if statistics.median(values) < 100 else "{:,.0f}")
-    return spread(values, form, unit) if len(values) > 1 else form.format(values[0]) + unit
+    """The median, and the range if there are several values."""
+    middle, low, high = (
+        form.format(value) if form else rounded(value)
+        for value in (statistics.median(values), min(values), max(values)))
+    return f"{middle}{unit} ({low}–{high})" if len(values) > 1 else middle + unit
 
 
 def p99(values: list[float]) -> float:
     return statistics.quantiles(values, n=100, method="inclusive")[-1]
 
 
-def times(values):
-    """The median and range of ratios. Below 1 they have three decimals."""
-    return spread(values, "{:.2f}" if statistics.median(values) >= 1 else "{:.3f}", " ×")
-
-
-def markdown(head, rows):
+def markdown(head: list[str], rows: list[list[str]]) -> str:
     lines = [head, ["---"] * len(head), *rows]
-    return "\n".join("| " + " | ".join(line) + " |" for line in lines)
+    return "\n".join("|" + "".join(f" {text} |" if text else " |" for text in line) for line in lines)

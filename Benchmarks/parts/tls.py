@@ -1,16 +1,19 @@
-# rast and nginx with the same TLS settings, and the load of new connections, for `compare --tls`.
-import json
+"""The suite `tls` of `compare`: GETs of one key from rast and nginx, with the same certificate and cipher."""
+import argparse
 import os
+import pathlib
 import ssl
-import subprocess
 
+from lib.cluster import Secrets
 from parts import contenders
-from lib.cluster import die_with_parent
+from parts import h2load
+from parts import programs
+from parts.comparisons import Target, Test
+from parts.load import Result
 
-HERE = os.path.dirname(os.path.abspath(__file__))
 CIPHER, GROUP = "TLS_AES_128_GCM_SHA256", "X25519"
-DESCRIPTION = f"TLS 1.3, {CIPHER}, {GROUP}, one ECDSA P-256 certificate. nginx has one worker."
-# wrk has no options for TLS, so OpenSSL's own configuration limits the offer of all clients.
+CONNECTIONS = 64
+# OpenSSL's own configuration limits the offer of handshakes.c.
 CONFIGURATION = f"""
 openssl_conf = start
 [start]
@@ -24,52 +27,60 @@ Groups = {GROUP}
 """
 
 
-def prepare(folder, rast):
-    """Makes the certificate and the load generator in the folder of a run."""
-    for command in [
-        [rast, "cert", "create-ca", folder],
-        [rast, "cert", "create-node", folder, "--name", "node", "--host", "127.0.0.1"],
-        ["clang", "-O2", "-o", f"{folder}/handshakes", f"{HERE}/handshakes.c", "-lssl", "-lcrypto", "-lpthread"],
-    ]:
-        done = subprocess.run(command, capture_output=True, text=True)
-        if done.returncode:
-            raise SystemExit(f"compare: {' '.join(command[:3])} failed: {done.stderr}")
-    with open(f"{folder}/openssl.cnf", "w") as file:
-        file.write(CONFIGURATION)
-    os.environ["OPENSSL_CONF"] = os.path.abspath(f"{folder}/openssl.cnf")
-
-
-class Rast(contenders.Rast):
-    scheme = "https"
-
-    def __init__(self, folder, binary):
-        super().__init__(folder, binary)
-        folder = os.path.abspath(folder)
-        self.tls = ssl.create_default_context(cafile=f"{folder}/ca.pem")
-        self.options += ("--peer-tls-ca", f"{folder}/ca.pem")
-        for side in ("--tls", "--peer-tls"):
-            self.options += (f"{side}-cert", f"{folder}/node.pem", f"{side}-key", f"{folder}/node-key.pem")
-
-
 class Nginx(contenders.Nginx):
-    scheme = "https"
     CONFIGURATION = contenders.Nginx.CONFIGURATION.replace(
         "reuseport;",
-        "reuseport ssl; ssl_protocols TLSv1.3; ssl_certificate ../node.pem; ssl_certificate_key ../node-key.pem;",
-    )
-
-    def __init__(self, folder):
-        super().__init__(folder)
-        self.tls = ssl.create_default_context(cafile=f"{folder}/ca.pem")
+        "reuseport ssl; ssl_protocols TLSv1.3; ssl_certificate ../secrets/node.pem;"
+        " ssl_certificate_key ../secrets/node-key.pem;")
 
 
-def handshakes(contender, request, test, connections, seconds):
-    """Sends each GET on a new connection. Returns results like those of wrk."""
-    program = os.path.join(os.path.dirname(contender.folder), "handshakes")
-    command = [program, contender.port, request[1].replace("%d", "1"), connections, seconds, test, CIPHER]
-    done = subprocess.run(
-        [str(word) for word in command], capture_output=True, text=True, preexec_fn=die_with_parent
-    )
-    if done.returncode:
-        raise SystemExit(f"compare: handshakes with {contender.name} failed: {done.stderr}")
-    return json.loads(done.stdout)
+class TLS:
+    title = f"Requests per second over TLS 1.3, with {CIPHER} and {GROUP}"
+
+    def __init__(self, arguments: argparse.Namespace, folder: str) -> None:
+        self.arguments = arguments
+        secrets = Secrets(os.path.abspath(arguments.rast), pathlib.Path(folder))
+        flags = ["--peer-tls-ca", secrets.ca]
+        for side in ("--tls", "--peer-tls"):
+            flags += [f"{side}-cert", secrets.folder / "node.pem", f"{side}-key", secrets.folder / "node-key.pem"]
+        self.rast, self.nginx = contenders.Rast(folder, arguments.rast, flags), Nginx(folder)
+        self.servers: list[contenders.Contender] = [self.rast, self.nginx]
+        for server in self.servers:
+            server.scheme = "https"
+            server.tls = ssl.create_default_context(cafile=secrets.ca)
+        configuration = secrets.folder / "openssl.cnf"
+        configuration.write_text(CONFIGURATION)
+        os.environ["OPENSSL_CONF"] = str(configuration)
+
+    @staticmethod
+    def missing(arguments: argparse.Namespace) -> list[str | None]:
+        return [contenders.Nginx.missing(), h2load.missing()]
+
+    def start(self) -> list[Test]:
+        for server in self.servers:
+            server.start()
+        self.rast.ask("POST", "/txn", {"then": [{"put": {"key": "k", "value": "v" * self.arguments.value}}]})
+        local = "/kv/k?consistency=local"
+        tests = [("linearizable GET on open connections", "/kv/k", "open"),
+                 ("local GET on open connections", local, "open"),
+                 ("new connections", local, "new"), ("resumed connections", local, "resumed")]
+        return [
+            Test(title, False, [self.target(server, path, connection) for server in self.servers])
+            for title, path, connection in tests]
+
+    def target(self, server: contenders.Contender, path: str, connection: str) -> Target:
+        def load() -> Result:
+            seconds = self.arguments.seconds
+            if connection == "open":
+                options = ["--h1", f"--tls13-ciphers={CIPHER}", f"--groups={GROUP}"]
+                return h2load.load(f"https://127.0.0.1:{server.port}{path}", CONNECTIONS, seconds, options)
+            result: Result = programs.run("handshakes", server.port, path, CONNECTIONS, seconds, connection, CIPHER)
+            return result
+
+        return Target(server.name, server, load)
+
+    def further_figures(self) -> str:
+        return ""
+
+    def versions(self) -> list[str]:
+        return [f"rast {self.rast.version()}", self.nginx.version()]

@@ -1,0 +1,36 @@
+"""Writes and reads the keys of a store with load.c."""
+from typing import Literal, NamedTuple
+
+from parts import programs
+
+Transport = Literal["gRPC", "HTTP/2", "HTTP/1.1"]
+# The numbers of `requests` that succeeded and of failures, and the `microseconds`, `p50` and `p99` that they took.
+Result = dict[str, int]
+KEY_BYTES = 24
+
+
+class Keys(NamedTuple):
+    """A set of keys in 1,000 folders."""
+
+    number: int
+    value_bytes: int
+
+    def run(self, port: int, transport: Transport, operation: str, **options: float) -> Result:
+        words = [f"{name}={value}" for name, value in options.items()]
+        result: Result = programs.run(
+            "load", f"port={port}", f"transport={transport}", f"operation={operation}", f"keys={self.number}",
+            f"value={self.value_bytes}", *words)
+        return result
+
+    def require(self, port: int, transport: Transport, operation: str, **options: float) -> Result:
+        """Like `run`, but no request may fail."""
+        result = self.run(port, transport, operation, **options)
+        if result["refused"]:
+            raise SystemExit(f"the server at port {port} refuses {result['refused']:,} requests of the {operation}")
+        return result
+
+    def fill(self, port: int, updates: int = 0) -> None:
+        """Creates all keys, and then updates random ones. Transactions do that much faster than single puts."""
+        self.require(port, "gRPC", "fill", connections=1, streams=16)
+        if updates:
+            self.require(port, "gRPC", "update", connections=1, streams=16, updates=updates)

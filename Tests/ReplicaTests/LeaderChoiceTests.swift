@@ -226,7 +226,7 @@ import Testing
         #expect(network.leader == 2)
     }
 
-    @Test("a follower that gets only pre-votes through to its leader does not become ready by their answers")
+    @Test("a follower that gets only pre-votes through does not become ready by their answers")
     func onlyPreVotesPass() throws {
         var network = try TestNetwork.led(3)
         network.advance(2_000)

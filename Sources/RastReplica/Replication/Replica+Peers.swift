@@ -133,8 +133,8 @@ extension Replica {
             }
             // An address that answers heartbeats or votes stays, even if an `announce` is lost.
             if route != .append, let at = contacts.position(of: peer) {
-                // A follower asks its leader for a pre-vote because other calls fail. That refutes nothing.
-                if route != .preVote || peer != raft.leader { contacts.all[at].answered() }
+                // A node with a leader runs pre-votes because other calls fail. Answers do not refute that.
+                if route != .preVote || raft.leader == nil { contacts.all[at].answered() }
                 contacts.all[at].incarnations.noteResponse(of: envelope.message.incarnation)
             }
             if route == .append {

@@ -144,7 +144,7 @@ extension Replica {
         isTrueOfAllFollowers { id in
             // With group commit, an entry waits for two syncs.
             let diskTime = 2_000 * min(syncMicroseconds(of: id) ?? 0, settings.lagMax.nanoseconds)
-            let limit = Interval(nanoseconds: settings.electionTimeout.nanoseconds / 2 + diskTime)
+            let limit = Interval(nanoseconds: settings.electionTimeout.nanoseconds + diskTime)
             return contacts[id]?.lags(at: now, byMoreThan: limit) == true
                 && raft.progress(of: id)?.isFull == false
         }

@@ -31,9 +31,10 @@ extension Replica {
     private var stuckWarnings: [NodeWarning] {
         let survey = survey
         let voters = stuckMembers.filter { raft.membership.isVoter($0) && survey.isAnswering($0) }
-        guard isOwnLinkNarrow else { return voters.map { .stuck($0, under: settings.node) } }
-        let warning = NodeWarning.stuck(settings.node, under: settings.node)
-        return [voters.isEmpty ? warning.onceLasting : warning]
+        guard isOwnLinkNarrow, voters != [settings.node] else {
+            return voters.map { .stuck($0, under: settings.node) }
+        }
+        return [NodeWarning.stuck(settings.node, under: settings.node).onceLasting]
     }
 }
 

@@ -46,7 +46,7 @@ def seeds(number: int) -> Command:
         f"seeds-{number}", 60,
         f'seq "$(({first}))" {SEEDS_PER_PROCESS} "$(({first} + {SEEDS_PER_PART - 1}))" | '
         f'xargs -P "$(nproc)" -I FIRST "$PROGRAM" simulate --seed FIRST --seeds {SEEDS_PER_PROCESS} --output json | '
-        "jq --compact-output --unbuffered '{runs, failed_seeds}'", ["program"])
+        "jq --compact-output --slurp '{runs: map(.runs) | add, failed_seeds: map(.failed_seeds[])}'", ["program"])
 
 
 def nemesis(name: str, minutes: int, options: str, *needs: str, omits: list[str] | None = None) -> Command:

@@ -339,6 +339,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case endedKeyTakenForAbsent
     /// An import takes the next revision, although its source is further (rule 41).
     case importKeepsRevision
+    /// A write with `ttl=keep` makes its key permanent.
+    case keptExpiryLost
     /// A compaction fails because the limits have dropped its events already (rule 24).
     case compactionRefusedBelowHistory
     /// A request for progress is answered while a watch of the stream is behind (rule 42).
@@ -441,6 +443,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case uncallableLeaderStays
     /// A leader does not notice that another voter could serve a follower that cannot call it (rule 45).
     case callersIgnored
+    /// A transfer waits for entries that the leader's link does not deliver (rule 45).
+    case transferAwaitsWholeLog
     /// A restored node takes an expiry for a client's write, and serves beside the old leader (rule 35).
     case expiryCountsAsWrite
     /// A follower that has synced all entries supports a leader that cannot commit them (rule 36).

@@ -22,6 +22,7 @@ public enum StoreMutants {
     nonisolated(unsafe) public static var repeatedTimeInFuture = false
     nonisolated(unsafe) public static var endedKeyTakenForAbsent = false
     nonisolated(unsafe) public static var importKeepsRevision = false
+    nonisolated(unsafe) public static var keptExpiryLost = false
     nonisolated(unsafe) public static var compactionRefusedBelowHistory = false
 }
 

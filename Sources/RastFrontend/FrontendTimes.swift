@@ -56,7 +56,7 @@ enum FrontendTimes {
 
     // Memory of connections -------------------------------------------------------------------------------
 
-    /// A client without progress for this time is closed when others need its memory.
+    /// A call whose upload or blocked output has lasted this long is closed when others need its memory.
     static let slowClient = Interval.milliseconds(2_000)
     /// A watcher is closed sooner, because it can resume.
     static let slowWatcher = Interval.milliseconds(100)

@@ -154,7 +154,7 @@ struct ExpiryWriteTests {
             #expect(try client.ask(line, body, fields: writer).status == 200)
             #expect(node.host.logged.last?.contains(#""key":"a","access":"write""#) == true)
         }
-        // Whoever attaches a key to a lease must be allowed to write its other keys.
+        // To attach a key to a lease, a token must be allowed to write the lease's other keys.
         try client.ask("PUT /kv/other?lease=7", "", fields: admin)
         #expect(try client.ask("POST /kv/a?lease=7", fields: writer).status == 403)
         #expect(try client.ask("POST /kv/a?ttl=9&previous", fields: writer).status == 403)

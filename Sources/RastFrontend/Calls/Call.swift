@@ -56,7 +56,7 @@ struct Call: ~Copyable {
     var startedAt: UInt64 = 0
     /// When it first had to wait for the next leader; 0 if it did not.
     var heldAt: UInt64 = 0
-    /// When its first attempt began that has failed, or was held; 0 if there is none.
+    /// The start of its first attempt that failed or was held; 0 if none. Retries count the timeout from it.
     var timedFrom: UInt64 = 0
     /// The kind of work among which ``ResponseScheduler`` counts it.
     var longWork: LongWork?
@@ -151,7 +151,7 @@ struct Call: ~Copyable {
         timedFrom != 0 && now >= timedFrom + request.timeoutMilliseconds * 1_000_000
     }
 
-    /// The rest of the timeout. The time until a first refusal hardly counts.
+    /// The rest of the timeout. It is the whole timeout until ``timedFrom`` is set.
     func remainingMilliseconds(at now: UInt64) -> UInt64 {
         let timeout = request.timeoutMilliseconds
         let waited = timedFrom == 0 ? 0 : (now - min(now, timedFrom)) / 1_000_000

@@ -70,7 +70,8 @@ struct CallPhase {
     /// It waits for an owner on this node.
     mutating func wait() { enter(.waiting) }
 
-    /// It waits for the service. A request that goes on after a write answers for that write itself.
+    /// It waits for the service. This forgets an earlier step's write, unless ``noteEarlierWrite()`` records
+    /// it again.
     mutating func ask(isWrite: Bool) {
         enter(.waiting)
         (mayHaveWritten, self.isWrite) = (isWrite, isWrite)

@@ -30,9 +30,9 @@ struct CallMemory {
 /// their calls to one sum, which `--max-connection-memory` limits. Buffers up to 16 KiB do not count, or up
 /// to 1 KiB for a stream of HTTP/2. Small requests always proceed. A step *reserves* larger amounts before it
 /// takes them. If the sum would exceed the limit, the table *evicts*: it first closes watches whose clients
-/// have read nothing for 0.1 s, and then other calls that have been stuck for 2 s. If that is not enough, a
-/// request is refused with `429`. A stream is *starved* instead: it waits until there is memory for its next
-/// part.
+/// have read nothing for 0.1 s, and then other calls that have spent 2 s on an upload, or on output that
+/// their client is slow to take. If that is not enough, a request is refused with `429`. A stream is
+/// *starved* instead: it waits until there is memory for its next part.
 ///
 /// Eviction cannot free the memory of a *lasting* request, which waits for changes and so is never slow. So
 /// lasting requests together get at most a quarter of the limit, and other long-lived uses have such parts
@@ -338,8 +338,8 @@ extension CallTable {
 
     /// How many further streams a connection may open; 0 or less if it has its share.
     ///
-    /// A connection has at most as many as remain free for the others, and always one. Where that is short,
-    /// streams end that only wait for their clients.
+    /// A connection may have as many streams as are still free on the node, and at least one. If streams are
+    /// scarce, this closes calls that are idle, or that only wait for their clients.
     mutating func reserveStreams(on connection: HTTP2Connection) -> Int {
         var room: Int {
             let free = shares.streamsMax - identity.group.streams.load(ordering: .relaxed)

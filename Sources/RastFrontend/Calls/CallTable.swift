@@ -19,7 +19,8 @@ internal import Synchronization
 ///
 /// Each wait has a component that ends it, and continues the call:
 ///
-/// - The service ends a wait by its reply.
+/// - The service ends a wait by its reply, and the connection by more of the body or room for output. A call
+///   that waits for memory continues when others have freed some.
 /// - The ``Schedule`` has the timers, and the *runnable* calls, which only wait for the next iteration.
 /// - Three *owners* have the longer waits. The ``WatchHub`` has the calls that wait for events. The
 ///   ``LeaderForwarder`` *holds* those that wait for a leader. The ``ResponseScheduler`` *postpones* large

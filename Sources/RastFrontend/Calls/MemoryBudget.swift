@@ -27,7 +27,8 @@ struct MemoryBudget {
     /// The most streams of HTTP/2 on all connections together.
     var streamsMax: Int { bytesMax / HTTP2Stream.overheadBytes }
 
-    /// The free memory that a response or a part waits for. One that is larger exceeds the limit alone.
+    /// The free memory needed before `bytes` may be taken: at most half of the limit. So a larger response
+    /// can still proceed, and may take the sum beyond the limit.
     func required(for bytes: Int) -> Int { min(bytes, bytesMax / 2) }
 
     /// The most that old copies of the store hold, besides the largest one.

@@ -26,7 +26,7 @@ struct ResponseSink: ~Copyable {
     var isUnflushed = false
     /// It is in ``Schedule/sending``.
     var isSending = false
-    /// Since when the kernel takes no more bytes; nil: it does.
+    /// When the kernel first refused bytes of this output; nil once all of it is sent.
     private(set) var blockedSince: UInt64?
     /// When the kernel last took a part of the output, and how much was unsent then.
     private(set) var progress: (at: UInt64, unsent: Int) = (0, 0)

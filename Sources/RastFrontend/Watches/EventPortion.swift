@@ -30,7 +30,7 @@ final class EventMemory {
     /// This frontend's part of ``MemoryBudget/backlogBytesMax``.
     var shareBytes = Int.max
 
-    /// Such an array is no larger than its subscription.
+    /// A backlog of this many events is no larger than its subscription, so it may always be copied.
     private static let smallCopyEventsMax = 16
 
     var bytes: Int { eventBytes + copiedBytes }
@@ -154,8 +154,8 @@ extension Event {
         record.valueCount + record.keyCount + 128 + (withPrevious ? previous?.byteCount ?? 0 : 0)
     }
 
-    /// Its part of a limit on events that wait. Several large values fit into it, but only one of the
-    /// largest.
+    /// The size that it counts as in the limits of topics and backlogs. An event of 64 KiB or more counts as
+    /// 1/64 of its size, but at least 32 KiB, so that several large values fit within those limits.
     var waitingBytes: Int {
         let bytes = limitedBytes(withPrevious: false)
         return bytes < LargePortion.bytesMin ? bytes : max(LargePortion.bytesMin / 2, bytes / 64)

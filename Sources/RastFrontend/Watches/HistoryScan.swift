@@ -121,8 +121,8 @@ struct HistoryScan {
 
     /// Gives the events of a revision to their subscribers, and moves past it. Returns the effort.
     ///
-    /// Subscribers share a large revision. One that has a backlog already leaves before it, and
-    /// when memory is short.
+    /// Subscribers with an empty backlog share the array of these events. Any other one needs a copy. It
+    /// leaves the walk instead if the events are large, or if there is no memory for the copy.
     private mutating func pass(_ revision: Revision, to topics: [Topic], _ left: inout [Subscription]) -> Int
     {
         var (full, effort) = ([Subscription](), 0)

@@ -19,9 +19,10 @@ internal import RastKeyValue
 /// 64 KiB, and otherwise *crowded*.
 ///
 /// A *slice* is the time that one iteration of the loop spends on turns: 0.5 ms, or as long as the iteration
-/// has taken so far. Small rounds go first, but crowded ones get at least half of the slice. So many watchers
-/// of one key delay only that key. Pauses between the slices limit the turns to 1/5 of the loop's time. They
-/// get up to 1/2 if the planned turns would otherwise not end within 12 ms.
+/// has taken so far if that is longer. Small rounds go first, but crowded ones get at least half of the
+/// slice. A key with many watchers therefore delays only its own events. Pauses between the slices limit the
+/// turns to 1/5 of the loop's time. They get up to 1/2 if the planned turns would otherwise not end within 12
+/// ms.
 ///
 /// For example, 1,000 clients watch `config/`, and 2 watch `jobs/`. A transaction writes a small value below
 /// each prefix. The round of `config/` costs about 4 MiB, and that of `jobs/` about 8 KiB. So both watchers

@@ -77,8 +77,9 @@ final class Subscription {
     var backlogBytes = 0
     /// The memory of the backlog's array, unless other subscribers share that.
     private(set) var copiedBytes = 0
-    /// It is in ``Waiter/stalled``, and in the hub's list of backlogs that expire.
+    /// Whether it is in ``Waiter/stalled``.
     var isStalled = false
+    /// Whether it is in the hub's list of backlogs that expire.
     var hasExpiry = false
     /// Its index in its topic's ``SubscriptionSet``.
     fileprivate var index = 0

@@ -289,7 +289,7 @@ extension WatchHub {
         let served = waiter.openCount == 0 ? calls.service.revision : feed.served
         guard served >= revision else { return nil }
         defer { flushWritten(&calls) }
-        // The last laggard comes first, so that a long wait costs little.
+        // Begin with the subscription that was not ready last time. If it still is not, one check suffices.
         let subscriptions = waiter.subscriptions
         for step in subscriptions.indices {
             let index = (waiter.laggard + step) % subscriptions.count

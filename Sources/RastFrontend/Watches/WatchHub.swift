@@ -18,11 +18,12 @@ internal import RastService
 ///
 /// A backlog is filled in one of two ways:
 ///
-/// - A *live* subscription gets events from the ``LiveFeed``, which has them as the store applies them. So no
-///   purge, compaction or large revision can make it miss one. The feed defines *round*, *turn* and *slice*.
+/// - A *live* subscription gets events from the ``LiveFeed``, which has them as the store applies them. So a
+///   purge or a compaction takes none from it, unless the feed has dropped its queue for lack of memory. The
+///   feed defines *round*, *turn* and *slice*.
 /// - A subscription that is *behind* gets them from the ``HistoryScan``, and becomes live when it reaches the
 ///   feed. It is *overtaken* if the history has dropped events after its cursor. It then continues only if
-///   the store's kept versions prove that none of them was for its keys.
+///   the store's `Versions` prove that none of them was for its keys.
 ///
 /// The hub writes a backlog to its call in *portions*: runs of events that are encoded and sent together. A
 /// subscription is *stalled* while it waits to continue, usually because its call takes no further portion.
@@ -32,8 +33,9 @@ internal import RastService
 /// For example, 1,000 clients watch `config/`, so 1,000 subscriptions share one topic. A write's event is
 /// added to that topic once, encoded once for each format, and written to each call. Now one client stops
 /// reading. Its socket fills, and with 64 KiB unsent in its call, its subscription stalls. After 256 KiB of
-/// further events, the subscription falls behind. After 1 s, it also drops its backlog, and moves its cursor
-/// back to the last event that was written. When the client reads again, the scan continues from there.
+/// further events, the subscription falls behind; large values count less than their size here. After 1 s, or
+/// 0.1 s if memory is short, it also drops its backlog, and moves its cursor back to the last event that was
+/// written. When the client reads again, the scan continues from there.
 final class WatchHub {
     var index = TopicIndex()
     var feed = LiveFeed()
@@ -151,7 +153,8 @@ final class WatchHub {
         if feed.hasGap(through: revision), history.holds(after: .end(of: feed.served)) {
             feed.fill(from: history, index)
         } else if feed.hasGap(through: revision) {
-            // A newer state has replaced the store's. The subscribers learn that when they catch up.
+            // A snapshot has replaced the store, or the history lacks the events of a dropped queue. The
+            // subscribers learn that when they catch up.
             for subscription in waiters.flatMap(\.subscriptions) where subscription.mode == .live {
                 continueFromHistory(subscription, &calls)
             }

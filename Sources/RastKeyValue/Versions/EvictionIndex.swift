@@ -6,12 +6,13 @@
 /// at most 9 branches for each byte of a key.
 ///
 /// A folder consists of *parts*: each subfolder is one, and its *flat* keys, those directly in it, are one
-/// more. A part is *spared* if it has at most 1/8 of the mean size of the parts. Among 100 folders of 80 KB,
-/// one of 5 KB loses nothing, however old its versions are.
+/// more. Eviction descends into the largest part while that has over 1/16 of all bytes, and there takes the
+/// oldest revision of any part that is not spared. A part is *spared* if it has at most 1/8 of the mean size
+/// of the parts. Among 100 folders of 80 KB, one of 5 KB loses nothing, however old its versions are.
 ///
-/// **Queues.** A leaf for each list would make the paths long, and each write would wait for their memory.
-/// But a folder loses its flat keys in the order of their age. So these share one leaf, which has their lists
-/// in a queue, and the folder's name. With 75,000 lists in 1,000 folders, the trie has 1,000 leaves.
+/// **Queues.** A leaf for each list would make the paths long, and slow each write by cache misses. But a
+/// folder loses its flat keys in the order of their age. So these share one leaf, which has their lists in a
+/// queue, and the folder's name. With 75,000 lists in 1,000 folders, the trie has 1,000 leaves.
 ///
 /// A list gets a leaf of its own, with the name of its key, if it counts as a subfolder or if its revision
 /// has further lists. The search for a revision's lists depends on the positions of their keys, and returns

@@ -12,7 +12,7 @@ enum GapCause: UInt64, CaseIterable {
     case ended
 }
 
-/// Some keys from a first to a last one had states before ``moment`` that are not known.
+/// A range of keys in which the states before ``moment`` are unknown for at least one key.
 ///
 /// A gap is stored as a record, so that it fits into a ``Tree`` and into a row of a snapshot. Only this type
 /// knows the meaning of that record's fields:

@@ -16,12 +16,12 @@ public struct VersionList: Sendable {
     public private(set) var entries: [Record] = []
     /// The memory of the entries.
     private(set) var bytes = 0
-    /// The revision of the last append: that of the last entry if it ends a value, or else of the current
-    /// record.
+    /// The revision of the write that last appended to this list, by replacing or removing the key's record.
     public private(set) var lastChange = Revision.empty
     /// Whether it has left the newer half of the budget, so that it may be displaced.
     public internal(set) var isOlder = false
-    /// Whether its last change is lost in its folder, so that it is evicted before all other lists.
+    /// Whether it is queued for eviction before all other lists: its last revision is being evicted, or is
+    /// too large for the budget.
     public internal(set) var isCondemned = false
 
     /// The most versions, besides the mark of lost ones.

@@ -44,7 +44,7 @@ extension Versions {
                 makeOlder(next)
                 continue
             } else if bytes > bytesMax, case let change = olderLists.next, let first = change.first {
-                // A part of a change cannot undo it, so its other lists go before those of any other folder.
+                // An undo needs all lists of a revision. Once one goes, the others are evicted next.
                 if change.count > 1 { for slot in change { condemn(slot) } }
                 steps += change.count / Self.condemnedListsPerStep
                 slot = first

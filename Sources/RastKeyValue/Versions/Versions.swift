@@ -8,17 +8,19 @@
 /// entry, also after a snapshot. Copies of this value share memory.
 ///
 /// **Lists.** A write appends the record that it replaces to the key's ``VersionList``, which holds 10
-/// versions. The current record is only in the store's tree. A *mark* is an entry without a value: it says
-/// that the key was deleted, has expired, got a TTL or lease, or has lost earlier versions. Records with a
-/// TTL or lease are not kept. A *slot* is the number of a list, and ``slots`` maps keys to it. Slots differ
-/// between members, so no result may depend on them.
+/// versions or marks. The current record is only in the store's tree. A *mark* is a version without a value:
+/// it says that the key was deleted, has expired, got a TTL or lease, or has lost earlier versions. Records
+/// with a TTL or lease are not kept. A *slot* is the number of a list, and ``slots`` maps keys to it. Slots
+/// differ between members, so no result may depend on them.
 ///
 /// **Eviction.** The *budget* is ``Summary/bytesMax``. The lists that changed last are *newer*: they fill up
-/// to half of the budget, and are safe. Beyond that half, the list that changed longest ago *ages*: it
-/// becomes *older*, and enters the ``EvictionIndex``. Over the budget, that index picks the oldest revision
-/// in the largest folder, and its lists are evicted, or *displaced*. An undo needs all keys of a revision, so
-/// these lists are *condemned* together: they are queued for eviction before all others. A write to the key
-/// makes its list newer again, and takes it out of that queue. Each entry does a bounded part of this work.
+/// to half of the budget, and are safe, unless one revision alone exceeds the budget. Beyond that half, the
+/// list that changed longest ago *ages*: it becomes *older*, and enters the ``EvictionIndex``. Over the
+/// budget, that index picks an old revision in a large *folder*, which is a prefix that ends with `/`. The
+/// lists of that revision are evicted, or *displaced*; a very large list loses one value at a time. An undo
+/// needs all keys of a revision, so these lists are *condemned* together: they are queued for eviction before
+/// all others. A write to the key makes its list newer again, and takes it out of that queue. Each log entry
+/// does a bounded part of this work.
 ///
 /// **Gaps.** An evicted list of a deleted key leaves no trace, so the key would seem never to have existed.
 /// A ``VersionGap`` records the key and the revision instead, and earlier states of it are refused. Gaps also
@@ -190,7 +192,8 @@ extension Versions {
         append(old.marked(mark, at: moment), at: moment.revision)
     }
 
-    /// Lists from a larger budget must miss no version, so this holds only once they are evicted.
+    /// Whether writes create no lists. With a budget of 0, this begins only when all lists are evicted,
+    /// because a remaining list would silently miss versions.
     @inline(__always)
     private var keepsNothing: Bool { bytesMax == 0 && skipsListsWithoutBudget && slots.count == 0 }
 

@@ -24,8 +24,10 @@ public struct LeaderState: Sendable {
 
     struct Transfer: Hashable, Sendable {
         let to: NodeID
-        let beganAt: Instant
         var deadline: Instant
+        /// The target's last acknowledged index, and since when this transfer has known it.
+        var match = LogIndex.zero
+        var matchSince: Instant
         var isTimeoutNowSent = false
     }
 

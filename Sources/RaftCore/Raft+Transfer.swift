@@ -2,8 +2,9 @@
 //
 // The leader takes no proposals meanwhile. Usually the target has the whole log within a round trip, and wins
 // with the leader's vote. But the reason for a transfer may be a leader whose link is too narrow to deliver
-// its last entries. So after an election timeout, it is enough that the target can win with the votes of the
-// other voters. Entries that only the old leader has are not committed, and are lost as after any election.
+// its last entries. So once the target has acknowledged nothing for an election timeout, or the time of the
+// transfer is over, it is enough that it can win with the votes of the other voters. Entries that only the
+// old leader has are not committed, and are lost as after any election.
 
 extension Raft {
     mutating func transfer(to wanted: NodeID?, into out: inout [RaftOutput]) {
@@ -45,7 +46,7 @@ extension Raft {
         let diskTime = peer?.appendDelay.delay(at: now)
         let patience = 4 * min(diskTime?.nanoseconds ?? 0, 2 * settings.electionTimeout.nanoseconds)
         let deadline = now + settings.electionTimeout + Interval(nanoseconds: patience)
-        leadership?.transfer = LeaderState.Transfer(to: target, beganAt: now, deadline: deadline)
+        leadership?.transfer = LeaderState.Transfer(to: target, deadline: deadline, matchSince: now)
         maybeSendTimeoutNow(into: &out)
     }
 
@@ -55,9 +56,13 @@ extension Raft {
         guard let leadership, let transfer = leadership.transfer, !transfer.isTimeoutNowSent,
             let at = leadership.position(of: transfer.to)
         else { return }
-        if leadership.peers[at].match < log.lastIndex {
-            guard now - transfer.beganAt >= settings.electionTimeout,
-                winsWithoutLeader(leadership.peers[at], among: leadership.peers)
+        let target = leadership.peers[at]
+        if target.match < log.lastIndex {
+            let matchSince = target.match == transfer.match ? transfer.matchSince : now
+            self.leadership?.transfer?.match = target.match
+            self.leadership?.transfer?.matchSince = matchSince
+            guard now >= min(matchSince + settings.electionTimeout, transfer.deadline),
+                winsWithoutLeader(target, among: leadership.peers)
             else { return }
             self.leadership?.transfer?.deadline = max(transfer.deadline, now + settings.electionTimeout)
         }

@@ -141,12 +141,14 @@ extension Replica {
     ///
     /// The window keeps the backlog short, so the followers of such a leader may never fall far behind.
     var isOwnLinkNarrow: Bool {
-        isTrueOfAllFollowers { id in
+        // A lag is measured in steps of one round of greetings.
+        let margin = max(settings.electionTimeout.nanoseconds, 2 * ReplicaTimes.greeting.nanoseconds)
+        return isTrueOfAllFollowers { id in
+            guard let contact = contacts[id], raft.progress(of: id)?.isFull == false else { return false }
+            let syncTime = min(syncMicroseconds(of: id) ?? 0, settings.lagMax.nanoseconds / 1_000) * 1_000
             // With group commit, an entry waits for two syncs.
-            let diskTime = 2_000 * min(syncMicroseconds(of: id) ?? 0, settings.lagMax.nanoseconds)
-            let limit = Interval(nanoseconds: settings.electionTimeout.nanoseconds + diskTime)
-            return contacts[id]?.lags(at: now, byMoreThan: limit) == true
-                && raft.progress(of: id)?.isFull == false
+            let usual = 2 * syncTime + (contact.roundTrips.least?.nanoseconds ?? 0)
+            return contact.lags(at: now, byMoreThan: Interval(nanoseconds: usual + margin))
         }
     }
 

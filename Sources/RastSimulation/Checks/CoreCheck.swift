@@ -194,7 +194,7 @@ final class CoreCheck {
         let waiting = core.filter { world.now - excusedAt[$0.index] > Self.stepTime * 4 }
         if let leader {
             for node in waiting {
-                limit.noteWarnings(about: node, isAlone: waiting.count < core.count, under: leader)
+                limit.noteWarnings(about: node, servesOthers: waiting.count < core.count, under: leader)
             }
             limit.repeatTransfer(of: leader)
         }

@@ -23,13 +23,21 @@ struct LimitCheck {
         leader.condition.readsHang || links(of: leader).contains(where: \.isDegraded)
     }
 
-    /// Looks at the warnings while `node` is not served. They may blame it only if it is the only such node.
-    mutating func noteWarnings(about node: Machine, isAlone: Bool, under leader: Machine) {
-        guard applies(to: leader) else { return }
+    /// Looks for a warning that fits the leader's fault, while `node` is not served.
+    ///
+    /// It may name that node only if the fault is on its way, and the leader serves another node of the core.
+    mutating func noteWarnings(about node: Machine, servesOthers: Bool, under leader: Machine) {
+        let sendsBadly = core.contains { network.link(leader, $0).isDegraded }
+        let inbound = network.link(node, leader)
+        let isNodeAffected = network.link(leader, node).isDegraded || leader.condition.readsHang
         let warnings = [node, leader].flatMap { $0.process?.service.warnings ?? [] }
-        let isExplained = warnings.contains {
-            $0.member == leader.id && [.linkDown, .memberStuck].contains($0.code)
-                || $0.member == node.id && isAlone && [.memberStuck, .behind].contains($0.code)
+        let isExplained = warnings.contains { warning in
+            switch (warning.code, warning.member) {
+            case (.memberStuck, leader.id): sendsBadly
+            case (.linkDown, leader.id): inbound.isDegraded
+            case (.memberStuck, node.id), (.behind, node.id): isNodeAffected && servesOthers
+            default: false
+            }
         }
         if isExplained { blamedTerm = leader.term }
     }

@@ -27,6 +27,8 @@ struct LinkCondition: Equatable {
 
     static let sound = LinkCondition()
     static let totalLoss: UInt64 = 1_000_000
+    private static let heavyLoss: UInt64 = 50_000
+    private static let narrowRate: UInt64 = 256 << 10
 
     var isCut: Bool { loss == Self.totalLoss }
 
@@ -34,7 +36,9 @@ struct LinkCondition: Equatable {
     var isBlocking: Bool { isCut || newConnections != .pass || packetBytesMax != .max }
 
     /// Whether small messages may pass, while a load does not.
-    var isDegraded: Bool { loss > 0 && !isCut || bytesPerSecond != .max || packetBytesMax != .max }
+    var isDegraded: Bool {
+        !isCut && (loss >= Self.heavyLoss || bytesPerSecond <= Self.narrowRate || packetBytesMax != .max)
+    }
 
     /// Draws each property by itself. At least one is faulty.
     static func drawn(from random: inout Random) -> LinkCondition {

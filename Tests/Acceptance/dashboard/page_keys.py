@@ -142,7 +142,10 @@ def bytes_stay(visitor, page, url):
         page.click("#save")
         expect(page.locator("#outcome")).to_contain_text("Saved at revision")
         check(ask(place)[2] == value, f"the stored value differs from {name}")
-        check(ask(place)[1]["Content-Type"] == content_type, f"the stored content type differs from {name}")
+        # If a read adds a charset, the second field has the stored type.
+        headers = ask(place)[1]
+        stored = headers.get("Rast-Content-Type", headers["Content-Type"])
+        check(stored == content_type, f"{name} is stored as {stored}, not as {content_type}")
 
 
 def json_stays(visitor, page, url):

@@ -75,13 +75,13 @@ struct SnapshotIntervalTests {
         }
     }
 
-    @Test("the work of a replay causes the next snapshot only after twice the duration of the last one")
+    @Test("the work of a replay causes the next snapshot only after the duration of the last one")
     func timeShare() throws {
         var member = node()
         for _ in 0..<800 { member.put("a", "1", ticket: 2) }
         member.advance(1_000)
         try #require(member.completeSnapshot(bytes: 100_000) != nil)
-        member.advance(1_900)
+        member.advance(900)
         #expect(member.completeSnapshot() == nil)
         member.advance(200)
         #expect(member.completeSnapshot() != nil, "it needs no further write")

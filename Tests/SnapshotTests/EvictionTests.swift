@@ -34,13 +34,15 @@ struct EvictionTests {
     }
 
     @Test("the index of eviction grows with the folders, and not with their keys", arguments: [500, 2_000])
-    func indexSize(keyCount: Int) {
+    func indexSize(keyCount: Int) throws {
         var model = Modelled(events: 1, budget: 100 * keyCount)
         for number in 0..<keyCount {
             for value in ["1", "2"] { model.put("team-\(number % 10)/\(number)", value) }
         }
         #expect(model.store.versions.displacedCount > keyCount / 2)
         #expect(model.store.versions.peakEvictionLeafCount == 10)
+        try model.reload()
+        #expect(model.store.versions.peakEvictionLeafCount == 10, "also in a copy from a snapshot")
     }
 
     @Test("the leader's entries finish an eviction, 2,000 steps at a time")

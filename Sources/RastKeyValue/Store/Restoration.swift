@@ -334,7 +334,7 @@ extension Restoration {
     public mutating func markOlder() -> Bool {
         guard store.versions.isPerFolder, let lastVersion else { return false }
         if let slot = lastVersion.withKey({ store.versions.slots.record($0) }) {
-            store.versions.makeOlder(Int(slot.version), areListsSorted: false)
+            store.versions.makeOlder(Int(slot.version))
         }
         return true
     }

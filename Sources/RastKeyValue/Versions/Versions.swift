@@ -266,17 +266,22 @@ extension Versions {
         self[slot].isOlder = false
     }
 
-    /// Makes a list the newest of the older ones. The lists of a snapshot are not sorted until its end.
-    mutating func makeOlder(_ slot: Int, areListsSorted: Bool = true) {
+    /// Makes a list the newest of the older ones.
+    mutating func makeOlder(_ slot: Int) {
         dequeue(slot)
         olderOrder.append(slot)
+        addToIndex(slot, before: order.oldest)
+        addOlderBytes(self[slot].storedBytes, of: slot)
+        self[slot].isOlder = true
+    }
+
+    /// `next` is the list with the next change, if there is one.
+    private mutating func addToIndex(_ slot: Int, before next: Int?) {
         let list = self[slot]
-        let endsRevision = areListsSorted && order.oldest.map { self[$0].lastChange } != list.lastChange
+        let endsRevision = next.map { self[$0].lastChange } != list.lastChange
         olderLists.insert(list, at: slot, endsRevision: endsRevision) { [lists] in
             lists[$0 / Self.chunkLists][$0 % Self.chunkLists].entries[0]
         }
-        addOlderBytes(self[slot].storedBytes, of: slot)
-        self[slot].isOlder = true
     }
 
     /// Queues a list for eviction, after the lists that are condemned already.
@@ -340,6 +345,13 @@ extension Versions {
         order = sorted(order)
         olderOrder = sorted(olderOrder)
         condemned = sorted(condemned)
+        // Lists can share the leaves of the index only if they enter it in the order of their changes.
+        olderLists = EvictionIndex()
+        var next = olderOrder.oldest
+        while let slot = next {
+            next = olderOrder.slot(after: slot)
+            addToIndex(slot, before: next ?? order.oldest)
+        }
     }
 
     /// After a compaction in format 4, earlier states can be neither read nor restored.

@@ -92,8 +92,8 @@ public struct SnapshotSchedule: Sendable {
         inProgress = nil
         // Snapshots take at most half of the time of a node with a full disk.
         pausedUntil = now + (now - taken.began) + ReplicaTimes.fullDiskSnapshotPause
-        // Beside writes, a snapshot gets a quarter of a core. With this pause, that is a twelfth on average.
-        workPauseEnd = now + (now - taken.began) + (now - taken.began)
+        // Beside writes, a snapshot gets a quarter of a core. With this pause, that is an eighth on average.
+        workPauseEnd = now + (now - taken.began)
         return taken
     }
 

@@ -9,15 +9,20 @@ import ServiceLifecycle
 
 @main
 package enum Shop {
-    static func main() async throws {
+    static func main() async {
         let logger = Logger(label: "shop")
-        let client = try RastClient.fromEnvironment(logger: logger)
-        let services = try await services(
-            client: client, local: EnvironmentVariablesProvider(), logger: logger)
-        try await ServiceGroup(
-            services: services, gracefulShutdownSignals: [.sigterm, .sigint], logger: logger
-        )
-        .run()
+        do {
+            let client = try RastClient.fromEnvironment(logger: logger)
+            let services = try await services(
+                client: client, local: EnvironmentVariablesProvider(), logger: logger)
+            let group = ServiceGroup(
+                services: services, gracefulShutdownSignals: [.sigterm, .sigint], logger: logger)
+            try await group.run()
+        } catch {
+            // An error that left `main` would end the process with a crash report.
+            logger.critical("cannot run: \(error)")
+            exit(1)
+        }
     }
 
     /// A graceful shutdown ends the services in reverse order. So the key goes before the port closes.

@@ -77,8 +77,10 @@ extension Checkers {
         }
     }
 
+    /// A member that has moved has started on several machines.
     private func lowestPastLimits(of id: NodeID) -> PastLimitValues? {
-        nodes.first { $0.id == id }?.lowestPastLimits
+        let limits = nodes.filter { $0.id == id }.compactMap(\.lowestPastLimits)
+        return limits.first.map { first in limits.reduce(first) { $0.lowered(to: $1) } }
     }
 
     private func problem(withPastLimitsOf leader: NodeProcess) -> String? {

@@ -35,6 +35,7 @@ struct LimitCheck {
             switch (warning.code, warning.member) {
             case (.memberStuck, leader.id): sendsBadly
             case (.linkDown, leader.id): inbound.isDegraded
+            case (.linkDown, node.id): network.link(leader, node).isDegraded && servesOthers
             case (.memberStuck, node.id), (.behind, node.id): isNodeAffected && servesOthers
             default: false
             }

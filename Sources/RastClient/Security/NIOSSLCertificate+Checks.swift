@@ -114,12 +114,13 @@ extension NIOSSLCertificate {
     }
 
     private var extensionProblem: String? {
-        let unknown = _extensions.first { field in
+        let hasUnknown = _extensions.contains { field in
             field.isCritical
                 && !CertificateExtension.allCases.contains { $0.identifier == field.objectIdentifier }
         }
-        guard let identifier = unknown?.objectIdentifier else { return nil }
-        return "the certificate '\(name)' has the unknown critical extension \(identifier); issue a new one"
+        // Never print the identifier: its description overruns a buffer if it has over 80 characters.
+        guard hasUnknown else { return nil }
+        return "the certificate '\(name)' has an unknown critical extension; issue a new one"
     }
 
     /// `ChainReport` has the reason for this limit.
@@ -131,7 +132,8 @@ extension NIOSSLCertificate {
 
     /// For a certificate that BoringSSL has refused after it has verified all signatures.
     var constraintViolation: String {
-        "the certificate '\(name)' violates a name constraint, or has an invalid policy; issue a new one"
+        "the certificate '\(name)' violates a name constraint, or has an invalid policy; issue a new one. "
+            + "Below a CA with constraints on IP addresses, it may have only DNS names"
     }
 
     /// `intermediates` is the number of CAs between it and the server's certificate.

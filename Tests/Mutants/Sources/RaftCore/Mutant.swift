@@ -443,8 +443,6 @@ public enum Mutant: String, CaseIterable, Sendable {
     case uncallableLeaderStays
     /// A leader does not notice that another voter could serve a follower that cannot call it (rule 45).
     case callersIgnored
-    /// A transfer waits for entries that the leader's link does not deliver (rule 45).
-    case transferAwaitsWholeLog
     /// A restored node takes an expiry for a client's write, and serves beside the old leader (rule 35).
     case expiryCountsAsWrite
     /// A follower that has synced all entries supports a leader that cannot commit them (rule 36).

@@ -90,6 +90,8 @@ struct SeedTests {
             plan.hasOperator = Fault.mistakes.contains(fault)
             (plan.milliseconds, plan.faults) = (plan.hasOperator ? 600 : 30_000, .none)
             for needed in [fault, .diskWiped, .membersChanged] { plan.faults.insert(needed) }
+            // The older copy of a disk is taken at a crash.
+            if fault == .diskRolledBack { plan.faults.insert(.processKilled) }
             let report = plan.run(isTraced: false)
             #expect(report.violation == nil, "\(plan.command)")
             return report.faults[fault.rawValue] > 0

@@ -23,15 +23,25 @@ final class Availability {
     var failovers: [UInt64] = []
     /// The last term with a leader at the end of the fault.
     var termAtEnd: Int?
+    /// Until this time, a leader may still have reports of the link between two nodes as cut.
+    var staleReportsEnd: UInt64 = 0
     private let nodeCount: Int
 
     /// After the leader is killed, a write is acknowledged within this time.
     static let failoverMax: UInt64 = 4_000 * millisecond
+    /// A silent peer is asked each 250 ms, and a responding one for its report each second.
+    static let reportAgeMax: UInt64 = 1_250 * millisecond
 
     init(nodeCount: Int) { self.nodeCount = nodeCount }
 
     func anyNode(_ random: inout Random) -> Int {
         reachable.isEmpty ? random.index(nodeCount) : reachable[random.index(reachable.count)]
+    }
+
+    /// A leader that transfers leadership for a cut link cannot know that the link has just healed. So the
+    /// cut has caused the next term, and not the return of a node.
+    func noteTransfer(in term: Term, at now: UInt64) {
+        if now < staleReportsEnd, termAtEnd == Int(term.rawValue) { termAtEnd = Int(term.rawValue) + 1 }
     }
 
     /// Records the first write that a later leader acknowledges after a kill.

@@ -84,6 +84,9 @@ extension FaultInjector {
         let isHealed = !network.linkFaults.isEmpty
         endFaults()
         if isHealed, workingLeader != nil { availability.termAtEnd = oracle.table.highestTerm }
+        if availability.lastingFault == .pairCut {
+            availability.staleReportsEnd = world.after(Availability.reportAgeMax)
+        }
     }
 
     private func noteFailover() throws(Violation) {

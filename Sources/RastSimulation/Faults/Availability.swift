@@ -40,8 +40,10 @@ final class Availability {
 
     /// A leader that transfers leadership for a cut link cannot know that the link has just healed. So the
     /// cut has caused the next term, and not the return of a node.
-    func noteTransfer(in term: Term, at now: UInt64) {
-        if now < staleReportsEnd, termAtEnd == Int(term.rawValue) { termAtEnd = Int(term.rawValue) + 1 }
+    func noteTransfer(at now: UInt64) {
+        guard now < staleReportsEnd else { return }
+        staleReportsEnd = 0
+        termAtEnd = termAtEnd.map { $0 + 1 }
     }
 
     /// Records the first write that a later leader acknowledges after a kill.

@@ -61,7 +61,7 @@ extension SimulatedNetwork {
                 throw Violation("wire: node \(node.id) sends a message that cannot be decoded: \(error)")
             }
             term = envelope.message.term
-            if peerRequest.route == .timeoutNow { availability.noteTransfer(in: term, at: world.now) }
+            if peerRequest.route == .timeoutNow { availability.noteTransfer(at: world.now) }
             if envelope.leaderCommit != nil { checkers.checkUnopposed(node) }
             world.trace.message(envelope.message)
             try checkers.check(envelope.message, leaving: node)

@@ -12,6 +12,7 @@ import tempfile
 import time
 
 from client_load import Load
+from loading_node import answer_not_ready
 from lib.cluster import ENVIRONMENT, SMALL_FILES, Cluster, Secrets, free_ports, wait_until
 from lib.proxies import certificate, start_caddy, start_haproxy, start_nginx
 
@@ -137,6 +138,7 @@ def restart_each(cluster, urls, certificate):
     try:
         for node in cluster.ports:
             cluster.stop(node)
+            answer_not_ready(cluster.ports[node], 3)
             cluster.start(node)
             cluster.wait_until_ready()
     finally:

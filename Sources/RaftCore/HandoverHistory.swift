@@ -48,7 +48,7 @@ struct HandoverHistory: Sendable {
         (attempt, unreported) = ((handover, now, failures), handover)
     }
 
-    /// This node campaigns, or votes.
+    /// This node campaigns, or joins the term of a candidate.
     mutating func noteElection(isTransfer: Bool, at now: Instant) {
         if let replaced = incumbent.take(), !isTransfer { noteLoss(of: replaced, at: now) }
     }

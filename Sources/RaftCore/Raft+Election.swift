@@ -169,8 +169,9 @@ extension Raft {
         } else if grants && hardState.vote == nil {
             changeHardState(term: term, vote: message.from, into: &out)
         }
+        // The new term ends the old leadership, also if this node refuses its vote.
+        if isNewer || grants { handovers.noteElection(isTransfer: isTransfer, at: now) }
         if grants {
-            handovers.noteElection(isTransfer: isTransfer, at: now)
             if !isRepeated { drawElectionDeadline() }
             // A candidate that votes for another one ends its own campaign.
             if election != nil { becomeFollower(of: nil, in: term, into: &out) }

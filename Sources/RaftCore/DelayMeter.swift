@@ -4,17 +4,32 @@
 struct DelayMeter: Hashable, Sendable {
     /// The last complete measurement.
     private(set) var last: Interval?
+    private var secondLast = Interval(nanoseconds: 0)
+    private var lastEndedAt = Instant(nanoseconds: 0)
     private var goal: UInt64 = 0
     /// When the measurement in progress began.
     private var since: Instant?
 
     mutating func observe(issued: UInt64, reached: UInt64, at now: Instant) {
-        if let since, reached >= goal { (last, self.since) = (now - since, nil) }
+        if let since, reached >= goal {
+            secondLast = last ?? .milliseconds(0)
+            last = now - since
+            lastEndedAt = now
+            self.since = nil
+        }
         if since == nil, issued > reached { (goal, since) = (issued, now) }
     }
 
     /// The last delay, or the one in progress if that is longer already.
     func delay(at now: Instant) -> Interval {
         max(last ?? .milliseconds(0), now - (since ?? now))
+    }
+
+    /// The delay that two measurements in a row have reached, so that a single stall does not count.
+    ///
+    /// It is zero once nothing has been issued for as long as the last measurement took.
+    func lastingDelay(at now: Instant) -> Interval {
+        guard let last, since != nil || now - lastEndedAt <= last else { return .milliseconds(0) }
+        return min(last, max(secondLast, now - (since ?? now)))
     }
 }

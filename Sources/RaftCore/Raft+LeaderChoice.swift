@@ -141,6 +141,11 @@ extension Raft {
         for at in 0..<(leadership?.peers.count ?? 0) { leadership?.peers[at].measure(issued, at: now) }
     }
 
+    /// On the leader: the time that a peer keeps taking to acknowledge entries.
+    package func lastingAppendDelay(of peer: NodeID) -> Interval {
+        leadership?.peers.first { $0.id == peer }?.appendDelay.lastingDelay(at: now) ?? .milliseconds(0)
+    }
+
     /// The time that a peer takes for entries, without its distance. It includes the time of catching up.
     private func diskTime(of peer: PeerProgress) -> Interval? {
         guard peer.appendDelay.last != nil else { return nil }

@@ -53,6 +53,10 @@ public enum ReplicaTimes {
     static let syncProbe = Interval.milliseconds(1_000)
     /// Slow syncs no longer count after this time without another one.
     static let outdatedSync = Interval.milliseconds(30_000)
+    /// A leader is reported if its link adds this time, or an election timeout, to the entries of all voters.
+    static let lateEntries = Interval.milliseconds(500)
+    /// The same while a voter does not keep up.
+    static let lateEntriesBesideStuckVoter = Interval.milliseconds(100)
     /// A leader is reported as far only if its majority is at least this round trip away.
     static let farLeader = Interval.milliseconds(10)
     /// A clock is reported if it differs by this much from that of most members.

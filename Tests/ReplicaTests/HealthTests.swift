@@ -84,7 +84,7 @@ struct HealthTests {
 
     @Test(
         "a leader whose entries reach all voters late blames itself, and not the slowest voter",
-        arguments: [0, 10] as [UInt64])
+        arguments: [0, 3, 10] as [UInt64])
     func narrowLink(lagOfFasterVoter lag: UInt64) {
         var member = Member(1, of: [1, 2, 3])
         member.elect()
@@ -98,6 +98,23 @@ struct HealthTests {
         }
         let stuck = member.replica.clusterWarnings.filter { $0.code == .memberStuck }
         #expect(stuck.map(\.member) == [NodeID(lag == 0 ? 3 : 1)])
+    }
+
+    @Test("beside a stuck voter, one stall of the other voter does not blame the leader")
+    func stallBesideStuckVoter() {
+        var member = Member(1, of: [1, 2, 3])
+        member.elect()
+        let term = member.replica.raft.term.rawValue
+        for step in 1...60 as ClosedRange<UInt64> {
+            member.put("a", "1", ticket: step)
+            if !(50...54).contains(step) {
+                member.response(by: 2, term: term, .appended(match: LogIndex(1 + step)))
+            }
+            for peer in [2, 3] as [UInt64] { member.response(by: peer, term: term, .heard(round: 1)) }
+            member.advance(100)
+            let stuck = member.replica.clusterWarnings.filter { $0.code == .memberStuck }
+            if step > 40 { #expect(stuck.map(\.member) == [NodeID(3)]) }
+        }
     }
 
     @Test("a voter that takes entries, but falls ever further behind, is not healthy until it has caught up")

@@ -10,6 +10,14 @@ import Testing
         try TestNetwork.led(3) { $0.leaderPriority = priorities[Int($0.node.rawValue) - 1] }
     }
 
+    private func transferLeadership(to member: Int, in network: inout TestNetwork) throws {
+        network.advance(2_000)
+        let leader = try #require(network.leader)
+        network.members[leader].replica.transferLeadership(to: NodeID(UInt64(member) + 1))
+        network.advance(1_000)
+        try #require(network.leader == member)
+    }
+
     @Test(
         "a leader whose disk hangs commits without it, and hands over",
         arguments: [FormatVersion(5), .newest])
@@ -150,6 +158,33 @@ import Testing
         #expect(network.members[1].replica.raft.term == term.next)
     }
 
+    @Test("a follower warns while its forwarded writes keep failing, although its announcements pass")
+    func warnsOfFailedForwarding() throws {
+        var network = try TestNetwork.led(3)
+        network.advance(2_000)
+        for _ in 0..<8 {
+            network.members[2].replica.noteForwardingFailed()
+            network.advance(500)
+        }
+        #expect(network.members[2].replica.ownWarnings.map(\.code) == [.leaderUnreachable])
+        network.members[2].replica.noteForwardingWorks()
+        #expect(network.members[2].replica.ownWarnings.isEmpty)
+    }
+
+    @Test("a leader that is cut off from one running voter, and late at the other, blames itself")
+    func cutBesideStuckVoter() throws {
+        var network = try TestNetwork.led(3)
+        network.advance(2_000)
+        network.drops = { from, to, bytes in from == 0 && (to == 2 || bytes > 1_400) }
+        try network.put("a", String(repeating: "v", count: 3_000))
+        for _ in 0..<38 {
+            network.advance(100)
+            network.members[1].replica.noteReplicationProgress()
+        }
+        let stuck = network.members[0].replica.clusterWarnings.filter { $0.code == .memberStuck }
+        #expect(stuck.map(\.member) == [NodeID(1)])
+    }
+
     @Test("a follower that can call nobody causes no change of the leader")
     func followerCallsNobody() throws {
         var network = try TestNetwork.led(3)
@@ -177,11 +212,7 @@ import Testing
     func cutLinkAfterFaults() throws {
         var network = try TestNetwork.led(3)
         for _ in 0..<3 {
-            network.advance(2_000)
-            let leader = try #require(network.leader)
-            network.members[leader].replica.transferLeadership(to: NodeID(2))
-            network.advance(1_000)
-            try #require(network.leader == 1)
+            try transferLeadership(to: 1, in: &network)
             network.isDown = [1]
             network.advance(3_000)
             network.isDown = []
@@ -197,11 +228,7 @@ import Testing
     func cutLinkDuringPause() throws {
         var network = try TestNetwork.led(3)
         for _ in 0..<3 {
-            network.advance(2_000)
-            let leader = try #require(network.leader)
-            network.members[leader].replica.transferLeadership(to: NodeID(2))
-            network.advance(1_000)
-            try #require(network.leader == 1)
+            try transferLeadership(to: 1, in: &network)
             network.hangDisk(of: 1)
             try network.put("a")
             network.advance(3_000)
@@ -252,6 +279,25 @@ import Testing
         }
         #expect(network.members[0].replica.raft.term == term.next)
         network.advance(6_000)
+        #expect(network.leader == 0)
+    }
+
+    @Test("a voter that has refused its vote also waits longer for the replaced node")
+    func refusedVoteCounts() throws {
+        var network = try TestNetwork.led(5) { $0.leaderPriority = $0.node == NodeID(1) ? 9 : 1 }
+        network.advance(2_000)
+        // Node 5 gets the longest log, and cannot campaign with it.
+        network.drops = { from, to, _ in from == 4 || from == 0 && to != 4 }
+        try network.put("a")
+        network.advance(50)
+        network.isDown = [0]
+        network.advance(3_000)
+        network.drops = { _, _, _ in false }
+        try transferLeadership(to: 4, in: &network)
+        network.isDown = []
+        network.advance(7_500)
+        #expect(network.leader == 4)
+        network.advance(4_000)
         #expect(network.leader == 0)
     }
 

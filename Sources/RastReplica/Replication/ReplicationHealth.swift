@@ -123,38 +123,4 @@ extension Replica {
         return known.membership.roster.supersedes(raft.incarnation, of: settings.node)
             && contacts.all.compactMap(\.report?.configuration).max() == known.index
     }
-
-    /// On the leader: members that get their entries too late, or not at all.
-    ///
-    /// If that applies to two voters or more, and to all that respond, the cause is what they share. Then
-    /// this node stands in their place.
-    var stuckMembers: [NodeID] {
-        let lagging = contacts.all.filter { contact in
-            contact.lags(at: now, byMoreThan: settings.lagMax)
-                && raft.progress(of: contact.id)?.isFull == false
-                && !leading.snapshots.sends(to: contact.id)
-        }.map(\.id)
-        return isTrueOfAllFollowers(lagging.contains) ? [settings.node] : lagging
-    }
-
-    /// On the leader: whether entries reach every voter late, and their disks do not explain that.
-    ///
-    /// The window keeps the backlog short, so the followers of such a leader may never fall far behind.
-    var isOwnLinkNarrow: Bool {
-        // A lag is measured in steps of one round of greetings.
-        let margin = max(settings.electionTimeout.nanoseconds, 2 * ReplicaTimes.greeting.nanoseconds)
-        return isTrueOfAllFollowers { id in
-            guard let contact = contacts[id], raft.progress(of: id)?.isFull == false else { return false }
-            let syncTime = min(syncMicroseconds(of: id) ?? 0, settings.lagMax.nanoseconds / 1_000) * 1_000
-            // With group commit, an entry waits for two syncs.
-            let usual = 2 * syncTime + (contact.roundTrips.least?.nanoseconds ?? 0)
-            return contact.lags(at: now, byMoreThan: Interval(nanoseconds: usual + margin))
-        }
-    }
-
-    /// False unless two voters or more respond to this leader, because one has nothing to be compared with.
-    private func isTrueOfAllFollowers(_ condition: (NodeID) -> Bool) -> Bool {
-        let followers = raft.membership.voters.filter { $0 != settings.node && raft.isHeard($0) }
-        return followers.count > 1 && followers.allSatisfy(condition)
-    }
 }

@@ -27,15 +27,6 @@ extension Replica {
         return missing + survey.warnings(of: members) + access + stuckWarnings
             + vitalSurvey.warnings + past.warnings + quotaWarnings
     }
-
-    private var stuckWarnings: [NodeWarning] {
-        let survey = survey
-        let voters = stuckMembers.filter { raft.membership.isVoter($0) && survey.isAnswering($0) }
-        guard isOwnLinkNarrow, voters != [settings.node] else {
-            return voters.map { .stuck($0, under: settings.node) }
-        }
-        return [NodeWarning.stuck(settings.node, under: settings.node).onceLasting]
-    }
 }
 
 extension MemberSurvey {
@@ -118,7 +109,7 @@ extension MemberSurvey {
     }
 
     /// Whether a member that does not answer this node still calls it, or answers another one.
-    private func isRunningBehindFault(_ id: NodeID) -> Bool {
+    func isRunningBehindFault(_ id: NodeID) -> Bool {
         guard let contact = contacts[id] else { return false }
         if contact.callsWithoutAnswering(at: now) { return true }
         return contact.isSilent(at: now, for: ReplicaTimes.silenceSpread)
@@ -129,20 +120,6 @@ extension MemberSurvey {
 }
 
 extension NodeWarning {
-    fileprivate static func stuck(_ voter: NodeID, under leader: NodeID) -> NodeWarning {
-        guard voter == leader else {
-            return NodeWarning(
-                .memberStuck, voter, "Voter \(voter) responds, but does not keep up with leader \(leader).",
-                "Check its log and disk, and the bandwidth and the MTU between them.")
-        }
-        return NodeWarning(
-            .memberStuck, voter,
-            "The voters respond to leader \(voter), but its entries reach them all late.",
-            "Unless their disks are slow, the leader's link loses packets, or is too narrow for the load. "
-                + "Then transfer leadership and repair that link, or reduce the load.",
-            command: "rast transfer-leader")
-    }
-
     static func linkDown(from caller: NodeID, to member: NodeID, at url: String?) -> NodeWarning {
         NodeWarning(
             .linkDown, member,
@@ -154,7 +131,7 @@ extension NodeWarning {
         NodeWarning(
             .leaderUnreachable, node,
             "Node \(node) receives heartbeats from leader \(leader), but cannot reach it at "
-                + "\(shellWord(url ?? "")). Writes and linearizable reads fail on node \(node).",
+                + "\(shellWord(url ?? "")). Requests that need the leader fail on node \(node).",
             "Check that address and any firewall between them.")
     }
 }

@@ -122,7 +122,7 @@ extension Replica {
     }
 
     private var pathWarning: NodeWarning? {
-        guard cannotCallLeader, let leader = knownLeader else { return nil }
+        guard cannotCallLeader || hasGivenUpOnLeader, let leader = knownLeader else { return nil }
         return .leaderUnreachable(from: settings.node, leader, at: contacts[leader]?.peerURL)
     }
 

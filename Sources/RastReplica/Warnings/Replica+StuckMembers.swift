@@ -1,0 +1,73 @@
+// Decides whether a follower or its leader is to blame for entries that arrive late (rule 36).
+//
+// A leader sees only that a follower acknowledges late. The cause may be that follower, or the leader's own
+// link. So it compares the followers: if all are late, the cause is what they share.
+//
+// TCP does not share a narrow link evenly. At 1 Mbit/s, one follower may acknowledge each entry after 300 ms,
+// while the other one falls ever further behind. So beside a stuck voter, a small delay of the others is
+// enough to blame the leader. Without a stuck voter the delay must be large, and last.
+internal import RaftCore
+
+extension Replica {
+    /// On the leader: members that get their entries too late, or not at all.
+    ///
+    /// If that applies to all voters, this node stands in their place.
+    var stuckMembers: [NodeID] {
+        let lagging = contacts.all.filter { contact in
+            contact.lags(at: now, byMoreThan: settings.lagMax)
+                && raft.progress(of: contact.id)?.isFull == false
+                && !leading.snapshots.sends(to: contact.id)
+        }.map(\.id)
+        return !lagging.isEmpty && areAllFollowersLate(lagging.contains) ? [settings.node] : lagging
+    }
+
+    var stuckWarnings: [NodeWarning] {
+        guard raft.leadership != nil else { return [] }
+        let survey = survey
+        let voters = stuckMembers.filter { raft.membership.isVoter($0) && survey.isAnswering($0) }
+        let margin =
+            voters.isEmpty
+            ? max(settings.electionTimeout, ReplicaTimes.lateEntries)
+            : ReplicaTimes.lateEntriesBesideStuckVoter
+        let isOwnFault =
+            voters == [settings.node]
+            || areAllFollowersLate { voters.contains($0) || isLinkSlow(to: $0, byMoreThan: margin) }
+        guard isOwnFault else { return voters.map { .stuck(voter: $0, under: settings.node) } }
+        let warning = NodeWarning.stuck(leader: settings.node)
+        return [voters.isEmpty ? warning.onceLasting : warning]
+    }
+
+    /// Whether entries keep taking longer than the follower's disk and its distance explain.
+    private func isLinkSlow(to id: NodeID, byMoreThan margin: Interval) -> Bool {
+        guard let contact = contacts[id], raft.progress(of: id)?.isFull == false else { return false }
+        let syncTime = min(syncMicroseconds(of: id) ?? 0, settings.lagMax.nanoseconds / 1_000) * 1_000
+        // With group commit, an entry waits for two syncs.
+        let usual = 2 * syncTime + (contact.roundTrips.least?.nanoseconds ?? 0)
+        return raft.lastingAppendDelay(of: id).nanoseconds > usual + margin.nanoseconds
+    }
+
+    /// A voter that runs behind a cut link counts as late. A single follower has nothing to be compared with.
+    private func areAllFollowersLate(_ isLate: (NodeID) -> Bool) -> Bool {
+        let survey = survey
+        let followers = raft.membership.voters.filter {
+            $0 != settings.node && (raft.isHeard($0) || survey.isRunningBehindFault($0))
+        }
+        return followers.count > 1 && followers.allSatisfy { !raft.isHeard($0) || isLate($0) }
+    }
+}
+
+extension NodeWarning {
+    fileprivate static func stuck(voter: NodeID, under leader: NodeID) -> NodeWarning {
+        NodeWarning(
+            .memberStuck, voter, "Voter \(voter) responds, but does not keep up with leader \(leader).",
+            "Check its log and disk, and the bandwidth and the MTU between them.")
+    }
+
+    fileprivate static func stuck(leader: NodeID) -> NodeWarning {
+        NodeWarning(
+            .memberStuck, leader, "The entries of leader \(leader) reach all voters late, or not at all.",
+            "Unless their disks are slow, the leader's link loses packets, or is too narrow for the load. "
+                + "Then transfer leadership and repair that link, or reduce the load.",
+            command: "rast transfer-leader")
+    }
+}

@@ -3,7 +3,7 @@ internal import RaftCore
 internal import RastReplica
 internal import RastService
 
-/// A leader with a degraded link or hanging reads still commits, or seems to, so no election replaces it.
+/// A leader with a degraded link or slow reads still commits, or seems to, so no election replaces it.
 ///
 /// ``CoreCheck`` lets a node wait for an operator under such a leader, and under no other. This type is that
 /// operator. It acts only on a warning, and asks for one transfer.
@@ -20,7 +20,7 @@ struct LimitCheck {
     }
 
     func applies(to leader: Machine) -> Bool {
-        leader.condition.readsHang || links(of: leader).contains(where: \.isDegraded)
+        leader.condition.readTime > 0 || links(of: leader).contains(where: \.isDegraded)
     }
 
     /// Looks for a warning that fits the leader's fault, while `node` is not served.
@@ -29,12 +29,12 @@ struct LimitCheck {
     mutating func noteWarnings(about node: Machine, servesOthers: Bool, under leader: Machine) {
         let sendsBadly = core.contains { network.link(leader, $0).isDegraded }
         let inbound = network.link(node, leader)
-        let isNodeAffected = network.link(leader, node).isDegraded || leader.condition.readsHang
+        let isNodeAffected = network.link(leader, node).isDegraded || leader.condition.readTime > 0
         let warnings = [node, leader].flatMap { $0.process?.service.warnings ?? [] }
         let isExplained = warnings.contains { warning in
             switch (warning.code, warning.member) {
             case (.memberStuck, leader.id): sendsBadly
-            case (.linkDown, leader.id): inbound.isDegraded
+            case (.linkDown, leader.id), (.leaderUnreachable, node.id): inbound.isDegraded
             case (.linkDown, node.id): network.link(leader, node).isDegraded && servesOthers
             case (.memberStuck, node.id), (.behind, node.id): isNodeAffected && servesOthers
             default: false

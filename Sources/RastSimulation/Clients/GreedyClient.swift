@@ -56,7 +56,9 @@ final class GreedyClient {
 
     private static func request(_ shape: WriteShape, _ number: Int, query: String) -> WriteRequest {
         let key = (shape.isRefused ? fullPrefix : prefix) + "\(number)"
-        let value = String(repeating: "g", count: shape.valueBytes / shape.operationCount)
+        // `String(repeating:count:)` appends each character by itself.
+        let bytes = [UInt8](repeating: UInt8(ascii: "g"), count: shape.valueBytes / shape.operationCount)
+        let value = String(decoding: bytes, as: UTF8.self)
         guard shape.operationCount > 1 else {
             return WriteRequest(
                 method: "PUT", target: "/kv/\(key)\(query)",

@@ -3,10 +3,12 @@ internal import RaftCore
 
 /// The disk and the process of a machine, as independent properties. Times are in nanoseconds.
 struct MachineCondition: Equatable {
-    /// Each sync takes this much longer.
+    /// Each sync, write or read takes this much longer.
     var syncTime: UInt64 = 0
-    var writesHang = false
-    var readsHang = false
+    var writeTime: UInt64 = 0
+    var readTime: UInt64 = 0
+    /// The share of writes that fail, in millionths.
+    var writeErrors: UInt64 = 0
     var isDiskFull = false
     var pausesEvery: UInt64?
     var crashesEvery: UInt64?
@@ -14,6 +16,7 @@ struct MachineCondition: Equatable {
     var processorPercent: UInt64 = 100
 
     static let sound = MachineCondition()
+    static let forever = UInt64.max
     private static let quotaPeriod = 100 * millisecond
 
     /// The time until the process may run again.
@@ -26,22 +29,30 @@ struct MachineCondition: Equatable {
     static func drawn(from random: inout Random) -> MachineCondition {
         var machine = MachineCondition()
         if random.happens(100_000) { machine.syncTime = random.draw(50...2_500) * millisecond }
-        machine.writesHang = random.happens(150_000)
-        machine.readsHang = random.happens(100_000)
+        if random.happens(200_000) { machine.writeTime = drawTime(from: &random) }
+        if random.happens(150_000) { machine.readTime = drawTime(from: &random) }
+        if random.happens(70_000) { machine.writeErrors = 1_000 << random.draw(0...9) }
         machine.isDiskFull = random.happens(100_000)
         if random.happens(100_000) { machine.pausesEvery = random.draw(3_000...10_000) * millisecond }
         if random.happens(100_000) { machine.crashesEvery = random.draw(3_000...10_000) * millisecond }
         if random.happens(70_000) { machine.processorPercent = random.draw(1...50) }
         return machine
     }
+
+    private static func drawTime(from random: inout Random) -> UInt64 {
+        random.happens(600_000) ? forever : random.draw(50...2_500) * millisecond
+    }
 }
 
 extension MachineCondition: CustomStringConvertible {
     var description: String {
         var faults: [String] = []
-        if syncTime > 0 { faults.append("syncs in \(syncTime / millisecond) ms") }
-        if writesHang { faults.append("hangs in writes") }
-        if readsHang { faults.append("hangs in reads") }
+        for (action, time) in [("syncs", syncTime), ("writes", writeTime), ("reads", readTime)] where time > 0
+        {
+            faults.append(
+                time == Self.forever ? "hangs in \(action)" : "\(action) in \(time / millisecond) ms")
+        }
+        if writeErrors > 0 { faults.append("fails \(writeErrors / 1_000) of 1,000 writes") }
         if isDiskFull { faults.append("has a full disk") }
         if let pausesEvery { faults.append("pauses every \(pausesEvery / millisecond) ms") }
         if let crashesEvery { faults.append("crashes every \(crashesEvery / millisecond) ms") }

@@ -287,11 +287,12 @@ extension Operator {
         machine.mount(SimulatedDisk(node))
         machine.flags = NodeFlags(id: id, peers: happens(300_000) ? named : [])
         let rest = members.filter { $0 !== machine }
-        let runningCount = [0, 1, rest.count][world.random.index(3)]
+        let runningCount = [0, 1, rest.count, rest.count][world.random.index(4)]
         for other in rest.dropFirst(runningCount) { stop(other) }
         if runningCount <= 1 { checker.expect(restored: cluster.high) }
         // The operator may have taken a partition for the loss of the other members.
-        let isCutOff = runningCount > 1 && !disturb(sparing: machine) && plan.faults.contains(.partitioned)
+        let isCutOff = runningCount > 1 && plan.faults.contains(.partitioned) && happens(700_000)
+        if runningCount > 1, !isCutOff { disturb(sparing: machine) }
         wait(1_500...4_000)
         then { machine.start() }
         if isCutOff { isolate(machine) }

@@ -288,7 +288,7 @@ final class Operator {
             network.isolated = machine
             checker.avoided = happens(700_000) ? machine : nil
         }
-        wait(1_000...6_000)
+        wait(1_000...9_000)
         then { [self] in network.isolated = nil }
         wait(1_000...3_000)
         then { [self] in checker.avoided = nil }

@@ -15,8 +15,8 @@ extension SimulatedCluster {
         }
         guard !node.isDiskBusy, let operation = node.operations.first else { return }
         node.isDiskBusy = true
-        if node.condition.writesHang { return }
-        var time = world.drawDiskTime()
+        if node.condition.writeTime == MachineCondition.forever { return }
+        var time = world.drawDiskTime() + node.condition.writeTime
         if case .rename = operation.action { time /= 4 }
         if world.hasFaults, node.random.happens(world.profile.slowSync) {
             world.counts.count(.syncSlow)
@@ -66,6 +66,11 @@ extension SimulatedCluster {
     private func drawFailure(_ node: Machine, _ operation: DiskOperation) -> DiskFailure? {
         if case .prepare = operation.action, node.condition.isDiskFull {
             return Self.failure(.full)
+        }
+        if case .write = operation.action, node.isStarted, node.condition.writeErrors > 0,
+            node.random.happens(node.condition.writeErrors)
+        {
+            return Self.failure(.failed)
         }
         guard world.hasFaults else { return nil }
         switch operation.action {
@@ -168,8 +173,8 @@ extension SimulatedCluster {
 
     /// Schedules the end of a read from the node's disk, or of the worker's next operation.
     func scheduleAfterDiskTime(_ event: ProcessEvent, on node: Machine) {
-        if node.condition.readsHang { return }
-        schedule(event, on: node, after: world.drawDiskTime())
+        if node.condition.readTime == MachineCondition.forever { return }
+        schedule(event, on: node, after: world.drawDiskTime() + node.condition.readTime)
     }
 
     /// Reads entries from the log for a peer that lacks them.

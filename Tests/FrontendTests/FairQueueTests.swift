@@ -30,7 +30,7 @@ struct FairQueueTests {
     func withdrawnOldest() {
         var queue = FairQueue<Int>()
         queue.append(0, cost: 1_000_000, on: path(0, 0))
-        for _ in 0..<100 { queue.append(1, cost: 16_000, on: path(1, 1)) }
+        for _ in 0..<200 { queue.append(1, cost: 16_000, on: path(1, 1)) }
         for _ in 0..<60 { _ = queue.popFirst() }
         let removed = queue.remove { $0 == 0 }
         queue.append(2, cost: 100, on: path(2, 2))
@@ -58,6 +58,7 @@ struct FairQueueTests {
     func starvation() {
         var queue = FairQueue<Int>()
         queue.append(0, cost: 10_000, on: path(0, 0))
+        for number in 1...100 { queue.append(-number, cost: 100, on: path(0, 1_000 + number)) }
         let turn = (1...1_000).first {
             queue.append($0, cost: 100, on: path(0, $0))
             return queue.popFirst() == 0

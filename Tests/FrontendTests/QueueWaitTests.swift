@@ -95,6 +95,12 @@ struct QueueWaitTests {
         }
     }
 
+    @Test("beside tiny writes, a large one waits for two backlogs, and not for as many bytes as its own")
+    func tinyWrites() {
+        let model = FloodModel(floods: [FloodModel.Flood(writers: 128, cost: 300, connections: 1)])
+        #expect(model.times(of: [1_000_000])[0] <= 1_000_000 + (2 * 128 + 1) * 300)
+    }
+
     @Test("beside any floods, no write takes more than twice as long as in order", arguments: 0..<10)
     func anyFloods(seed: Int) {
         var random = Random(seed: UInt64(seed))

@@ -13,10 +13,15 @@ internal import DequeModule
 /// one leaves. Two bounds follow, each exact to one element:
 ///
 /// - An element leaves before twice the cost has left that was waiting when it arrived, its own included.
-/// - The fair order gets at least half of the service, so a small element still passes a backlog.
+/// - The fair order gets at least half of the service, so a small element still passes a backlog. Only an
+///   element that outweighs all others together leaves earlier.
 ///
 /// For example, 128 writers keep 16 kB each waiting, and 1 MB arrives. It is the oldest element after 2 MB.
 /// Then 1 MB overtakes it, and it leaves. It is complete after 4 MB, and in the order of arrival after 3 MB.
+///
+/// The lead also stays within the cost that waits beside the oldest element. Cost does not always measure
+/// time: on a slow disk, 128 writers of a few bytes may need seconds for 1 MB, although their backlog is gone
+/// in a tenth of a second. With this limit, the large element waits only for one further backlog.
 ///
 /// Elements with the same path keep their order.
 public struct FairQueue<Element>: ~Copyable {
@@ -87,7 +92,8 @@ public struct FairQueue<Element>: ~Copyable {
     }
 
     private func mayLeave(_ turn: QueueLane.Item) -> Bool {
-        turn.number == oldestNumber || lead + turn.cost <= entries[0]?.cost ?? 0
+        let oldestCost = entries[0]?.cost ?? 0
+        return turn.number == oldestNumber || lead + turn.cost <= min(oldestCost, cost - oldestCost)
     }
 
     private mutating func takeElement(at index: Int) -> Element {

@@ -47,12 +47,14 @@ package struct LeaderFitness: Comparable, Sendable {
 
     package static func < (a: Self, b: Self) -> Bool { a.order < b.order }
 
-    /// Nil if `other` is no fitter, or its disk is full.
-    func reason(toPrefer other: Self) -> Handover.Reason? {
-        guard other > self, other.hasDiskSpace else { return nil }
-        if !hasDiskSpace { return .fullDisk }
-        if other.hasFastDisk, !hasFastDisk { return .slowDisk }
-        return other.reachesMore ? .capacity : .priority
+    /// Empty if `other` is no fitter, or its disk is full.
+    ///
+    /// Each reason has its own wait. Otherwise a disk near the limit would keep restarting that of the other.
+    func reasons(toPrefer other: Self) -> [Handover.Reason] {
+        guard other > self, other.hasDiskSpace else { return [] }
+        if !hasDiskSpace { return [.fullDisk] }
+        let disk: [Handover.Reason] = other.hasFastDisk && !hasFastDisk ? [.slowDisk] : []
+        return disk + (other.reachesMore ? [.capacity] : other.priority > 0 ? [.priority] : [])
     }
 }
 
@@ -94,11 +96,10 @@ extension Raft {
         guard let earlier = leadership?.choice.rivals else { return }
         let own = ownFitness
         let rivals: [(handover: Handover, since: Instant)] = successors.sorted { $0.rank > $1.rank }
-            .compactMap { voter in
-                guard let reason = own.reason(toPrefer: voter.rank.0) else { return nil }
-                let handover = Handover(successor: voter.id, reason: reason)
-                return (handover, earlier.first { $0.handover == handover }?.since ?? now)
+            .flatMap { voter in
+                own.reasons(toPrefer: voter.rank.0).map { Handover(successor: voter.id, reason: $0) }
             }
+            .map { handover in (handover, earlier.first { $0.handover == handover }?.since ?? now) }
         leadership?.choice.rivals = rivals
         let due = rivals.first { now - $0.since >= handovers.delay(of: $0.handover, at: now) }
         guard let handover = due?.handover, let firstIndex = leadership?.firstIndex, commit >= firstIndex,

@@ -17,7 +17,10 @@ struct DelayMeter: Hashable, Sendable {
             lastEndedAt = now
             self.since = nil
         }
-        if since == nil, issued > reached { (goal, since) = (issued, now) }
+        guard since == nil, issued > reached else { return }
+        if isIdle(at: now) { secondLast = .milliseconds(0) }
+        goal = issued
+        since = now
     }
 
     /// The last delay, or the one in progress if that is longer already.
@@ -26,10 +29,13 @@ struct DelayMeter: Hashable, Sendable {
     }
 
     /// The delay that two measurements in a row have reached, so that a single stall does not count.
-    ///
-    /// It is zero once nothing has been issued for as long as the last measurement took.
     func lastingDelay(at now: Instant) -> Interval {
-        guard let last, since != nil || now - lastEndedAt <= last else { return .milliseconds(0) }
+        guard let last, !isIdle(at: now) else { return .milliseconds(0) }
         return min(last, max(secondLast, now - (since ?? now)))
+    }
+
+    /// Whether nothing has been issued for longer than the last measurement took.
+    private func isIdle(at now: Instant) -> Bool {
+        since == nil && now - lastEndedAt > last ?? .milliseconds(0)
     }
 }

@@ -55,8 +55,10 @@ public enum ReplicaTimes {
     static let outdatedSync = Interval.milliseconds(30_000)
     /// A leader is reported if its link adds this time, or an election timeout, to the entries of all voters.
     static let lateEntries = Interval.milliseconds(500)
-    /// The same while a voter does not keep up.
+    /// While a voter does not keep up, this added time is enough to report the leader.
     static let lateEntriesBesideStuckVoter = Interval.milliseconds(100)
+    /// A forwarded write that has timed out on its way is reported for this time.
+    static let lateForwarding = Interval.milliseconds(10_000)
     /// A leader is reported as far only if its majority is at least this round trip away.
     static let farLeader = Interval.milliseconds(10)
     /// A clock is reported if it differs by this much from that of most members.

@@ -38,8 +38,8 @@ private final class PeerEnd {
     }
 
     /// Lets a tenth of a second pass, in which the network delivers this many bytes.
-    func step(delivering count: Int) {
-        exchanges.now += 100_000_000
+    func step(delivering count: Int, nanoseconds: UInt64 = 100_000_000) {
+        exchanges.now += nanoseconds
         pipe.written.removeFirst(min(count, pipe.written.count))
         exchanges.take(pipe.event, of: link, for: &node.service)
         exchanges.expireTimers(for: &node.service)
@@ -54,9 +54,9 @@ private final class PeerEnd {
         }.map { Double($0) / 10 }
     }
 
-    func respond(as id: Int, status: Int = 409) {
+    func respond(as id: Int, status: Int = 409, after nanoseconds: UInt64 = 100_000_000) {
         pipe.unread += "HTTP/1.1 \(status) -\r\nRast-Node: \(id)\r\nContent-Length: 0\r\n\r\n".utf8
-        step(delivering: .max)
+        step(delivering: .max, nanoseconds: nanoseconds)
     }
 }
 
@@ -104,6 +104,20 @@ struct PeerExchangesTests {
         peer.append(bytes: bytes)
         peer.step(delivering: 0)
         #expect((peer.pipe.written.count > before) == (bytes == 0))
+    }
+
+    @Test("no entries follow a dropped append, until the replica has learned of the loss")
+    func behindLoss() throws {
+        let peer = try PeerEnd(appends: [100_000])
+        for _ in 1...6 { peer.step(delivering: 1_000) }
+        peer.append(bytes: 100)
+        peer.respond(as: 2, after: 0)
+        peer.append(bytes: 100)
+        peer.step(delivering: 0)
+        #expect(peer.pipe.written.isEmpty)
+        peer.append(bytes: 100)
+        peer.step(delivering: 0)
+        #expect(!peer.pipe.written.isEmpty)
     }
 
     @Test("a connection whose responder refuses the cluster's requests ends after a second")

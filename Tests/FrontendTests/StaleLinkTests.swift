@@ -57,7 +57,7 @@ private final class PeerPipes {
         exchanges.flush()
     }
 
-    private func accept() throws -> Link {
+    func accept() throws -> Link {
         var link: Link?
         for case .connect(let attempt) in exchange(&exchanges.events, with: []) {
             let pipe = MemoryPipe()
@@ -176,6 +176,17 @@ private final class PeerPipes {
         peer.wait(tenths: tenths)
         peer.respond(on: announcements)
         #expect(link.pipe.hasNodeEnded == (!advances && tenths > 5))
+    }
+
+    @Test("a response while the link for announcements is still connecting does not count")
+    func respondsDuringAttempt() throws {
+        let peer = try PeerPipes()
+        let link = try peer.connect(.appends, .append)
+        peer.wait(tenths: 1)
+        peer.announce()
+        peer.respond(on: link)
+        peer.respond(on: try peer.accept())
+        #expect(link.pipe.hasNodeEnded)
     }
 
     @Test("a busy one is replaced when the peer is back, unless it has advanced", arguments: [true, false])

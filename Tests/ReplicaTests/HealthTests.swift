@@ -98,6 +98,8 @@ struct HealthTests {
         }
         let stuck = member.replica.clusterWarnings.filter { $0.code == .memberStuck }
         #expect(stuck.map(\.member) == [NodeID(lag == 0 ? 3 : 1)])
+        #expect(stuck.first?.fact.hasSuffix("behind: node 3.") == (lag > 0))
+        #expect(member.replica.view.members.map(\.isHealthy) == [true, true, false])
     }
 
     @Test("beside a stuck voter, one stall of the other voter does not blame the leader")
@@ -115,6 +117,28 @@ struct HealthTests {
             let stuck = member.replica.clusterWarnings.filter { $0.code == .memberStuck }
             if step > 40 { #expect(stuck.map(\.member) == [NodeID(3)]) }
         }
+    }
+
+    @Test("slow entries before a pause do not blame the leader at the next write")
+    func slowBeforePause() {
+        var member = Member(1, of: [1, 2, 3])
+        member.elect()
+        let term = member.replica.raft.term.rawValue
+        func wait(steps: Int) {
+            for _ in 0..<steps {
+                for peer in [2, 3] as [UInt64] { member.response(by: peer, term: term, .heard(round: 1)) }
+                member.advance(100)
+            }
+        }
+        for index in 2...4 as ClosedRange<UInt64> {
+            member.put("a", "1", ticket: index)
+            wait(steps: 3)
+            member.response(by: 2, term: term, .appended(match: LogIndex(index)))
+        }
+        wait(steps: 40)
+        member.put("a", "1", ticket: 5)
+        let stuck = member.replica.clusterWarnings.filter { $0.code == .memberStuck }
+        #expect(stuck.map(\.member) == [NodeID(3)])
     }
 
     @Test("a voter that takes entries, but falls ever further behind, is not healthy until it has caught up")

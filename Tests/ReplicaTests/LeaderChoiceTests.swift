@@ -102,6 +102,22 @@ import Testing
         #expect(network.members.prefix(3).map(\.replica.isReady) == [true, true, true])
     }
 
+    @Test("short stalls of the leader's disk do not delay the transfer for an unserved follower")
+    func cutLinkBesideStalls() throws {
+        var network = try TestNetwork.led(3)
+        network.advance(2_000)
+        network.drops = { from, to, _ in from == 2 && to == 0 }
+        for _ in 0..<10 where network.leader == 0 {
+            network.hangDisk(of: 0)
+            try network.put("a")
+            network.advance(400)
+            network.resumeDisk(of: 0)
+            try network.put("a")
+            network.advance(600)
+        }
+        #expect(network.leader == 1)
+    }
+
     @Test("a leader that no follower can call is replaced within 6 s, and does not return")
     func uncallableLeader() throws {
         var network = try network(priorities: [9, 1, 1])
@@ -168,6 +184,20 @@ import Testing
         }
         #expect(network.members[2].replica.ownWarnings.map(\.code) == [.leaderUnreachable])
         network.members[2].replica.noteForwardingWorks()
+        #expect(network.members[2].replica.ownWarnings.isEmpty)
+    }
+
+    @Test("forwarded writes that time out on their way cause a warning for 10 s, and no election")
+    func lateForwarding() throws {
+        var network = try TestNetwork.led(3)
+        network.advance(2_000)
+        for _ in 0..<10 {
+            for at in [1, 2] { network.members[at].replica.noteForwardingLate(to: NodeID(1)) }
+            network.advance(1_000)
+        }
+        #expect(network.leader == 0)
+        #expect(network.members[2].replica.ownWarnings.map(\.command) == ["rast transfer-leader"])
+        network.advance(9_000)
         #expect(network.members[2].replica.ownWarnings.isEmpty)
     }
 

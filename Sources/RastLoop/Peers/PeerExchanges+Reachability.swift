@@ -7,6 +7,8 @@ struct PeerReachability {
     /// Whether the last connection could be made, or an announcement was answered since; nil: none was tried
     /// to the end.
     var isAccepting: Bool?
+    /// Whether the last attempt that failed was refused.
+    var wasRefused = false
     /// Since when the peer accepts connections, but does not respond; nil: it responds, or has ended since.
     var muteSince: UInt64?
     /// The node that responds at its address, if it is another one.
@@ -32,6 +34,8 @@ extension PeerExchanges {
             let peer = service.peers[index].id
             guard let place = place(of: peer) else { continue }
             service.peers[index].isReachable = isReachable(at: place)
+            service.peers[index].isStopped =
+                reachability[place].isAccepting == false && reachability[place].wasRefused
             service.peers[index].roundTrip = roundTrip(at: place)
         }
     }

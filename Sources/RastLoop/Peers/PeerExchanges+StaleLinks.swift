@@ -20,10 +20,11 @@ extension PeerExchanges {
         }
     }
 
-    /// Without a connection, the link for announcements could notice no failure.
-    mutating func suspectSiblings(ofDialed link: Int) {
+    /// Without a connection, the link for announcements could notice no failure. That holds until its
+    /// attempt succeeds, so older connections must show again then that they work.
+    mutating func suspectSiblings(of link: Int, dialedBefore moment: UInt64 = .max) {
         guard links[link].purpose == .replica(.announcements) else { return }
-        for other in siblings(of: link) where links[other].isOpen {
+        for other in siblings(of: link) where links[other].isOpen && links[other].dialedAt < moment {
             links[other].suspect(until: now + electionTimeout)
         }
     }

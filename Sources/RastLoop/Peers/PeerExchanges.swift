@@ -137,7 +137,7 @@ public struct PeerExchanges: ~Copyable {
 
     mutating func connect(_ link: Int) {
         links[link].beginConnecting(at: now)
-        suspectSiblings(ofDialed: link)
+        suspectSiblings(of: link)
         events.append(.connect(LinkAttempt(link: link, number: links[link].attempt)))
     }
 
@@ -154,6 +154,7 @@ public struct PeerExchanges: ~Copyable {
     ) -> Bool {
         if isLatest(attempt) { note(on: attempt.link) { $0.isAccepting = true } }
         guard isAwaited(attempt) else { return false }
+        suspectSiblings(of: attempt.link, dialedBefore: links[attempt.link].dialedAt)
         links[attempt.link].opened(transport, session, at: now)
         touch(attempt.link)
         return true
@@ -162,7 +163,13 @@ public struct PeerExchanges: ~Copyable {
     /// The connection could not be made. `isRefused`: the peer's machine has reported that nothing listens.
     public mutating func failed(_ attempt: LinkAttempt, isRefused: Bool) {
         if isRefused, isAwaited(attempt), probe?.link == attempt.link { probe?.isRefused = true }
-        if isLatest(attempt) { note(on: attempt.link) { ($0.isAccepting, $0.muteSince) = (false, nil) } }
+        if isLatest(attempt) {
+            note(on: attempt.link) { peer in
+                peer.isAccepting = false
+                peer.wasRefused = isRefused
+                peer.muteSince = nil
+            }
+        }
         if isAwaited(attempt) { disconnect(attempt.link) }
     }
 
@@ -205,9 +212,10 @@ public struct PeerExchanges: ~Copyable {
             return
         }
         // An empty append is queued, because the report of its loss would repeat the entries in flight.
+        // Entries behind a lost append would only be rejected, and take the link's time.
         let isCongested =
             request.channel == .appends && !request.body.isEmpty
-            && links[link].isInTransit(forAtLeast: electionTimeout, at: now)
+            && (links[link].lossDueAt != nil || links[link].isInTransit(forAtLeast: electionTimeout, at: now))
         guard links[link].hasCapacity, !isCongested else {
             return reportLoss(link, at: retryAt(link))
         }
@@ -240,6 +248,9 @@ public struct PeerExchanges: ~Copyable {
         for isUrgent in [false, true] {
             guard let link = link(to: leader, .forwarding(isUrgent: isUrgent)) else { continue }
             wasSent = wasSent ?? links[link].forget(number)
+            if links[link].carriesWrites, links[link].isInTransit(forAtLeast: electionTimeout, at: now) {
+                service.replica.noteForwardingLate(to: leader)
+            }
             disconnectIfSilent(link)
         }
         // A request that is not in flight may have been on an earlier connection.

@@ -1,5 +1,5 @@
 // Whether writes commit, and whether this node keeps up with them (rule 37).
-internal import RaftCore
+public import RaftCore
 internal import RastKeyValue
 internal import RastWire
 
@@ -21,11 +21,14 @@ struct ReplicationHealth: Sendable {
     fileprivate var forwardingFailures: (first: Instant, last: Instant)?
     /// The leaders under which that has lasted, since the last response of any leader.
     fileprivate var unforwardedLeaders: [NodeID] = []
+    /// On a follower: when a forwarded write last timed out behind a congested link to its leader.
+    fileprivate var lateForwardingAt: Instant?
 
     /// The role or the term has changed.
     mutating func reset(leads: Bool, at now: Instant) {
         (isStalled, isUnopposed, commit.since, changedAt) = (false, true, now, now)
         forwardingFailures = nil
+        lateForwardingAt = nil
         if leads { (isBehind, awaited) = (false, nil) }
     }
 
@@ -94,6 +97,17 @@ extension Replica {
     public mutating func noteForwardingWorks() {
         health.forwardingFailures = nil
         if !health.unforwardedLeaders.isEmpty { health.unforwardedLeaders = [] }
+    }
+
+    /// A forwarded request has timed out, while the link to this member has not delivered its writes.
+    ///
+    /// That causes a warning, but no election: the link of this node may be the narrow one.
+    public mutating func noteForwardingLate(to member: NodeID) {
+        if member == raft.leader { health.lateForwardingAt = now }
+    }
+
+    var isForwardingLate: Bool {
+        health.lateForwardingAt.map { now - $0 < ReplicaTimes.lateForwarding } ?? false
     }
 
     /// The members that get no forwarded writes from this node. Only a leader gets any, so earlier leaders

@@ -300,6 +300,9 @@ extension Replica {
             ? .noQuorum : .election
     }
 
+    /// Whether this node has had no leader for so long that it warns of that.
+    public var isLeaderOverdue: Bool { now - (leaderlessSince ?? now) >= ReplicaTimes.lastingWarning }
+
     /// Whether a majority answers, can vote, and has no leader either. Its votes may wait for slow disks.
     private var isMajorityElecting: Bool {
         let survey = survey

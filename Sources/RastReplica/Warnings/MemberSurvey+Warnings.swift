@@ -132,6 +132,6 @@ extension NodeWarning {
             .leaderUnreachable, node,
             "Node \(node) receives heartbeats from leader \(leader), but cannot reach it at "
                 + "\(shellWord(url ?? "")). Requests that need the leader fail on node \(node).",
-            "Check that address and any firewall between them.")
+            "Check that address, and the firewall, packet loss and MTU between them.")
     }
 }

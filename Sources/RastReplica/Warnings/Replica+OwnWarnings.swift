@@ -122,8 +122,16 @@ extension Replica {
     }
 
     private var pathWarning: NodeWarning? {
-        guard cannotCallLeader || hasGivenUpOnLeader, let leader = knownLeader else { return nil }
-        return .leaderUnreachable(from: settings.node, leader, at: contacts[leader]?.peerURL)
+        guard let leader = knownLeader else { return nil }
+        if cannotCallLeader || hasGivenUpOnLeader {
+            return .leaderUnreachable(from: settings.node, leader, at: contacts[leader]?.peerURL)
+        }
+        guard isForwardingLate else { return nil }
+        return NodeWarning(
+            .linkDown, leader,
+            "Writes that node \(settings.node) forwards time out on their way to leader \(leader).",
+            "Check the bandwidth between them, or reduce the load. If the leader's link is at fault, "
+                + "transfer leadership.", command: "rast transfer-leader")
     }
 
     /// No leader can ever be elected, because too many voters run without their data.
@@ -172,7 +180,7 @@ extension Replica {
             ).onceLasting
         }
         // An election can take several rounds.
-        guard now - (leaderlessSince ?? now) >= ReplicaTimes.lastingWarning else { return nil }
+        guard isLeaderOverdue else { return nil }
         return NodeWarning(
             .noLeader, nil, "Node \(node) has no leader, although it can reach a majority of the voters.",
             "Check for slow disks and one-way network failures."

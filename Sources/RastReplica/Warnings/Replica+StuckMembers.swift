@@ -5,35 +5,38 @@
 //
 // TCP does not share a narrow link evenly. At 1 Mbit/s, one follower may acknowledge each entry after 300 ms,
 // while the other one falls ever further behind. So beside a stuck voter, a small delay of the others is
-// enough to blame the leader. Without a stuck voter the delay must be large, and last.
+// enough to blame the leader. That voter may still have a fault of its own, so the warning mentions it, and
+// it counts as unhealthy. Without a stuck voter the delay must be large, and last.
 internal import RaftCore
 
 extension Replica {
     /// On the leader: members that get their entries too late, or not at all.
     ///
-    /// If that applies to all voters, this node stands in their place.
+    /// If several voters are stuck and no other one keeps up, the result has the leader instead of them.
     var stuckMembers: [NodeID] {
         let lagging = contacts.all.filter { contact in
             contact.lags(at: now, byMoreThan: settings.lagMax)
                 && raft.progress(of: contact.id)?.isFull == false
                 && !leading.snapshots.sends(to: contact.id)
         }.map(\.id)
-        return !lagging.isEmpty && areAllFollowersLate(lagging.contains) ? [settings.node] : lagging
+        let voters = lagging.filter { raft.membership.isVoter($0) && raft.isHeard($0) }
+        guard voters.count > 1, areAllFollowersLate(voters.contains) else { return lagging }
+        return [settings.node] + lagging.filter { !voters.contains($0) }
     }
 
     var stuckWarnings: [NodeWarning] {
         guard raft.leadership != nil else { return [] }
-        let survey = survey
-        let voters = stuckMembers.filter { raft.membership.isVoter($0) && survey.isAnswering($0) }
+        let stuck = stuckMembers
+        if stuck.contains(settings.node) { return [.stuck(leader: settings.node, beside: [])] }
+        let voters = stuck.filter { raft.membership.isVoter($0) && raft.isHeard($0) }
         let margin =
             voters.isEmpty
             ? max(settings.electionTimeout, ReplicaTimes.lateEntries)
             : ReplicaTimes.lateEntriesBesideStuckVoter
-        let isOwnFault =
-            voters == [settings.node]
-            || areAllFollowersLate { voters.contains($0) || isLinkSlow(to: $0, byMoreThan: margin) }
-        guard isOwnFault else { return voters.map { .stuck(voter: $0, under: settings.node) } }
-        let warning = NodeWarning.stuck(leader: settings.node)
+        guard areAllFollowersLate({ voters.contains($0) || isLinkSlow(to: $0, byMoreThan: margin) }) else {
+            return voters.map { .stuck(voter: $0, under: settings.node) }
+        }
+        let warning = NodeWarning.stuck(leader: settings.node, beside: voters)
         return [voters.isEmpty ? warning.onceLasting : warning]
     }
 
@@ -63,9 +66,11 @@ extension NodeWarning {
             "Check its log and disk, and the bandwidth and the MTU between them.")
     }
 
-    fileprivate static func stuck(leader: NodeID) -> NodeWarning {
-        NodeWarning(
-            .memberStuck, leader, "The entries of leader \(leader) reach all voters late, or not at all.",
+    fileprivate static func stuck(leader: NodeID, beside voters: [NodeID]) -> NodeWarning {
+        let furthest = voters.isEmpty ? "" : " Furthest behind: \(voters.names)."
+        return NodeWarning(
+            .memberStuck, leader,
+            "The entries of leader \(leader) reach all voters late, or not at all." + furthest,
             "Unless their disks are slow, the leader's link loses packets, or is too narrow for the load. "
                 + "Then transfer leadership and repair that link, or reduce the load.",
             command: "rast transfer-leader")

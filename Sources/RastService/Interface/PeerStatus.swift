@@ -14,6 +14,8 @@ public struct PeerStatus: Sendable {
     public let host: String
     /// It has responded or accepted a connection recently, and has refused none since.
     public var isReachable = false
+    /// Its machine refuses connections, so its process has ended.
+    public var isStopped = false
     /// Why the last connection or request failed.
     public var lastError: String?
     /// The latest round trip of a heartbeat, in nanoseconds.

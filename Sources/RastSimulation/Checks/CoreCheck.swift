@@ -230,13 +230,13 @@ final class CoreCheck {
         guard faults.plan.faults.contains(.clientGreedy), !mayStillMove, hasRoom,
             world.random.happens(400_000)
         else { return }
-        stage = .flooded(FloodCheck(at: core, workloads))
+        stage = .flooded(FloodCheck(at: core, ledBy: leader, workloads))
     }
 
     /// With two faulty nodes, each leader may have to leave one node out, and cannot know which is sound.
     private func isCutFromLeader(_ node: Machine) -> Bool {
         guard let leader, nodes.count - core.count > 1 else { return false }
-        return faults.network.link(leader, node).isBlocking || faults.network.link(node, leader).isBlocking
+        return faults.network.isBlocking(between: leader, node)
     }
 
     /// The nodes of the core are ready, and blame none of them for the others' faults.

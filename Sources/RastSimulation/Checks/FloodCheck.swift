@@ -2,6 +2,7 @@
 internal import RaftCore
 internal import RastAPI
 internal import RastLocalNode
+internal import RastReplica
 internal import RastService
 
 /// The properties of a flood, and of the modest client beside it. Each is drawn by itself.
@@ -83,6 +84,8 @@ final class FloodCheck {
     private var modestCount = 0
     private var floodServedAt: UInt64 = 0
     private var floodLatencyMax: UInt64 = 0
+    /// The leader transfers leadership because it cannot serve a faulty node. The flood has not caused that.
+    private var isLeaderLeaving = false
 
     /// The nodes learn the speed of the links from their first writes.
     private static let learningTime = 2_500 * millisecond
@@ -93,7 +96,7 @@ final class FloodCheck {
     private static let smallPut = WriteShape(valueBytes: 1)
     private static let patience = 60_000 * millisecond
 
-    init(at core: [Machine], _ workloads: Workloads) {
+    init(at core: [Machine], ledBy leader: Machine, _ workloads: Workloads) {
         self.core = core
         network = workloads.network
         world = workloads.world
@@ -103,11 +106,19 @@ final class FloodCheck {
         plan = FloodPlan(&world.random)
         network.bytesPerSecond = UInt64(plan.bytesPerSecond)
         world.counts.count(.clientGreedy)
+        let hasBlockedLink = network.nodes.contains { [network] in network.isBlocking(between: leader, $0) }
+        leader.onEvent = { [weak self] event in
+            guard hasBlockedLink, case .handsOver(let handover) = event, handover.reason == .capacity else {
+                return
+            }
+            self?.isLeaderLeaving = true
+        }
         if plan.shape.isRefused { setQuota() } else { beginFlood() }
     }
 
     /// Returns whether the flood is over. The greedy client must have been served too.
     func review() throws(Violation) -> Bool {
+        if isLeaderLeaving { return true }
         guard core[0].process?.service.state.term == term else {
             throw Violation("flood: it unseats the leader")
         }

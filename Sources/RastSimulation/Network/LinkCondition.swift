@@ -80,6 +80,10 @@ struct OutgoingLink {
 extension SimulatedNetwork {
     func link(_ from: Machine, _ to: Machine) -> LinkCondition { from.links[to.index].condition }
 
+    func isBlocking(between one: Machine, _ other: Machine) -> Bool {
+        link(one, other).isBlocking || link(other, one).isBlocking
+    }
+
     /// Gives a link another condition, which acts on its open connections at once.
     func set(_ condition: LinkCondition, from: Machine, to: Machine) {
         from.links[to.index] = OutgoingLink(

@@ -34,7 +34,9 @@ extension SimulatedNetwork {
             || target.map { isCut(node, $0) || isCut($0, node) || isBlocked(node, $0) } == true
         let result = ProcessInput { [self] process in
             guard !isSilent, firewall == .pass, let target, target.isListening else {
-                return process.exchanges.failed(attempt, isRefused: !isSilent && target != nil)
+                // Single messages have no connection that would show that their sender still runs (rule 44).
+                let showsEnd = hasPeerConnections || target?.isListening == false
+                return process.exchanges.failed(attempt, isRefused: !isSilent && target != nil && showsEnd)
             }
             let isHindered = target === unannounced && PeerExchanges.carries(.announcements, on: attempt.link)
             if let failure = isHindered ? .reset : dialFailure(node, target) {

@@ -18,9 +18,9 @@ extension Operator {
         world.counts.count(fault)
         world.line(leader, "--- \(fault)")
         let proxyErrors = exchange(&network.proxyErrors, with: 0)
-        // Links may still pause after an earlier fault.
+        // After an earlier fault, links may still pause, and old reports may still move leadership.
         wait(1_100...1_200)
-        check(leader)
+        then { [self] in check(checker.leader ?? leader) }
         then { [self] in
             (network.proxyErrors, network.distance) = (proxyErrors, 0)
             for member in members { member.syncTime = 0 }

@@ -121,6 +121,7 @@ public struct Service: ~Copyable {
         state.lastCompaction = replica.store.history.lastCompaction ?? Revision(0)
         state.leaderlessReason =
             state.hasLeader ? nil : replica.obstacle?.row.reason ?? .election
+        state.mayBeCutOff = state.leaderlessReason != nil && mayBeCutOff
         // The entries that were just applied may be stamped by another clock, with a later time.
         state.clusterTime = max(replica.clusterTime, replica.store.clusterTime)
         state.doubtsMembers = replica.doubtsMembers

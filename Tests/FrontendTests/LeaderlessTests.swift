@@ -27,6 +27,11 @@ struct LeaderlessTests {
         let cluster = try ThreeNodes()
         let http = LocalHTTP2(try #require(cluster.follower))
         cluster.isCut = { true }
+        http.node.service.peers = ([1, 2, 3] as [UInt64]).map { id in
+            var peer = PeerStatus(id: NodeID(id), clientURL: "", acceptsClients: true, peerURL: "", host: "")
+            peer.isStopped = true
+            return peer
+        }
         cluster.run(milliseconds: 3_000)
         let deadline = [("grpc-timeout", "10S")]
         let write = http.call("KV/Put", .put("a", "1"), deadline)
@@ -38,6 +43,23 @@ struct LeaderlessTests {
         cluster.run(milliseconds: 1_500)
         http.run()
         #expect(write.isOver)
+    }
+
+    @Test("a node whose peers are silent holds writes of gRPC only for its first 5 s without a leader")
+    func cutOffNodeRefuses() throws {
+        let cluster = try ThreeNodes()
+        let http = LocalHTTP2(try #require(cluster.follower))
+        cluster.isCut = { true }
+        cluster.run(milliseconds: 3_000)
+        let deadline = [("grpc-timeout", "30S")]
+        let write = http.call("KV/Put", .put("a", "1"), deadline)
+        cluster.run(milliseconds: 2_000)
+        http.run()
+        #expect(!write.isOver)
+        cluster.run(milliseconds: 2_500)
+        http.run()
+        #expect(write.grpcStatus == 14)
+        #expect(http.call("KV/Put", .put("a", "1"), deadline).grpcStatus == 14)
     }
 
     @Test("a client that expects 100 Continue outlasts an election")

@@ -141,8 +141,11 @@ final class LeaderForwarder {
     func holds(_ id: CallID, _ failure: CallFailure, _ calls: inout CallTable) -> Bool {
         let (request, now) = (calls[id].request, calls.now)
         guard request.action.traits.contains(.held), calls[id].message.surplus >= 0 else { return false }
+        // A client with several endpoints keeps sending writes to a node that is cut off. If each of those
+        // waited until its deadline, they would soon occupy all of that client's workers.
+        let awaitsQuorum = calls[id].awaitsQuorum && !calls.service.mayBeCutOff
         switch failure.cause {
-        case .noLeader(let noLeader) where noLeader.lacksOnlyLeader && calls[id].awaitsQuorum: break
+        case .noLeader(let noLeader) where noLeader.lacksOnlyLeader && awaitsQuorum: break
         case .noLeader(let noLeader):
             // A leader has a majority, though this node's links to the others may still rest after a failure.
             guard noLeader.reason == .election || noLeader.reason == .notLeading,
@@ -160,8 +163,7 @@ final class LeaderForwarder {
         if calls[id].timedFrom == 0 { calls[id].timedFrom = now }
         let age = now - min(now, calls[id].heldAt)
         let patience = min(3 * calls.settings.electionTimeout.nanoseconds, FrontendTimes.heldMax.nanoseconds)
-        let isInVain =
-            age >= patience && calls.service.leaderlessReason != .election && !calls[id].awaitsQuorum
+        let isInVain = age >= patience && calls.service.leaderlessReason != .election && !awaitsQuorum
         if calls.phase.isStopping || isInVain || calls[id].hasWaitedTooLong(at: now) { return false }
         calls[id].phase.wait()
         let pause = max(age, FrontendTimes.heldPauseMin.nanoseconds)

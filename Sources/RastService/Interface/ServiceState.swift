@@ -39,6 +39,8 @@ public struct ServiceState: Sendable {
     public internal(set) var endOfStreams: NoLeader?
     /// Why this node has no leader; nil if it has one.
     public internal(set) var leaderlessReason: NoLeaderReason?
+    /// This node has long had no leader, and the other voters may have a quorum without it.
+    public internal(set) var mayBeCutOff = false
     /// This node has been ready at some time since its start.
     public internal(set) var hasJoined = false
     /// The limit of the store that a leader enforces (rule 34).

@@ -193,6 +193,9 @@ def cut_off(trial: Trial) -> str:
     """Each member in turn loses its peers, and keeps its clients. The caches become current before it returns."""
     results = []
     for node in NODES:
+        # kube-apiserver resumes its watches for 30 s after a first "no leader", and then lists anew. It starts to
+        # count again after a minute without that error.
+        time.sleep(61 if results else 0)
         loads = trial.begin_loads(f"cut-off-{node}")
         trial.store.isolate(node)
         wait_until(f"member {node} has lost its leader", lambda: not trial.store.status(node).get("leader"))

@@ -53,8 +53,11 @@ package struct LeaderFitness: Comparable, Sendable {
     func reasons(toPrefer other: Self) -> [Handover.Reason] {
         guard other > self, other.hasDiskSpace else { return [] }
         if !hasDiskSpace { return [.fullDisk] }
-        let disk: [Handover.Reason] = other.hasFastDisk && !hasFastDisk ? [.slowDisk] : []
-        return disk + (other.reachesMore ? [.capacity] : other.priority > 0 ? [.priority] : [])
+        var reasons: [Handover.Reason] = []
+        if other.hasFastDisk, !hasFastDisk { reasons.append(.slowDisk) }
+        if other.reachesMore { reasons.append(.capacity) }
+        if other.priority > 0 { reasons.append(.priority) }
+        return reasons
     }
 }
 

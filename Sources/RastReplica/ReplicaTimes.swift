@@ -18,6 +18,8 @@ public enum ReplicaTimes {
     static let expiryCheck = Interval.milliseconds(10)
     /// Requests wait at most this long for the votes of an election. Each takes two syncs on two nodes.
     static let slowElection = Interval.milliseconds(30_000)
+    /// A leader that a follower cannot call is replaced within this time, if any voter would serve it.
+    static let uncallableLeader = Interval.milliseconds(10_000)
 
     // Members ---------------------------------------------------------------------------------------------
 

@@ -216,14 +216,6 @@ extension Service {
             reason: reason, reachable: reachable, missing: missing,
             lastLeader: replica.view.lastLeader?.rawValue)
     }
-
-    /// A node cannot tell a lost quorum from a partition, unless it sees that the others have stopped.
-    var mayBeCutOff: Bool {
-        guard replica.isLeaderOverdue else { return false }
-        return replica.latestMembership.isQuorum { id in
-            id != node && !peers.contains { $0.id == id && $0.isStopped }
-        }
-    }
 }
 
 extension Ticket {

@@ -47,6 +47,8 @@ public struct Service: ~Copyable {
     var transfer: RequestedTransfer?
     var health = HealthRecord()
     var warningRecord = WarningRecord()
+    /// The last time at which this node had no leader, and too many of its peers were stopped for a quorum.
+    var quorumStoppedAt = Instant(nanoseconds: 0)
     var diskSpace: DiskSpaceRecord
     var forwards = PendingForwards()
     var receivedForwards = ReceivedForwards()
@@ -121,7 +123,7 @@ public struct Service: ~Copyable {
         state.lastCompaction = replica.store.history.lastCompaction ?? Revision(0)
         state.leaderlessReason =
             state.hasLeader ? nil : replica.obstacle?.row.reason ?? .election
-        state.mayBeCutOff = state.leaderlessReason != nil && mayBeCutOff
+        state.mayBeCutOff = reviewCutOff()
         // The entries that were just applied may be stamped by another clock, with a later time.
         state.clusterTime = max(replica.clusterTime, replica.store.clusterTime)
         state.doubtsMembers = replica.doubtsMembers

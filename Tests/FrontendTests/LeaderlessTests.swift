@@ -6,6 +6,14 @@ import Testing
 
 @Suite("Without a leader")
 struct LeaderlessTests {
+    private func setPeers(of node: LocalNode, areStopped: Bool) {
+        node.service.peers = ([1, 2, 3] as [UInt64]).map { id in
+            var peer = PeerStatus(id: NodeID(id), clientURL: "", acceptsClients: true, peerURL: "", host: "")
+            peer.isStopped = areStopped
+            return peer
+        }
+    }
+
     @Test("a connection of HTTP/2 gets its settings only once the node has joined its cluster")
     func settingsAfterJoining() throws {
         let cluster = try ThreeNodes(waits: false)
@@ -27,11 +35,7 @@ struct LeaderlessTests {
         let cluster = try ThreeNodes()
         let http = LocalHTTP2(try #require(cluster.follower))
         cluster.isCut = { true }
-        http.node.service.peers = ([1, 2, 3] as [UInt64]).map { id in
-            var peer = PeerStatus(id: NodeID(id), clientURL: "", acceptsClients: true, peerURL: "", host: "")
-            peer.isStopped = true
-            return peer
-        }
+        setPeers(of: http.node, areStopped: true)
         cluster.run(milliseconds: 3_000)
         let deadline = [("grpc-timeout", "10S")]
         let write = http.call("KV/Put", .put("a", "1"), deadline)
@@ -60,6 +64,20 @@ struct LeaderlessTests {
         http.run()
         #expect(write.grpcStatus == 14)
         #expect(http.call("KV/Put", .put("a", "1"), deadline).grpcStatus == 14)
+    }
+
+    @Test("a write of gRPC outlasts the start and the election of peers that were stopped for long")
+    func writeOutlastsRestart() throws {
+        let cluster = try ThreeNodes()
+        let http = LocalHTTP2(try #require(cluster.follower))
+        cluster.isCut = { true }
+        setPeers(of: http.node, areStopped: true)
+        cluster.run(milliseconds: 8_000)
+        let write = http.call("KV/Put", .put("a", "1"), [("grpc-timeout", "30S")])
+        setPeers(of: http.node, areStopped: false)
+        cluster.run(milliseconds: 4_000)
+        http.run()
+        #expect(!write.isOver)
     }
 
     @Test("a client that expects 100 Continue outlasts an election")

@@ -111,7 +111,7 @@ struct PeerExchangesTests {
         let peer = try PeerEnd(appends: [100_000])
         for _ in 1...6 { peer.step(delivering: 1_000) }
         peer.append(bytes: 100)
-        peer.respond(as: 2, after: 0)
+        peer.respond(as: 2, status: 200, after: 0)
         peer.append(bytes: 100)
         peer.step(delivering: 0)
         #expect(peer.pipe.written.isEmpty)

@@ -32,19 +32,19 @@ private final class PeerPipes {
         return try accept()
     }
 
-    func failToConnect() {
+    func failToConnect(isRefused: Bool = false) {
         exchanges.send(PeerRequest(to: NodeID(2), channel: .appends, route: .append, head: [0x20]))
         for case .connect(let attempt) in exchange(&exchanges.events, with: []) {
-            exchanges.failed(attempt, isRefused: false)
+            exchanges.failed(attempt, isRefused: isRefused)
         }
     }
 
-    func isReachable() -> Bool {
+    func status() -> PeerStatus {
         node.service.peers = [
             PeerStatus(id: NodeID(2), clientURL: "", acceptsClients: true, peerURL: "", host: "two")
         ]
         exchanges.describePeers(to: &node.service)
-        return node.service.peers[0].isReachable
+        return node.service.peers[0]
     }
 
     func requestVote() {
@@ -93,14 +93,18 @@ private final class PeerPipes {
 }
 
 @Suite struct StaleLinkTests {
-    @Test("a failed attempt to connect counts only until the peer answers an announcement")
-    func reachableAgain() throws {
+    @Test(
+        "a failed attempt to connect counts only until the peer answers an announcement",
+        arguments: [false, true])
+    func reachableAgain(isRefused: Bool) throws {
         let peer = try PeerPipes()
         let announcements = try peer.connect(.announcements, .announce)
-        peer.failToConnect()
-        #expect(!peer.isReachable())
+        peer.failToConnect(isRefused: isRefused)
+        #expect(!peer.status().isReachable)
+        #expect(peer.status().isStopped == isRefused)
         peer.respond(on: announcements)
-        #expect(peer.isReachable())
+        #expect(!peer.status().isStopped)
+        #expect(peer.status().isReachable)
     }
 
     @Test("the connection for votes is tested once, and ends if another node responds", arguments: [2, 3])

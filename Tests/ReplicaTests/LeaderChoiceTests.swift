@@ -221,7 +221,12 @@ import Testing
         network.advance(2_000)
         let term = network.members[0].replica.raft.term
         network.drops = { from, _, _ in from == 2 }
-        network.advance(25_000)
+        network.advance(9_000)
+        let isCutOffEarly = network.members[2].replica.isCutOffFromLeader
+        network.advance(16_000)
+        let isCutOff = network.members[2].replica.isCutOffFromLeader
+        #expect(!isCutOffEarly)
+        #expect(isCutOff)
         #expect(network.members[0].replica.raft.term == term)
     }
 

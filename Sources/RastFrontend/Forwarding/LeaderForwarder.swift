@@ -141,8 +141,6 @@ final class LeaderForwarder {
     func holds(_ id: CallID, _ failure: CallFailure, _ calls: inout CallTable) -> Bool {
         let (request, now) = (calls[id].request, calls.now)
         guard request.action.traits.contains(.held), calls[id].message.surplus >= 0 else { return false }
-        // A client with several endpoints keeps sending writes to a node that is cut off. If each of those
-        // waited until its deadline, they would soon occupy all of that client's workers.
         let awaitsQuorum = calls[id].awaitsQuorum && !calls.service.mayBeCutOff
         switch failure.cause {
         case .noLeader(let noLeader) where noLeader.lacksOnlyLeader && awaitsQuorum: break

@@ -130,6 +130,14 @@ extension Replica {
             || knownLeader.flatMap { contacts[$0] }?.isSilent(at: now, for: settings.lagMax) == true
     }
 
+    /// Whether this node has not reached its leader for so long that no other leader is to be expected.
+    public var isCutOffFromLeader: Bool {
+        guard raft.isLeaderUnreachable, let contact = knownLeader.flatMap({ contacts[$0] }) else {
+            return false
+        }
+        return contact.isSilent(at: now, for: ReplicaTimes.uncallableLeader)
+    }
+
     /// Whether the cluster has admitted another disk for this member. A peer may know a later admission.
     var hasOutdatedDisk: Bool {
         guard raft.votingStatus == .healthy, isRunning else { return false }

@@ -14,7 +14,7 @@ public struct PeerStatus: Sendable {
     public let host: String
     /// It has responded or accepted a connection recently, and has refused none since.
     public var isReachable = false
-    /// Its machine refuses connections, so its process has ended.
+    /// Its address refuses connections. The process has ended, unless a firewall rejects them.
     public var isStopped = false
     /// Why the last connection or request failed.
     public var lastError: String?

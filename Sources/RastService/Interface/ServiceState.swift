@@ -39,7 +39,7 @@ public struct ServiceState: Sendable {
     public internal(set) var endOfStreams: NoLeader?
     /// Why this node has no leader; nil if it has one.
     public internal(set) var leaderlessReason: NoLeaderReason?
-    /// This node has long had no leader, and the other voters may have a quorum without it.
+    /// This node has long had no leader that it can call, and the other voters may serve without it.
     public internal(set) var mayBeCutOff = false
     /// This node has been ready at some time since its start.
     public internal(set) var hasJoined = false

@@ -87,8 +87,10 @@ extension Replica {
         }
         return NodeWarning(
             .otherCluster, id,
-            "Node \(id) was restored as a new cluster, but node \(settings.node) still runs in the old one.",
-            "Keep the data directory of node \(id) unless the restore was a mistake. " + Self.oldClusterStep)
+            "Node \(id) was restored or recovered as a new cluster, but node \(settings.node) still runs in "
+                + "the old one.",
+            "If that was a mistake, stop node \(id), move its data directory away, and restart it with "
+                + "--join. Otherwise keep that directory, and retire the old cluster. " + Self.oldClusterStep)
     }
 
     private static let oldClusterStep =

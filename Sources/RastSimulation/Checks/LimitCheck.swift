@@ -25,7 +25,7 @@ struct LimitCheck {
 
     /// Looks for a warning that fits the leader's fault, while `node` is not served.
     ///
-    /// It may blame that node only if the fault is on its way, and the leader serves another node of the core.
+    /// It may blame that node only if the fault is on its way, and the leader serves another core node.
     /// `leader_unreachable` blames the link from that node to the leader.
     mutating func noteWarnings(about node: Machine, servesOthers: Bool, under leader: Machine) {
         let sendsBadly = core.contains { network.link(leader, $0).isDegraded }

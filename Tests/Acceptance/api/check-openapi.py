@@ -90,6 +90,10 @@ def check_references():
 
 validate(published)
 errors.extend(contract.closed_parts(published))
+# As in `?verbose`, a flag without a value is on.
+for parameter, _ in nodes(document):
+    if parameter.get("in") == "query" and parameter["schema"].get("type") == "boolean":
+        parameter["allowEmptyValue"] = True
 pathlib.Path(sys.argv[2]).write_text(json.dumps(document))
 examples = check_examples()
 codes = check_codes()

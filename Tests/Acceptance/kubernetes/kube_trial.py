@@ -191,7 +191,7 @@ def killed_leader(trial: Trial) -> str:
 
 def cut_off(trial: Trial) -> str:
     """Each member in turn loses its peers, and keeps its clients. The caches become current before it returns."""
-    results = []
+    results: list[str] = []
     for node in NODES:
         # kube-apiserver resumes its watches for 30 s after a first "no leader", and then lists anew. It starts to
         # count again after a minute without that error.

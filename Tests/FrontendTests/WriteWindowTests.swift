@@ -82,6 +82,17 @@ struct WriteWindowTests {
         #expect(speed(of: &link, 2_000, writers: 64, cost: 100_000) > 0.8)
     }
 
+    @Test("a window that was narrowed does not take that for a light load, and admit the whole flood")
+    func afterNarrowing() {
+        var link = ModelLink(megabits: 4, seed: 0)
+        link.run(600, writers: 128, cost: 5_000)
+        link.window?.isNarrowed = true
+        link.run(100, writers: 128, cost: 5_000)
+        link.window?.isNarrowed = false
+        let figures = link.run(120, writers: 128, cost: 5_000)
+        #expect((1...400).contains(figures.milliseconds))
+    }
+
     @Test("the window follows the latency up and down", arguments: [40_000, 600_000], 0..<4)
     func changedLatency(sync: Int, seed: Int) {
         var link = ModelLink(megabits: 400, seed: UInt64(seed))

@@ -174,7 +174,8 @@ public struct WriteWindow: Sendable {
         if isProbing, newer.isLoaded, sample.microseconds > targetMicroseconds { return }
         baseMicroseconds = min(sample.microseconds, older.microseconds, newer.microseconds)
         isBaseOfLargeWrite = sample.load > Self.largeBytes
-        if !older.isLoaded, !newer.isLoaded, sample.load <= Self.lightBytes {
+        // A narrowed window keeps the load light, although a flood may be waiting.
+        if !isNarrowed, !older.isLoaded, !newer.isLoaded, sample.load <= Self.lightBytes {
             bytes = min(Self.assumedBytesPerMicrosecond * targetMicroseconds, Self.firstBytesMax)
             (slowestMicroseconds, isAssumed) = (0, true)
         } else if isProbing {

@@ -120,6 +120,23 @@ struct PeerExchangesTests {
         #expect(!peer.pipe.written.isEmpty)
     }
 
+    @Test("the replica learns of a dropped append only when no earlier entries are on their way")
+    func lossAfterEarlierEntries() throws {
+        let peer = try PeerEnd(appends: [100_000, 100])
+        for _ in 1...6 { peer.step(delivering: 1_000) }
+        peer.append(bytes: 100)
+        peer.respond(as: 2, status: 200, after: 0)
+        for _ in 1...3 { peer.step(delivering: 0) }
+        peer.append(bytes: 100)
+        peer.step(delivering: 0)
+        #expect(peer.pipe.written.isEmpty)
+        peer.respond(as: 2, status: 200, after: 0)
+        peer.step(delivering: 0)
+        peer.append(bytes: 100)
+        peer.step(delivering: 0)
+        #expect(!peer.pipe.written.isEmpty)
+    }
+
     @Test("a connection whose responder refuses the cluster's requests ends after a second")
     func refusing() throws {
         let peer = try PeerEnd(appends: [100, 100])

@@ -214,7 +214,7 @@ public struct PeerExchanges: ~Copyable {
         // An empty append is queued, because the report of its loss would repeat the entries in flight.
         // Entries behind a lost append would only be rejected, and take the link's time.
         let isCongested =
-            request.channel == .appends && !request.body.isEmpty
+            request.hasEntries
             && (links[link].lossDueAt != nil || links[link].isInTransit(forAtLeast: electionTimeout, at: now))
         guard links[link].hasCapacity, !isCongested else {
             return reportLoss(link, at: retryAt(link))
@@ -277,6 +277,16 @@ public struct PeerExchanges: ~Copyable {
         timers.set(moment, for: LinkTimer.loss.name(link))
     }
 
+    private mutating func reportDueLoss(_ link: Int, to service: inout Service) {
+        links[link].lossDueAt = nil
+        // The replica then sends all unacknowledged entries again. Copies of those that are still on their
+        // way would keep a narrow link congested, and so cause the next loss.
+        if links[link].hasEntriesInFlight { return reportLoss(link, at: now + 10_000_000) }
+        if case .replica(let channel) = links[link].purpose {
+            service.lostRequests(to: links[link].peer, on: channel)
+        }
+    }
+
     mutating func touch(_ link: Int) {
         if links[link].isTouched { return }
         links[link].isTouched = true
@@ -300,11 +310,7 @@ public struct PeerExchanges: ~Copyable {
             let token = SlotToken(rawValue: name)
             let link = Int(token.slot)
             switch LinkTimer(rawValue: token.generation) {
-            case .loss:
-                links[link].lossDueAt = nil
-                if case .replica(let channel) = links[link].purpose {
-                    service.lostRequests(to: links[link].peer, on: channel)
-                }
+            case .loss: reportDueLoss(link, to: &service)
             case .dial: if !links[link].isIdle { connectIfDue(link) }
             case .silence: checkSilence(link)
             case nil: continue

@@ -62,6 +62,7 @@ struct PeerLink: ~Copyable {
         var body: [ByteSlice]
         /// The number of bytes that were queued on the connection before it. `.max` until it is written.
         var start = Int.max
+        var hasEntries = false
         var countClaim: ShareClaim?
         var bytesClaim: ShareClaim?
 
@@ -158,6 +159,7 @@ struct PeerLink: ~Copyable {
     var carriesWrites: Bool { purpose == .forwarding(isUrgent: false) }
     var isConnecting: Bool { if case .connecting = state { true } else { false } }
     var isIdle: Bool { flights.isEmpty }
+    var hasEntriesInFlight: Bool { flights.contains(where: \.hasEntries) }
     /// The latest round trip in nanoseconds.
     var roundTrip: UInt64? { timing.roundTrip }
     var lastResponseAt: UInt64? { timing.lastResponseAt }
@@ -166,7 +168,9 @@ struct PeerLink: ~Copyable {
 
     mutating func enqueue(_ request: PeerRequest, at now: UInt64) {
         let body = [ByteSlice(request.head)] + request.body
-        flights.append(Flight(owner: .replica(request.route), sentAt: now, dueAt: now, body: body))
+        var flight = Flight(owner: .replica(request.route), sentAt: now, dueAt: now, body: body)
+        flight.hasEntries = request.hasEntries
+        flights.append(flight)
         unwrittenBytes += request.count
     }
 
@@ -419,4 +423,8 @@ struct PeerLink: ~Copyable {
     mutating func consume(_ count: Int) { inbound.consume(count) }
 
     mutating func releaseBuffer(to pool: inout BufferPool) { inbound.release(to: &pool) }
+}
+
+extension PeerRequest {
+    var hasEntries: Bool { channel == .appends && !body.isEmpty }
 }

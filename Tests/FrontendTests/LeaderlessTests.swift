@@ -14,6 +14,15 @@ struct LeaderlessTests {
         }
     }
 
+    /// A client of a follower that has reached no peer for 3 s.
+    private func isolatedClient(of cluster: ThreeNodes, arePeersStopped: Bool) throws -> LocalHTTP2 {
+        let http = LocalHTTP2(try #require(cluster.follower))
+        cluster.isCut = { true }
+        setPeers(of: http.node, areStopped: arePeersStopped)
+        cluster.run(milliseconds: 3_000)
+        return http
+    }
+
     @Test("a connection of HTTP/2 gets its settings only once the node has joined its cluster")
     func settingsAfterJoining() throws {
         let cluster = try ThreeNodes(waits: false)
@@ -33,10 +42,7 @@ struct LeaderlessTests {
     @Test("a write of gRPC waits for a lost quorum, unless it has hasleader; a read does not")
     func writeAwaitsQuorum() throws {
         let cluster = try ThreeNodes()
-        let http = LocalHTTP2(try #require(cluster.follower))
-        cluster.isCut = { true }
-        setPeers(of: http.node, areStopped: true)
-        cluster.run(milliseconds: 3_000)
+        let http = try isolatedClient(of: cluster, arePeersStopped: true)
         let deadline = [("grpc-timeout", "10S")]
         let write = http.call("KV/Put", .put("a", "1"), deadline)
         #expect(http.call("KV/Put", .put("a", "1"), deadline + [("hasleader", "true")]).grpcStatus == 14)
@@ -52,9 +58,7 @@ struct LeaderlessTests {
     @Test("a node whose peers are silent holds writes of gRPC only for its first 5 s without a leader")
     func cutOffNodeRefuses() throws {
         let cluster = try ThreeNodes()
-        let http = LocalHTTP2(try #require(cluster.follower))
-        cluster.isCut = { true }
-        cluster.run(milliseconds: 3_000)
+        let http = try isolatedClient(of: cluster, arePeersStopped: false)
         let deadline = [("grpc-timeout", "30S")]
         let write = http.call("KV/Put", .put("a", "1"), deadline)
         cluster.run(milliseconds: 2_000)
@@ -69,10 +73,8 @@ struct LeaderlessTests {
     @Test("a write of gRPC outlasts the start and the election of peers that were stopped for long")
     func writeOutlastsRestart() throws {
         let cluster = try ThreeNodes()
-        let http = LocalHTTP2(try #require(cluster.follower))
-        cluster.isCut = { true }
-        setPeers(of: http.node, areStopped: true)
-        cluster.run(milliseconds: 8_000)
+        let http = try isolatedClient(of: cluster, arePeersStopped: true)
+        cluster.run(milliseconds: 5_000)
         let write = http.call("KV/Put", .put("a", "1"), [("grpc-timeout", "30S")])
         setPeers(of: http.node, areStopped: false)
         cluster.run(milliseconds: 4_000)

@@ -8,6 +8,8 @@ struct LeaderTasks: Sendable {
     var replication = ReplicationPolicy()
     /// When the leader next checks whether another voter should lead.
     var nextReview = Instant(nanoseconds: 0)
+    /// Until then, a stuck voter is put down to the leader's own link.
+    var linkBlamedUntil = Instant(nanoseconds: 0)
     var probes = DiskProbes()
     /// Blocks that were read from disk for a peer, until they are sent.
     var loadedBlocks: [(peer: NodeID, block: EntryBlock)] = []

@@ -344,6 +344,15 @@ import Testing
         #expect(network.leader == 1 - voter)
     }
 
+    @Test("a preferred node that cannot call a voter gets no leadership, even if that voter can call nobody")
+    func cannotCallMuteVoter() throws {
+        var network = try network(priorities: [1, 9, 1])
+        let term = network.members[0].replica.raft.term
+        network.drops = { from, to, _ in from == 2 || from == 1 && to == 2 }
+        network.advance(30_000)
+        #expect(network.members[0].replica.raft.term == term)
+    }
+
     @Test("an idle leader stops measuring a disk that stays slow")
     func probesEnd() throws {
         var network = try TestNetwork.led(3)

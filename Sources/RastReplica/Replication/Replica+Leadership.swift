@@ -40,6 +40,7 @@ extension Replica {
         raft.reviewLeadership(among: candidacies, into: &outputs)
         carryOutOutputs()
         probeSlowDisks()
+        reviewOwnLink()
     }
 
     private func candidacy(of id: NodeID) -> Candidacy? {
@@ -53,8 +54,11 @@ extension Replica {
         let unreached = contacts[id]?.vitals.map { $0.silent + $0.refused } ?? silentPeers
         let theirs = unservedVoters(under: id, silentPeers: unreached)
         guard theirs.allSatisfy(own.contains) else { return nil }
-        return Candidacy(
-            id, priority: offer.priority - settings.leaderPriority, reachesMore: theirs.count < own.count)
+        // A successor gets no report from a voter that it cannot call. So it would not learn that this node
+        // cannot serve that voter either, and would hand leadership back.
+        let losesVoter = theirs.contains { unreached.contains($0) && !silentPeers.contains($0) }
+        let priority = losesVoter ? 0 : offer.priority - settings.leaderPriority
+        return Candidacy(id, priority: priority, reachesMore: theirs.count < own.count)
     }
 
     /// The voters that could not serve clients under this leader: it cannot call them, or they cannot call

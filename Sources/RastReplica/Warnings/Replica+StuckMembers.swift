@@ -7,6 +7,9 @@
 // while the other one falls ever further behind. So beside a stuck voter, a small delay of the others is
 // enough to blame the leader. That voter may still have a fault of its own, so the warning mentions it, and
 // it counts as unhealthy. Without a stuck voter the delay must be large, and last.
+//
+// Slow disks make all followers late too, as soon as the load exceeds what they can store. So the leader is
+// only to blame if a follower with a fast disk is among the late ones.
 internal import RaftCore
 
 extension Replica {
@@ -19,25 +22,41 @@ extension Replica {
                 && raft.progress(of: contact.id)?.isFull == false
                 && !leading.snapshots.sends(to: contact.id)
         }.map(\.id)
-        let voters = lagging.filter { raft.membership.isVoter($0) && raft.isHeard($0) }
+        let voters = lagging.filter(isHeardVoter)
         guard voters.count > 1, areAllFollowersLate(voters.contains) else { return lagging }
         return [settings.node] + lagging.filter { !voters.contains($0) }
     }
 
     var stuckWarnings: [NodeWarning] {
         guard raft.leadership != nil else { return [] }
-        let stuck = stuckMembers
-        if stuck.contains(settings.node) { return [.stuck(leader: settings.node, beside: [])] }
-        let voters = stuck.filter { raft.membership.isVoter($0) && raft.isHeard($0) }
-        let margin =
-            voters.isEmpty
-            ? max(settings.electionTimeout, ReplicaTimes.lateEntries)
-            : ReplicaTimes.lateEntriesBesideStuckVoter
-        guard areAllFollowersLate({ voters.contains($0) || isLinkSlow(to: $0, byMoreThan: margin) }) else {
+        if stuckMembers.contains(settings.node) { return [.stuck(leader: settings.node, beside: [])] }
+        let voters = stuckVoters
+        guard !voters.isEmpty else {
+            let margin = max(settings.electionTimeout, ReplicaTimes.lateEntries)
+            guard areAllFollowersLate({ isLinkSlow(to: $0, byMoreThan: margin) }) else { return [] }
+            return [NodeWarning.stuck(leader: settings.node, beside: []).onceLasting]
+        }
+        guard now < leading.linkBlamedUntil else {
             return voters.map { .stuck(voter: $0, under: settings.node) }
         }
-        let warning = NodeWarning.stuck(leader: settings.node, beside: voters)
-        return [voters.isEmpty ? warning.onceLasting : warning]
+        return [.stuck(leader: settings.node, beside: voters)]
+    }
+
+    /// Looks for delays of the other followers beside a stuck voter. The finding holds for a while, because
+    /// they get their entries in time whenever TCP pauses the stuck voter's connection after losses.
+    mutating func reviewOwnLink() {
+        let voters = stuckVoters
+        let margin = ReplicaTimes.lateEntriesBesideStuckVoter
+        guard !voters.isEmpty,
+            areAllFollowersLate({ voters.contains($0) || isLinkSlow(to: $0, byMoreThan: margin) })
+        else { return }
+        leading.linkBlamedUntil = now + ReplicaTimes.lastingWarning
+    }
+
+    private var stuckVoters: [NodeID] { stuckMembers.filter(isHeardVoter) }
+
+    private func isHeardVoter(_ id: NodeID) -> Bool {
+        id != settings.node && raft.membership.isVoter(id) && raft.isHeard(id)
     }
 
     /// Whether entries keep taking longer than the follower's disk and its distance explain.
@@ -55,7 +74,10 @@ extension Replica {
         let followers = raft.membership.voters.filter {
             $0 != settings.node && (raft.isHeard($0) || survey.isRunningBehindFault($0))
         }
-        return followers.count > 1 && followers.allSatisfy { !raft.isHeard($0) || isLate($0) }
+        let hasFastDisk = followers.contains { id in
+            (syncMicroseconds(of: id) ?? 0) < RaftTimes.slowSync.nanoseconds / 1_000
+        }
+        return followers.count > 1 && hasFastDisk && followers.allSatisfy { !raft.isHeard($0) || isLate($0) }
     }
 }
 
@@ -71,8 +93,8 @@ extension NodeWarning {
         return NodeWarning(
             .memberStuck, leader,
             "The entries of leader \(leader) reach all voters late, or not at all." + furthest,
-            "Unless their disks are slow, the leader's link loses packets, or is too narrow for the load. "
-                + "Then transfer leadership and repair that link, or reduce the load.",
+            "The leader's link probably loses packets, or is too narrow for the load. "
+                + "Transfer leadership and repair that link, or reduce the load.",
             command: "rast transfer-leader")
     }
 }

@@ -67,9 +67,12 @@ extension Member {
         var network = try TestNetwork.led(3)
         for at in slow { network.members[at].replica.noteSync(.milliseconds(600)) }
         network.advance(2_000)
-        for at in [0, 1, 2] { network.hangDisk(of: at) }
-        try network.put("a")
-        network.advance(3_600)
+        network.drops = { from, _, bytes in from == 0 && bytes > 1_400 }
+        try network.put("a", String(repeating: "v", count: 3_000))
+        for _ in 0..<38 {
+            network.advance(100)
+            for at in [1, 2] { network.members[at].replica.noteReplicationProgress() }
+        }
         let blamed = network.members[0].stuck.map(\.member)
         #expect(blamed == (slow.count == 2 ? [NodeID(2), NodeID(3)] : [NodeID(1)]))
     }

@@ -57,7 +57,7 @@ extension Replica {
         // A successor gets no report from a voter that it cannot call. So it would not learn that this node
         // cannot serve that voter either, and would hand leadership back.
         let losesVoter = theirs.contains { unreached.contains($0) && !silentPeers.contains($0) }
-        let priority = losesVoter ? 0 : offer.priority - settings.leaderPriority
+        let priority = min(offer.priority - settings.leaderPriority, losesVoter ? 0 : .max)
         return Candidacy(id, priority: priority, reachesMore: theirs.count < own.count)
     }
 
@@ -65,7 +65,8 @@ extension Replica {
     /// it.
     ///
     /// All sides measure by announcements, so that leadership does not move in a circle. Only failures of
-    /// forwarded writes end with a leadership. A preferred node then tries again, after ever longer pauses.
+    /// forwarded writes end with a leadership, and only a voter that a node cannot call hides its report. A
+    /// transfer that rests on either is repeated after ever longer pauses.
     private func unservedVoters(under leader: NodeID, silentPeers silent: [NodeID]) -> [NodeID] {
         raft.membership.all.filter { voter in
             guard voter != leader, raft.membership.isVoter(voter) else { return false }

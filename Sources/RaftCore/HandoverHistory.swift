@@ -27,13 +27,17 @@ struct HandoverHistory: Sendable {
         case .fullDisk: .milliseconds(0)
         case .slowDisk: RaftTimes.handoverDelay
         case .capacity:
-            // A voter serves nothing meanwhile, so the successor's faults delay only a repeated transfer.
-            Self.double(
-                RaftTimes.preferenceDelay,
-                times: min(cutLinkTransfers, lossCount(of: handover.successor, at: now)))
+            Self.double(RaftTimes.preferenceDelay, times: faultsBehindCut(of: handover.successor, at: now))
         case .priority:
             Self.double(RaftTimes.preferenceDelay, times: lossCount(of: handover.successor, at: now))
         }
+    }
+
+    /// A voter behind a cut link serves nothing meanwhile, so a successor's faults delay only a repeated
+    /// transfer. But a leader that has just been replaced probably still has its fault, so others come first.
+    private func faultsBehindCut(of node: NodeID, at now: Instant) -> UInt64 {
+        let isJustReplaced = losses.contains { $0.node == node && now - $0.lastAt < RaftTimes.candidacyPause }
+        return max(min(cutLinkTransfers, lossCount(of: node, at: now)), isJustReplaced ? 1 : 0)
     }
 
     func allows(_ reason: Handover.Reason, at now: Instant, retryTime: Interval) -> Bool {

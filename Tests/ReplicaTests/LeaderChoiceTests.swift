@@ -259,6 +259,24 @@ import Testing
         #expect(network.leader == 1)
     }
 
+    @Test("a leader behind a cut link does not hand over to the one that it has just replaced")
+    func cutLinkAfterElection() throws {
+        var network = try TestNetwork.led(5)
+        // Among equal voters, the highest id is the first choice.
+        try transferLeadership(to: 4, in: &network)
+        network.isDown = [4]
+        network.advance(1_500)
+        let leader = try #require(network.leader)
+        let term = network.members[leader].replica.raft.term
+        let cut = Set([leader, leader == 0 ? 1 : 0])
+        network.isDown = []
+        network.drops = { from, to, _ in Set([from, to]) == cut }
+        network.advance(12_000)
+        let successor = try #require(network.leader)
+        #expect(successor != 4 && !cut.contains(successor))
+        #expect(network.members[successor].replica.raft.term == term.next)
+    }
+
     @Test("a voter that pauses after faults still leads if only it reaches both ends of a cut link")
     func cutLinkDuringPause() throws {
         var network = try TestNetwork.led(3)

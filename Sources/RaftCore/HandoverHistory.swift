@@ -14,6 +14,11 @@ struct HandoverHistory: Sendable {
     private var losses: [(node: NodeID, count: UInt64, lastAt: Instant)] = []
     /// The number of times that this node has transferred leadership because of a cut link.
     private var cutLinkTransfers: UInt64 = 0
+    /// Those transfers that have followed each other closely, and the time until which a further one would.
+    ///
+    /// Some faults of a link only show while one of its ends leads. If every leader has one, each takes
+    /// another voter for the better one, and leadership moves in a circle without any election.
+    private var circle = (count: UInt64(0), endsAt: Instant(nanoseconds: 0))
 
     private static let doublingsMax: UInt64 = 6
 
@@ -27,7 +32,9 @@ struct HandoverHistory: Sendable {
         case .fullDisk: .milliseconds(0)
         case .slowDisk: RaftTimes.handoverDelay
         case .capacity:
-            Self.double(RaftTimes.preferenceDelay, times: faultsBehindCut(of: handover.successor, at: now))
+            Self.double(
+                RaftTimes.preferenceDelay,
+                times: max(circleCount(at: now), faultsBehindCut(of: handover.successor, at: now)))
         case .priority:
             Self.double(RaftTimes.preferenceDelay, times: lossCount(of: handover.successor, at: now))
         }
@@ -54,6 +61,7 @@ struct HandoverHistory: Sendable {
 
     /// This node campaigns, or joins the term of a candidate.
     mutating func noteElection(isTransfer: Bool, at now: Instant) {
+        if !isTransfer { circle.count = 0 }
         if let replaced = incumbent.take(), !isTransfer { noteLoss(of: replaced, at: now) }
     }
 
@@ -64,8 +72,13 @@ struct HandoverHistory: Sendable {
         if handover.reason == .priority { return }
         pausedUntil = now + Self.double(RaftTimes.candidacyPause, times: lossCount(of: own, at: now))
         noteLoss(of: own, at: now)
-        if handover.reason == .capacity { cutLinkTransfers += 1 }
+        guard handover.reason == .capacity else { return }
+        cutLinkTransfers += 1
+        let count = circleCount(at: now)
+        circle = (count + 1, now + Self.double(RaftTimes.circleTime, times: count))
     }
+
+    private func circleCount(at now: Instant) -> UInt64 { now < circle.endsAt ? circle.count : 0 }
 
     private func lossCount(of node: NodeID, at now: Instant) -> UInt64 {
         losses.first { $0.node == node && now - $0.lastAt <= RaftTimes.faultMemory }?.count ?? 0

@@ -11,6 +11,8 @@ package enum RaftTimes {
     package static let slowSync = Interval.milliseconds(100)
     /// A node that gave leadership up for a fault refuses it for this time. Each further fault doubles it.
     static let candidacyPause = Interval.milliseconds(8_000)
+    /// Within this time, transfers for cut links can take leadership through all voters and back.
+    static let circleTime = Interval.milliseconds(64_000)
     /// After this time without a fault, the doubling starts again.
     static let faultMemory = Interval.milliseconds(1_800_000)
 }

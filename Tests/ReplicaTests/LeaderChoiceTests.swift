@@ -277,6 +277,21 @@ import Testing
         #expect(network.members[successor].replica.raft.term == term.next)
     }
 
+    @Test("if under each leader another follower cannot forward, leadership moves ever less often")
+    func circleSlowsDown() throws {
+        var network = try TestNetwork.led(3)
+        network.advance(2_000)
+        let term = network.members[0].replica.raft.term
+        for _ in 0..<240 {
+            let leader = try #require(network.leader)
+            network.members[(leader + 1) % 3].replica.noteForwardingWorks()
+            network.members[(leader + 2) % 3].replica.noteForwardingFailed()
+            network.advance(500)
+        }
+        // Each of the three has waited 4, 8 and 16 s.
+        #expect(network.members[0].replica.raft.term.rawValue - term.rawValue == 9)
+    }
+
     @Test("a voter that pauses after faults still leads if only it reaches both ends of a cut link")
     func cutLinkDuringPause() throws {
         var network = try TestNetwork.led(3)

@@ -75,6 +75,8 @@ extension Service {
         case .clearCorruption: journal.clearCorruption(into: &operations)
         case .load(let after, let through, let peer):
             let extents = journal.extents(after: after, through: through, bytesMax: settings.loadBytesMax)
+            // The replica learns of a compaction only once its files are removed, which may take seconds.
+            guard !extents.isEmpty else { return replica.notLoaded(for: peer) }
             tasks.append(.readEntries(extents, after: after, for: peer))
         case .takeSnapshot(let metadata, let store):
             pins.beginSnapshot(of: store)

@@ -77,6 +77,7 @@ struct MachineHost: NodeHost {
         case .cancelForwarding(let leader, let number):
             process.exchanges.cancelForwarding(of: number, to: leader, for: &process.service)
         case .readEntries(let extents, let after, let peer):
+            if extents.isEmpty { world.fail("disk: node \(node.id) keeps its reader busy with empty reads") }
             cluster.scheduleAfterDiskTime(.load(extents, after: after, peer: peer), on: node)
         case .readChunk(let id, let offset, let count, let peer):
             cluster.scheduleAfterDiskTime(

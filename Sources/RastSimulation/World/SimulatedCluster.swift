@@ -66,7 +66,11 @@ final class SimulatedCluster: NodeProcesses {
     }
 
     private func run(until isOver: () -> Bool) {
+        var eventsAtOnce = 0
         while world.violation == nil, !isOver(), let (time, event) = world.queue.next() {
+            // Disks may take no time, so a node that spins would keep the run from ending.
+            eventsAtOnce = time == world.now ? eventsAtOnce + 1 : 0
+            if eventsAtOnce > 100_000 { world.fail("progress: events cause each other, and no time passes") }
             world.now = time
             world.attempt { try handle(event) }
         }

@@ -535,6 +535,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case ownLongEntryCountsAsSilence
     /// A follower campaigns while its leader applies a long entry (rule 48).
     case leadersLongEntryCountsAsSilence
+    /// A node keeps reading entries that its journal is removing.
+    case readsCompactedEntries
 
     /// The active mutant of this process. It is set before a run, and does not change during it.
     nonisolated(unsafe) public static var active: Mutant?

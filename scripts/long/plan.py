@@ -35,7 +35,7 @@ PREPARATIONS = [
 ]
 
 # Omissions that every run has. The table still names them.
-OF_ALL_TESTS = ["only scripts/nemesis runs it", r"needs \.\./shared/data"]
+OF_ALL_TESTS = ["only scripts/nemesis runs it", "needs scripts/nemesis as root", r"needs \.\./shared/data"]
 OF_SANITIZERS = [*OF_ALL_TESTS, "sanitizer"]
 OF_AN_OLD_NODE = ["nodes that are all newer than"]
 

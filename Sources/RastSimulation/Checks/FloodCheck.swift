@@ -106,9 +106,12 @@ final class FloodCheck {
         plan = FloodPlan(&world.random)
         network.bytesPerSecond = UInt64(plan.bytesPerSecond)
         world.counts.count(.clientGreedy)
-        let hasBlockedLink = network.nodes.contains { [network] in network.isBlocking(between: leader, $0) }
+        // A narrow link is no excuse, because only the flood would make it fail.
+        let hasBadLink = network.nodes.contains { [network] node in
+            [network.link(leader, node), network.link(node, leader)].contains { $0.isBlocking || $0.isLossy }
+        }
         leader.onEvent = { [weak self] event in
-            guard hasBlockedLink, case .handsOver(let handover) = event, handover.reason == .capacity else {
+            guard hasBadLink, case .handsOver(let handover) = event, handover.reason == .capacity else {
                 return
             }
             self?.isLeaderLeaving = true

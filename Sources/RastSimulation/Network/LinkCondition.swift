@@ -32,12 +32,14 @@ struct LinkCondition: Equatable {
 
     var isCut: Bool { loss == Self.totalLoss }
 
+    var isLossy: Bool { loss >= Self.heavyLoss }
+
     /// Whether some requests cannot pass, however long they wait.
     var isBlocking: Bool { isCut || newConnections != .pass || packetBytesMax != .max }
 
     /// Whether small messages may pass, while a load does not.
     var isDegraded: Bool {
-        !isCut && (loss >= Self.heavyLoss || bytesPerSecond <= Self.narrowRate || packetBytesMax != .max)
+        !isCut && (isLossy || bytesPerSecond <= Self.narrowRate || packetBytesMax != .max)
     }
 
     /// Draws each property by itself. At least one is faulty.

@@ -12,13 +12,12 @@ struct HandoverHistory: Sendable {
     /// The leaderships that members have recently lost by a fault. Each node counts for its peers, because a
     /// node that crashes forgets its own.
     private var losses: [(node: NodeID, count: UInt64, lastAt: Instant)] = []
-    /// The number of times that this node has transferred leadership because of a cut link.
-    private var cutLinkTransfers: UInt64 = 0
-    /// Those transfers that have followed each other closely, and the time until which a further one would.
-    ///
-    /// Some faults of a link only show while one of its ends leads. If every leader has one, each takes
-    /// another voter for the better one, and leadership moves in a circle without any election.
-    private var circle = (count: UInt64(0), endsAt: Instant(nanoseconds: 0))
+    /// This node's transfers because of a cut link, until a leader has served all voters for a while.
+    private var cutLinkTransfers: [(successor: NodeID, at: Instant)] = []
+    /// Since when the present leader has served all voters.
+    private var soundSince: Instant?
+    /// The last election that was no transfer.
+    private var electionAt = Instant(nanoseconds: 0)
 
     private static let doublingsMax: UInt64 = 6
 
@@ -32,19 +31,22 @@ struct HandoverHistory: Sendable {
         case .fullDisk: .milliseconds(0)
         case .slowDisk: RaftTimes.handoverDelay
         case .capacity:
-            Self.double(
-                RaftTimes.preferenceDelay,
-                times: max(circleCount(at: now), faultsBehindCut(of: handover.successor, at: now)))
+            Self.double(RaftTimes.preferenceDelay, times: faultsBehindCut(of: handover.successor, at: now))
         case .priority:
             Self.double(RaftTimes.preferenceDelay, times: lossCount(of: handover.successor, at: now))
         }
     }
 
-    /// A voter behind a cut link serves nothing meanwhile, so a successor's faults delay only a repeated
-    /// transfer. But a leader that has just been replaced probably still has its fault, so others come first.
+    /// A voter behind a cut link serves nothing meanwhile, so only futile transfers prolong the wait.
+    ///
+    /// Some faults of a link only show while one of its ends leads. If every leader has one, each takes
+    /// another voter for the better one, and leadership moves in a circle. So all transfers since the last
+    /// election count. Earlier ones count only against their successor, which may have failed as a leader.
+    /// A leader that has just been replaced probably still has its fault, so others come first.
     private func faultsBehindCut(of node: NodeID, at now: Instant) -> UInt64 {
+        let count = cutLinkTransfers.count { $0.at > electionAt || $0.successor == node }
         let isJustReplaced = losses.contains { $0.node == node && now - $0.lastAt < RaftTimes.candidacyPause }
-        return max(min(cutLinkTransfers, lossCount(of: node, at: now)), isJustReplaced ? 1 : 0)
+        return max(UInt64(count), isJustReplaced ? 1 : 0)
     }
 
     func allows(_ reason: Handover.Reason, at now: Instant, retryTime: Interval) -> Bool {
@@ -61,24 +63,26 @@ struct HandoverHistory: Sendable {
 
     /// This node campaigns, or joins the term of a candidate.
     mutating func noteElection(isTransfer: Bool, at now: Instant) {
-        if !isTransfer { circle.count = 0 }
+        if !isTransfer { electionAt = now }
         if let replaced = incumbent.take(), !isTransfer { noteLoss(of: replaced, at: now) }
     }
 
     mutating func noteLeader(_ leader: NodeID, of own: NodeID, at now: Instant) {
+        if leader != incumbent { soundSince = nil }
         incumbent = leader
         guard let handover = attempt?.handover, handover.successor == leader else { return }
         attempt = nil
         if handover.reason == .priority { return }
         pausedUntil = now + Self.double(RaftTimes.candidacyPause, times: lossCount(of: own, at: now))
         noteLoss(of: own, at: now)
-        guard handover.reason == .capacity else { return }
-        cutLinkTransfers += 1
-        let count = circleCount(at: now)
-        circle = (count + 1, now + Self.double(RaftTimes.circleTime, times: count))
+        if handover.reason == .capacity { cutLinkTransfers.append((leader, now)) }
     }
 
-    private func circleCount(at now: Instant) -> UInt64 { now < circle.endsAt ? circle.count : 0 }
+    mutating func noteService(isComplete: Bool, at now: Instant) {
+        soundSince = isComplete ? soundSince ?? now : nil
+        let isSound = soundSince.map { now - $0 >= RaftTimes.soundLeadership } ?? false
+        cutLinkTransfers.removeAll { isSound || now - $0.at > RaftTimes.faultMemory }
+    }
 
     private func lossCount(of node: NodeID, at now: Instant) -> UInt64 {
         losses.first { $0.node == node && now - $0.lastAt <= RaftTimes.faultMemory }?.count ?? 0

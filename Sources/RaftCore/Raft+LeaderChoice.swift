@@ -85,6 +85,11 @@ extension Raft {
         handOverIfDue(into: &out)
     }
 
+    /// Whether there is a leader that serves all voters, as far as this node knows. Called on every node.
+    package mutating func noteService(isComplete: Bool) {
+        handovers.noteService(isComplete: isComplete, at: now)
+    }
+
     /// On the leader: whether a new measurement of this member's disk could change the choice.
     package func needsDiskTime(of member: NodeID) -> Bool {
         if member == id { return !ownFitness.hasFastDisk }

@@ -4,15 +4,14 @@
 package enum RaftTimes {
     /// A voter must be fitter for this time before it gets leadership, so that a short stall moves nothing.
     static let handoverDelay = Interval.milliseconds(2_000)
-    /// The same if it only reaches more voters, or has a higher priority. Each election that has replaced it
-    /// doubles this time.
+    /// The same if it only reaches more voters, or has a higher priority. ``HandoverHistory`` doubles it.
     static let preferenceDelay = Interval.milliseconds(4_000)
     /// A disk that syncs in less time causes no warning, and is fast enough for a leader.
     package static let slowSync = Interval.milliseconds(100)
     /// A node that gave leadership up for a fault refuses it for this time. Each further fault doubles it.
     static let candidacyPause = Interval.milliseconds(8_000)
-    /// Within this time, transfers for cut links can take leadership through all voters and back.
-    static let circleTime = Interval.milliseconds(64_000)
+    /// A fault that only shows while a node leads does so within this time, as forwarded writes time out.
+    static let soundLeadership = Interval.milliseconds(30_000)
     /// After this time without a fault, the doubling starts again.
     static let faultMemory = Interval.milliseconds(1_800_000)
 }

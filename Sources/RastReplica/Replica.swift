@@ -147,7 +147,10 @@ public struct Replica: Sendable {
         freshness.tickedAt = self.now
         if isStarted {
             if self.now >= bootstrap.nextHelloAt { sendHellos() }
-            if self.now >= contacts.nextRoundAt { announce() }
+            if self.now >= contacts.nextRoundAt {
+                announce()
+                raft.noteService(isComplete: doesLeaderServeAll)
+            }
         }
         if case .checking = identity.state { updateIdentity() }
         if upkeep.isRelocating { upkeep.relocate(&store, hasSecondStore: hasSecondStore) }

@@ -33,6 +33,12 @@ extension Replica {
         return own.count < theirs.count && own.allSatisfy(theirs.contains)
     }
 
+    var doesLeaderServeAll: Bool {
+        guard let leader = raft.leader else { return false }
+        let silent = leader == settings.node ? silentPeers : contacts[leader]?.vitals?.silent
+        return silent.map { unservedVoters(under: leader, silentPeers: $0).isEmpty } ?? false
+    }
+
     /// On the leader: transfers leadership if another voter should lead.
     mutating func reviewLeadership() {
         leading.nextReview = now + settings.heartbeat

@@ -277,19 +277,70 @@ import Testing
         #expect(network.members[successor].replica.raft.term == term.next)
     }
 
-    @Test("if under each leader another follower cannot forward, leadership moves ever less often")
-    func circleSlowsDown() throws {
-        var network = try TestNetwork.led(3)
-        network.advance(2_000)
+    /// Under each leader, another follower fails to forward. Returns the number of new terms.
+    private func circle(for seconds: Int, in network: inout TestNetwork) throws -> UInt64 {
         let term = network.members[0].replica.raft.term
-        for _ in 0..<240 {
+        for _ in 0..<2 * seconds {
             let leader = try #require(network.leader)
             network.members[(leader + 1) % 3].replica.noteForwardingWorks()
             network.members[(leader + 2) % 3].replica.noteForwardingFailed()
             network.advance(500)
         }
-        // Each of the three has waited 4, 8 and 16 s.
-        #expect(network.members[0].replica.raft.term.rawValue - term.rawValue == 9)
+        return network.members[0].replica.raft.term.rawValue - term.rawValue
+    }
+
+    @Test("if under each leader another follower cannot forward, leadership moves ever less often")
+    func circleSlowsDown() throws {
+        var network = try TestNetwork.led(3)
+        network.advance(2_000)
+        #expect(try circle(for: 60, in: &network) >= 6)
+        _ = try circle(for: 120, in: &network)
+        #expect(try circle(for: 60, in: &network) <= 1)
+    }
+
+    @Test("after a circle has ended, a cut link moves leadership as soon as ever")
+    func cutLinkAfterCircle() throws {
+        var network = try TestNetwork.led(3)
+        network.advance(2_000)
+        _ = try circle(for: 120, in: &network)
+        network.advance(40_000)
+        let leader = try #require(network.leader)
+        network.drops = { from, to, _ in Set([from, to]) == [leader, (leader + 2) % 3] }
+        network.advance(8_000)
+        #expect(network.leader == (leader + 1) % 3)
+    }
+
+    @Test("the wait behind a lasting cut does not grow if the successor has served all voters meanwhile")
+    func soundSuccessor() throws {
+        var network = try TestNetwork.led(3)
+        network.advance(2_000)
+        network.drops = { from, to, _ in Set([from, to]) == [0, 2] }
+        for _ in 0..<3 {
+            network.advance(8_000)
+            try #require(network.leader == 1)
+            network.advance(35_000)
+            try transferLeadership(to: 0, in: &network)
+        }
+    }
+
+    @Test("writes that a follower failed to forward during a cut do not count after its end")
+    func forwardingDuringCut() throws {
+        var network = try TestNetwork.led(3)
+        network.advance(2_000)
+        let term = network.members[0].replica.raft.term
+        network.losesAnnouncements = [2]
+        network.advance(2_000)
+        for _ in 0..<8 {
+            network.members[2].replica.noteForwardingFailed()
+            network.advance(500)
+        }
+        network.losesAnnouncements = []
+        // The last attempt to connect times out after the cut.
+        network.advance(1_500)
+        network.members[2].replica.noteForwardingFailed()
+        #expect(!network.members[2].replica.ownWarnings.map(\.code).contains(.leaderUnreachable))
+        network.advance(10_000)
+        #expect(network.members[0].replica.raft.term == term)
     }
 
     @Test("a voter that pauses after faults still leads if only it reaches both ends of a cut link")

@@ -80,13 +80,20 @@ extension Replica {
         // A new leader may have just started, while the link to it still pauses.
         guard now - health.changedAt >= settings.electionTimeout else { return false }
         let patience = Interval(nanoseconds: 2 * settings.electionTimeout.nanoseconds)
-        return knownLeader.flatMap { contacts[$0] }?.isSilent(at: now, for: patience) == true
+        return isLeaderSilent(for: patience)
+    }
+
+    /// Whether the leader has left this node's announcements unanswered for this time.
+    private func isLeaderSilent(for time: Interval) -> Bool {
+        knownLeader.flatMap { contacts[$0] }?.isSilent(at: now, for: time) == true
     }
 
     /// The connection for forwarded writes could not be made, or has ended with requests in flight.
     ///
     /// Announcements do not show that if a firewall only drops new connections, or a path only large packets.
+    /// While they fail too, it is no news. It would outlast the cut, because no write may come to refute it.
     public mutating func noteForwardingFailed() {
+        if isLeaderSilent(for: settings.electionTimeout) { return }
         let first = failsToForward(for: .milliseconds(0)) ? health.forwardingFailures?.first : nil
         health.forwardingFailures = (first ?? now, now)
         guard let leader = raft.leader, failsToForward(for: settings.electionTimeout) else { return }
@@ -126,16 +133,12 @@ extension Replica {
     /// election.
     var hasGivenUpOnLeader: Bool {
         guard now - health.changedAt >= settings.lagMax else { return false }
-        return failsToForward(for: settings.lagMax)
-            || knownLeader.flatMap { contacts[$0] }?.isSilent(at: now, for: settings.lagMax) == true
+        return failsToForward(for: settings.lagMax) || isLeaderSilent(for: settings.lagMax)
     }
 
     /// Whether this node has not reached its leader for so long that no other leader is to be expected.
     public var isCutOffFromLeader: Bool {
-        guard raft.isLeaderUnreachable, let contact = knownLeader.flatMap({ contacts[$0] }) else {
-            return false
-        }
-        return contact.isSilent(at: now, for: ReplicaTimes.uncallableLeader)
+        raft.isLeaderUnreachable && isLeaderSilent(for: ReplicaTimes.uncallableLeader)
     }
 
     /// Whether the cluster has admitted another disk for this member. A peer may know a later admission.

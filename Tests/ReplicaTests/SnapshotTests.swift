@@ -220,6 +220,18 @@ struct SnapshotTests {
         #expect(try #require(wanted(member.takeEffects())).offset == 2_000)
     }
 
+    @Test("the late report of a lost append does not interrupt a transfer")
+    func outlastsLostAppend() throws {
+        var (member, snapshot) = try sender()
+        _ = member.takeEffects()
+        member.replica.connectionLost(NodeID(3), .appends)
+        member.endIteration()
+        member.replica.loadedChunk(
+            Array(repeating: 1, count: 1_000), of: snapshot, offset: 0, for: NodeID(3))
+        member.endIteration()
+        #expect(member.takeEffects().peerRequests(to: 3, .snapshot).count == 1)
+    }
+
     @Test("a transfer continues from chunks of another size, which an earlier leader sent")
     func otherChunkSize() throws {
         var (member, snapshot) = try sender()

@@ -168,7 +168,9 @@ extension Replica {
     /// response.
     public mutating func connectionLost(_ peer: NodeID, _ channel: PeerChannel) {
         switch channel {
-        case .appends: if isRunning { step(.connectionLost(to: peer)) }
+        case .appends:
+            // A peer that gets a snapshot has no appends in flight, so this is a late report of earlier ones.
+            if isRunning, !raft.needsSnapshot(peer) { step(.connectionLost(to: peer)) }
         case .snapshots: leading.snapshots.abandonChunk(to: peer, until: now + settings.heartbeat)
         case .announcements:
             if let at = contacts.position(of: peer) { contacts.all[at].incarnations.forgetAnswering() }

@@ -32,8 +32,10 @@ private final class PeerPipes {
         return try accept()
     }
 
-    func failToConnect(isRefused: Bool = false) {
-        exchanges.send(PeerRequest(to: NodeID(2), channel: .appends, route: .append, head: [0x20]))
+    func failToConnect(
+        _ channel: PeerChannel = .appends, _ route: PeerRoute = .append, isRefused: Bool = false
+    ) {
+        exchanges.send(PeerRequest(to: NodeID(2), channel: channel, route: route, head: [0x20]))
         for case .connect(let attempt) in exchange(&exchanges.events, with: []) {
             exchanges.failed(attempt, isRefused: isRefused)
         }
@@ -105,6 +107,17 @@ private final class PeerPipes {
         peer.respond(on: announcements)
         #expect(!peer.status().isStopped)
         #expect(peer.status().isReachable)
+    }
+
+    @Test(
+        "a leader that cannot connect for a heartbeat makes the connection for announcements anew",
+        arguments: [PeerRoute.heartbeat, .readIndex])
+    func onlyNewConnectionsFail(route: PeerRoute) throws {
+        let peer = try PeerPipes()
+        let announcements = try peer.connect(.announcements, .announce)
+        peer.respond(on: announcements)
+        peer.failToConnect(.quick, route)
+        #expect(announcements.pipe.hasNodeEnded == (route == .heartbeat))
     }
 
     @Test("the connection for votes is tested once, and ends if another node responds", arguments: [2, 3])

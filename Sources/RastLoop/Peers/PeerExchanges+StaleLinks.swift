@@ -29,6 +29,15 @@ extension PeerExchanges {
         }
     }
 
+    /// This link could not connect for a heartbeat. A firewall may drop only new connections, so an older one
+    /// for announcements would hide that this leader cannot serve the peer.
+    mutating func renewAnnouncements(after failed: Int) {
+        guard let link = link(to: links[failed].peer, .replica(.announcements)),
+            links[link].isOpen, links[link].isIdle, links[link].dialedAt <= links[failed].dialedAt
+        else { return }
+        discard(link)
+    }
+
     /// The link for votes connects without a request, so it may have followed an outdated name to another
     /// node, whose failure no announcement would notice. A copy of the announcement shows who is there.
     /// The link must be idle, because 0.1.0 answers that route out of order.

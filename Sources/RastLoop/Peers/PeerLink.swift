@@ -160,6 +160,9 @@ struct PeerLink: ~Copyable {
     var isConnecting: Bool { if case .connecting = state { true } else { false } }
     var isIdle: Bool { flights.isEmpty }
     var hasEntriesInFlight: Bool { flights.contains(where: \.hasEntries) }
+    var hasHeartbeatInFlight: Bool {
+        flights.contains { if case .replica(.heartbeat) = $0.owner { true } else { false } }
+    }
     /// The latest round trip in nanoseconds.
     var roundTrip: UInt64? { timing.roundTrip }
     var lastResponseAt: UInt64? { timing.lastResponseAt }

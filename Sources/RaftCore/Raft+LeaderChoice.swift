@@ -85,7 +85,7 @@ extension Raft {
         handOverIfDue(into: &out)
     }
 
-    /// Whether there is a leader that serves all voters, as far as this node knows. Called on every node.
+    /// Whether a leader serves all running voters, as far as this node knows. Called on every node.
     package mutating func noteService(isComplete: Bool) {
         handovers.noteService(isComplete: isComplete, at: now)
     }

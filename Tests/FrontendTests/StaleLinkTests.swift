@@ -110,14 +110,14 @@ private final class PeerPipes {
     }
 
     @Test(
-        "a leader that cannot connect for a heartbeat makes the connection for announcements anew",
-        arguments: [PeerRoute.heartbeat, .readIndex])
+        "a leader that cannot connect to a follower makes the connection for announcements anew",
+        arguments: [PeerRoute.heartbeat, .append, .readIndex])
     func onlyNewConnectionsFail(route: PeerRoute) throws {
         let peer = try PeerPipes()
         let announcements = try peer.connect(.announcements, .announce)
         peer.respond(on: announcements)
-        peer.failToConnect(.quick, route)
-        #expect(announcements.pipe.hasNodeEnded == (route == .heartbeat))
+        peer.failToConnect(route == .append ? .appends : .quick, route)
+        #expect(announcements.pipe.hasNodeEnded == (route != .readIndex))
     }
 
     @Test("the connection for votes is tested once, and ends if another node responds", arguments: [2, 3])

@@ -294,8 +294,9 @@ import Testing
         var network = try TestNetwork.led(3)
         network.advance(2_000)
         #expect(try circle(for: 60, in: &network) >= 6)
-        _ = try circle(for: 120, in: &network)
-        #expect(try circle(for: 60, in: &network) <= 1)
+        _ = try circle(for: 70, in: &network)
+        // Now each leader waits 32 s or more.
+        #expect(try circle(for: 130, in: &network) <= 4)
     }
 
     @Test("after a circle has ended, a cut link moves leadership as soon as ever")
@@ -310,14 +311,17 @@ import Testing
         #expect(network.leader == (leader + 1) % 3)
     }
 
-    @Test("the wait behind a lasting cut does not grow if the successor has served all voters meanwhile")
-    func soundSuccessor() throws {
-        var network = try TestNetwork.led(3)
+    @Test(
+        "the wait behind a lasting cut does not grow if the successor has served all running voters",
+        arguments: [3, 5])
+    func soundSuccessor(size: UInt64) throws {
+        var network = try TestNetwork.led(size)
         network.advance(2_000)
+        if size == 5 { network.isDown = [4] }
         network.drops = { from, to, _ in Set([from, to]) == [0, 2] }
         for _ in 0..<3 {
             network.advance(8_000)
-            try #require(network.leader == 1)
+            try #require(network.leader != 0)
             network.advance(35_000)
             try transferLeadership(to: 0, in: &network)
         }

@@ -29,8 +29,8 @@ extension PeerExchanges {
         }
     }
 
-    /// This link could not connect for a heartbeat. A firewall may drop only new connections, so an older one
-    /// for announcements would hide that this leader cannot serve the peer.
+    /// This link could not connect for a heartbeat or an append. A firewall may drop only new connections, so
+    /// an older one for announcements would hide that this leader cannot serve the peer.
     mutating func renewAnnouncements(after failed: Int) {
         guard let link = link(to: links[failed].peer, .replica(.announcements)),
             links[link].isOpen, links[link].isIdle, links[link].dialedAt <= links[failed].dialedAt

@@ -179,7 +179,7 @@ public struct PeerExchanges: ~Copyable {
         if links[link].carriesWrites, links[link].isConnecting || !links[link].isIdle {
             hasFailedToForward = true
         }
-        if links[link].isConnecting, links[link].hasHeartbeatInFlight { renewAnnouncements(after: link) }
+        if links[link].isConnecting, links[link].isReplicating { renewAnnouncements(after: link) }
         let hadRequests = links[link].disconnect(at: now, jitter: jitter.next(), backOffMax: backOffMax)
         if hadRequests, case .replica = links[link].purpose { reportLoss(link, at: retryAt(link)) }
     }

@@ -160,8 +160,12 @@ struct PeerLink: ~Copyable {
     var isConnecting: Bool { if case .connecting = state { true } else { false } }
     var isIdle: Bool { flights.isEmpty }
     var hasEntriesInFlight: Bool { flights.contains(where: \.hasEntries) }
-    var hasHeartbeatInFlight: Bool {
-        flights.contains { if case .replica(.heartbeat) = $0.owner { true } else { false } }
+    /// Whether a leader's heartbeat or append is in flight.
+    var isReplicating: Bool {
+        flights.contains { flight in
+            guard case .replica(let route) = flight.owner else { return false }
+            return route == .heartbeat || route == .append
+        }
     }
     /// The latest round trip in nanoseconds.
     var roundTrip: UInt64? { timing.roundTrip }

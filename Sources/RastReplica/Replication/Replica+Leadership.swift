@@ -33,10 +33,15 @@ extension Replica {
         return own.count < theirs.count && own.allSatisfy(theirs.contains)
     }
 
+    /// Whether there is a leader that serves all running voters, including this node.
     var doesLeaderServeAll: Bool {
-        guard let leader = raft.leader else { return false }
-        let silent = leader == settings.node ? silentPeers : contacts[leader]?.vitals?.silent
-        return silent.map { unservedVoters(under: leader, silentPeers: $0).isEmpty } ?? false
+        guard let leader = raft.leader, !silentPeers.contains(leader),
+            let silent = leader == settings.node ? silentPeers : contacts[leader]?.vitals?.silent
+        else { return false }
+        return !unservedVoters(under: leader, silentPeers: silent).contains { voter in
+            contacts[voter]?.isSilent(at: now, for: settings.electionTimeout) != true
+                || survey.isRunningBehindFault(voter)
+        }
     }
 
     /// On the leader: transfers leadership if another voter should lead.

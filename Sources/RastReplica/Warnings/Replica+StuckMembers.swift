@@ -85,7 +85,7 @@ extension NodeWarning {
     fileprivate static func stuck(voter: NodeID, under leader: NodeID) -> NodeWarning {
         NodeWarning(
             .memberStuck, voter, "Voter \(voter) responds, but does not keep up with leader \(leader).",
-            "Check its log and disk, and the bandwidth and the MTU between them.")
+            "Check its log and disk, the leader's disk, and the bandwidth and the MTU between them.")
     }
 
     fileprivate static func stuck(leader: NodeID, beside voters: [NodeID]) -> NodeWarning {

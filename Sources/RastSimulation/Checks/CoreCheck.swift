@@ -193,9 +193,7 @@ final class CoreCheck {
         }
         let waiting = core.filter { world.now - excusedAt[$0.index] > Self.stepTime * 4 }
         if let leader {
-            for node in waiting {
-                limit.noteWarnings(about: node, servesOthers: waiting.count < core.count, under: leader)
-            }
+            for node in waiting { limit.noteWarnings(about: node, among: waiting, under: leader) }
             limit.repeatTransfer(of: leader)
         }
         guard let node = waiting.first(where: { world.now - excusedAt[$0.index] > Self.outageMax }) else {

@@ -25,9 +25,12 @@ struct LimitCheck {
 
     /// Looks for a warning that fits the leader's fault, while `node` is not served.
     ///
-    /// It may blame that node only if the fault is on its way, and the leader serves another core node.
-    /// `leader_unreachable` blames the link from that node to the leader.
-    mutating func noteWarnings(about node: Machine, servesOthers: Bool, under leader: Machine) {
+    /// It may blame that node only if the fault is on its way, and another core node is served, or waits for
+    /// another reason: it cannot call the leader. `leader_unreachable` blames the link to the leader.
+    mutating func noteWarnings(about node: Machine, among waiting: [Machine], under leader: Machine) {
+        let servesOthers = core.contains { other in
+            !waiting.contains { $0 === other } || other !== node && network.isFirewalled(other, leader)
+        }
         let sendsBadly = core.contains { network.link(leader, $0).isDegraded }
         let inbound = network.link(node, leader)
         let isNodeAffected = network.link(leader, node).isDegraded || leader.condition.readTime > 0

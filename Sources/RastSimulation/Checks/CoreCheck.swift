@@ -212,6 +212,7 @@ final class CoreCheck {
         let isCalm =
             world.now - max(term.since, stageBegan) >= Self.calmTime
             && core.allSatisfy { world.now - excusedAt[$0.index] < 2_000 * millisecond }
+            && leader.map(limit.isReplacing) != true
         let mayStillMove = nodes.contains {
             $0.flags.leaderPriority > leader?.flags.leaderPriority ?? 0
         }

@@ -50,15 +50,18 @@ struct LimitCheck {
     /// Returns a complaint if the outage of `node` has no warning, or has outlasted a transfer.
     mutating func replace(_ leader: Machine, for node: Machine) -> String? {
         guard blamedTerm == leader.term else { return "no warning explains the outage of node \(node.id)" }
-        guard replacedTerm != leader.term else { return "leader \(leader.id) stays after a transfer" }
+        guard !isReplacing(leader) else { return "leader \(leader.id) stays after a transfer" }
         replacedTerm = leader.term
         askForTransfer(leader)
         return nil
     }
 
+    /// Whether the operator has asked this leader for a transfer. The outage is then excused, but not over.
+    func isReplacing(_ leader: Machine) -> Bool { replacedTerm == leader.term }
+
     /// A link that loses packets may lose the transfer too, so the operator repeats the command there.
     func repeatTransfer(of leader: Machine) {
-        guard replacedTerm == leader.term, links(of: leader).contains(where: { $0.loss > 0 }) else { return }
+        guard isReplacing(leader), links(of: leader).contains(where: { $0.loss > 0 }) else { return }
         askForTransfer(leader)
     }
 

@@ -140,11 +140,9 @@ extension CLI {
         @Test("a failure or a crash at any rename loses nothing")
         func failures() throws {
             try shell.run("rast init prod a b c && sums >before && cp -a prod first")
-            try shell.run(
-                "(ulimit -f 0; rast init prod --update b c d 2>&1) | grep 'Nothing was changed'")
-            try shell.run(
-                "sums | diff before -"
-            )
+            let limited = "ulimit -f 0; \(withoutTemporaryFiles) rast init prod --update b c d"
+            try shell.run("(\(limited)) 2>&1 | grep 'Nothing was changed'")
+            try shell.run("sums | diff before -")
             for fault in ["error=EIO", "signal=KILL"] {
                 try shell.run(
                     """

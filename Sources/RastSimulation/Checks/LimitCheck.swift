@@ -21,6 +21,15 @@ struct LimitCheck {
 
     func applies(to leader: Machine) -> Bool {
         leader.condition.readTime > 0 || links(of: leader).contains(where: \.isDegraded)
+            || leader.hasFailedForGood && core.contains { sendsBadly(leader, to: $0) }
+    }
+
+    /// An append of old entries carries one batch, which may be one entry. So with the few appends in flight
+    /// that some starts draw, a far link is too narrow even for the probes. The product has 2,048.
+    private func sendsBadly(_ leader: Machine, to node: Machine) -> Bool {
+        let link = network.link(leader, node)
+        let appends = UInt64(leader.process?.replica.settings.appendsInFlightMax ?? 2_048)
+        return link.isDegraded || link.delay + network.link(node, leader).delay > appends * 50 * millisecond
     }
 
     /// Looks for a warning that fits the leader's fault, while `node` is not served.
@@ -31,13 +40,12 @@ struct LimitCheck {
         let servesOthers = core.contains { other in
             !waiting.contains { $0 === other } || other !== node && network.isFirewalled(other, leader)
         }
-        let sendsBadly = core.contains { network.link(leader, $0).isDegraded }
         let inbound = network.link(node, leader)
-        let isNodeAffected = network.link(leader, node).isDegraded || leader.condition.readTime > 0
+        let isNodeAffected = sendsBadly(leader, to: node) || leader.condition.readTime > 0
         let warnings = [node, leader].flatMap { $0.process?.service.warnings ?? [] }
         let isExplained = warnings.contains { warning in
             switch (warning.code, warning.member) {
-            case (.memberStuck, leader.id): sendsBadly
+            case (.memberStuck, leader.id): core.contains { sendsBadly(leader, to: $0) }
             case (.linkDown, leader.id), (.leaderUnreachable, node.id): inbound.isDegraded
             case (.linkDown, node.id): network.link(leader, node).isDegraded && servesOthers
             case (.memberStuck, node.id), (.behind, node.id): isNodeAffected && servesOthers

@@ -84,6 +84,12 @@ def descendants() -> dict[int, str]:
     return found
 
 
+def restore_signals() -> None:
+    """`nohup` and a script's `&` make a process ignore these. Parts stop programs with them, and have no terminal."""
+    for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT):
+        signal.signal(number, signal.SIG_DFL)
+
+
 class ProcessTree:
     """A command in a session of its own, and all processes that it starts."""
 
@@ -93,7 +99,7 @@ class ProcessTree:
             print(f"$ {script}", file=output, flush=True)
             self.shell = subprocess.Popen(
                 ["bash", "-euo", "pipefail", "-c", script], cwd=root, env=environment, stdin=subprocess.DEVNULL,
-                stdout=output, stderr=output, start_new_session=True)
+                stdout=output, stderr=output, start_new_session=True, preexec_fn=restore_signals)
 
     def reap(self) -> bool:
         """Collects ended processes, because a test takes a zombie for alive. Returns whether none is left."""

@@ -26,7 +26,7 @@ class RunnerTests(unittest.TestCase):
         self.root = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.tree = "one tree"
         self.enterContext(mock.patch("runner.EXIT_SECONDS", 0.1))
-        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT):
             self.addCleanup(signal.signal, number, signal.getsignal(number))
 
     def run_parts(self, *parts: Command, preparations: Sequence[Command] = (), restart: bool = False) -> int:
@@ -95,6 +95,13 @@ class RunnerTests(unittest.TestCase):
         with mock.patch("runner.CLEANUP_SECONDS", 0.2):
             self.run_parts(Command("a", 1, "trap '' TERM; echo $$ >shell; kill -TERM $PPID; exec sleep 60"))
         self.assert_ended("shell")
+
+    def test_a_part_gets_signals_that_a_run_in_the_background_ignores(self) -> None:
+        for number in (signal.SIGHUP, signal.SIGINT, signal.SIGQUIT):
+            signal.signal(number, signal.SIG_IGN)
+        script = "for name in HUP INT QUIT; do trap 'echo got >>signals' $name; kill -$name $$; done"
+        self.assertEqual(self.run_parts(Command("a", 1, script)), 0)
+        self.assertEqual((self.root / "signals").read_text(), "got\n" * 3)
 
     def test_an_interrupted_run_continues_with_its_seed(self) -> None:
         parts = [traced("a"), INTERRUPTION, traced("c")]

@@ -222,7 +222,7 @@ let package = Package(
             "Service",
             [
                 "RastService", "RastSnapshot", "RastReplica", "RastJournal", "RastWire", "RastKeyValue",
-                "RaftCore",
+                "RaftCore", "TestSupport",
             ],
             .optimised),
         tests(
@@ -250,7 +250,7 @@ let package = Package(
                 "RastService", "RastSnapshot", "RastWire", "RaftCore",
                 "RastKeyValue", "RastAccess", "RastTLS", "CRastZlib", "CRastYAML", "ClusterSupport",
             ]),
-        tests("Simulation", ["RastSimulation", "RastKeyValue", "RaftCore"]),
+        tests("Simulation", ["RastSimulation", "RastKeyValue", "RaftCore", "TestSupport"]),
         tests("Dashboard", ["RastServer"]),
         .testTarget(name: "TidyTests", swiftSettings: common),
         .target(

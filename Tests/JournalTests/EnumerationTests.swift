@@ -2,6 +2,7 @@
 import RaftCore
 import RastJournal
 import RastWire
+import TestSupport
 import Testing
 
 /// The parts of the run.
@@ -53,7 +54,7 @@ private enum Act: String, CaseIterable {
     }
 }
 
-@Suite("every crash of a run")
+@Suite("every crash of a run", .needsOptimisation)
 struct EnumerationTests {
     @Test("recovery finds a log that was written, with all reported entries")
     func once() throws {

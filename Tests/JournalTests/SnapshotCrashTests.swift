@@ -2,6 +2,7 @@
 import RaftCore
 import RastJournal
 import RastWire
+import TestSupport
 import Testing
 
 /// The parts of the run.
@@ -85,7 +86,7 @@ private enum Act: String, CaseIterable {
     }
 }
 
-@Suite("every crash of a run with snapshots")
+@Suite("every crash of a run with snapshots", .needsOptimisation)
 struct SnapshotCrashTests {
     @Test(
         "recovery finds a state that was written, with all reported entries",

@@ -5,6 +5,7 @@ import RastJournal
 import RastKeyValue
 import RastService
 import RastWire
+import TestSupport
 import Testing
 
 @Suite("enumerated corruption")
@@ -113,7 +114,7 @@ struct CorruptionEnumerationTests {
         }
     }
 
-    @Test("no start hides a loss, or adds one", arguments: Scene.all)
+    @Test("no start hides a loss, or adds one", .needsOptimisation, arguments: Scene.all)
     func everyRegion(scene: Scene) throws {
         let node = try scene.written()
         let (good, values) = (node.disk, node.store.values)

@@ -1,8 +1,9 @@
 // Mutation tests: the simulator's checks detect each deliberate bug in its shell.
 import RastSimulation
+import TestSupport
 import Testing
 
-@Suite("Injected bugs")
+@Suite("Injected bugs", .needsOptimisation)
 struct InjectedBugTests {
     /// The maximum number of seeds until the bug is detected.
     private static func seedsMax(_ bug: InjectedBug) -> UInt64 {

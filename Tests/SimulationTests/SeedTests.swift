@@ -1,8 +1,9 @@
 // Simulated clusters pass all checks under all faults, and equal seeds give equal runs.
 import RastSimulation
+import TestSupport
 import Testing
 
-@Suite("Simulated clusters")
+@Suite("Simulated clusters", .needsOptimisation)
 struct SeedTests {
     @Test("a first start that waits for a node with read errors is no lack of availability")
     func lateFirstStart() {

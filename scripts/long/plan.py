@@ -140,6 +140,6 @@ GROUPS = {
         Command("sanitize-nodes", 240, "TEST_IO_THREADS=2 scripts/sanitize thread --nodes", ["setup"], OF_SANITIZERS)],
     "sanitize-address": [Command("sanitize-address", 300, "scripts/sanitize address", ["setup"], OF_SANITIZERS)],
     "sanitize-thread": [Command("sanitize-thread", 300, "scripts/sanitize thread", ["setup"], OF_SANITIZERS)],
-    "swift-test": [Command("swift-test", 330, "swift test", ["setup"], OF_ALL_TESTS)],
+    "swift-test": [Command("swift-test", 240, "swift test", ["setup"], [*OF_ALL_TESTS, "needs an optimised build"])],
 }
 PARTS = [part for group in GROUPS.values() for part in group]

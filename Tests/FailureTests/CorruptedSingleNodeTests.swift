@@ -8,7 +8,7 @@ extension Failures {
         /// Stores `old1` to `old5`, takes a snapshot, stores `new1` to `new20`, and stops the node.
         private func fill(_ cluster: TestCluster) throws {
             for key in (1...5).map({ "old\($0)" }) + (1...20).map({ "new\($0)" }) {
-                try #require(cluster.sendUntilDecided(.put(cluster.url(1, "/kv/\(key)"), "v")).status == 201)
+                try cluster.store(1, key, "v")
                 // A follower has applied the write after this read.
                 try #require(
                     cluster.sendUntilDecided(.get(cluster.url(1, "/kv/\(key)?redirect=no"))).status == 200)

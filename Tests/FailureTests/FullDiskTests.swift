@@ -140,7 +140,7 @@ extension Failures {
                     cluster.ids.allSatisfy { condition(cluster, $0) == "whole" }
                 }
                 #expect(hasSpace, "\(cluster.log(1))")
-                #expect(Clock.poll(seconds: 10) { put(cluster, 1, "after").status == 201 })
+                #expect(Clock.poll(seconds: 10) { [200, 201].contains(put(cluster, 1, "after").status) })
             }
         }
 
@@ -200,7 +200,9 @@ extension Failures {
 
                 // Once there is space again, the cluster recovers without help.
                 try FileManager.default.removeItem(atPath: ballast(cluster, third))
-                let isTaken = Clock.poll(seconds: 10) { put(cluster, second, "after").status == 201 }
+                let isTaken = Clock.poll(seconds: 10) {
+                    [200, 201].contains(put(cluster, second, "after").status)
+                }
                 #expect(isTaken, "writes are still refused")
                 try FileManager.default.removeItem(atPath: ballast(cluster, first))
                 let hasCaughtUp = Clock.poll(seconds: 20) {

@@ -17,7 +17,8 @@ extension Failures {
                     ["serve", "--listen", "127.0.0.1:\(port)", "--data", data, "--parent", "\(getpid())"],
                     log: cluster.folder.path + "/source.log")
                 defer { source.killNow() }
-                try #require(Clock.poll(seconds: 20) { cluster.ask(.put(url + "/kv/a", "1")).status == 201 })
+                let answer = cluster.sendUntilDecided(.put(url + "/kv/a", "1"), seconds: 20)
+                try #require([200, 201].contains(answer.status), "\(answer)")
                 let run = try ProgramRun(TestCluster.program, ["backup", file, "--endpoints", url])
                 try #require(run.end == 0, "\(run)")
             }

@@ -25,11 +25,13 @@ struct LimitCheck {
     }
 
     /// An append of old entries carries one batch, which may be one entry. So with the few appends in flight
-    /// that some starts draw, a far link is too narrow even for the probes. The product has 2,048.
+    /// that some starts draw, a far link is too narrow even for the probes. No flag can set so few.
     private func sendsBadly(_ leader: Machine, to node: Machine) -> Bool {
         let link = network.link(leader, node)
-        let appends = UInt64(leader.process?.replica.settings.appendsInFlightMax ?? 2_048)
-        return link.isDegraded || link.delay + network.link(node, leader).delay > appends * 50 * millisecond
+        if link.isDegraded { return true }
+        guard let settings = leader.process?.replica.settings else { return false }
+        let roundTrip = link.delay + network.link(node, leader).delay
+        return roundTrip > UInt64(settings.appendsInFlightMax) * 50 * millisecond
     }
 
     /// Looks for a warning that fits the leader's fault, while `node` is not served.

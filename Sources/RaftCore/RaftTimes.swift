@@ -10,7 +10,9 @@ package enum RaftTimes {
     package static let slowSync = Interval.milliseconds(100)
     /// A node that gave leadership up for a fault refuses it for this time. Each further fault doubles it.
     static let candidacyPause = Interval.milliseconds(8_000)
-    /// A fault that only shows while a node leads does so within this time, as forwarded writes time out.
+    /// After a leader has served all running voters for this time, earlier transfers for cut links no longer
+    /// lengthen the wait for the next one. Failing forwarded writes reveal a faulty link sooner. A fault that
+    /// takes longer to show moves leadership at most once in this time.
     static let soundLeadership = Interval.milliseconds(30_000)
     /// After this time without a fault, the doubling starts again.
     static let faultMemory = Interval.milliseconds(1_800_000)

@@ -22,8 +22,9 @@ public struct ClientID: Hashable, Sendable {
 
 /// The reserve of one limit. Any thread may use it.
 ///
-/// The first 7/8 of a limit are open to all, and nothing is recorded there. Of the last eighth, a client gets
-/// as much as it leaves free. With a limit of 10,000, a greedy client gets 9,375, and the next one 313.
+/// The first 7/8 of a limit are open to all, and nothing is recorded there. The last eighth is the reserve,
+/// and a client can take half of what remains of it. With a limit of 10,000, a greedy client gets 9,375, and
+/// the next one 313.
 public final class FairShare: Sendable {
     private let claims = Mutex<[ClientID: Int]>([:])
     /// It also repeats the lock's ordering for the thread sanitizer, which does not see a contended `Mutex`.

@@ -8,7 +8,7 @@ enum GapCause: UInt64, CaseIterable {
     case imported
     /// A key with a TTL or a lease was overwritten or removed.
     case vanished
-    /// Such a key was removed, and no list tells that it has existed.
+    /// A key with a TTL or a lease was removed, and has no versions that show that it has existed.
     case ended
 }
 

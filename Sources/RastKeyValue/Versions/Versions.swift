@@ -87,7 +87,7 @@ public struct Versions: Sendable {
     public internal(set) var displacedCount = 0
     /// Where keys with a TTL or a lease were overwritten or removed in format 4.
     var vanished = VanishedKeys()
-    /// Where such keys were removed, and no list tells that they have existed.
+    /// Where keys with a TTL or a lease were removed, and have no versions that show that they have existed.
     var ended = VanishedKeys()
     /// By the raw value of their cause.
     var gaps = GapCause.allCases.map { _ in VersionGaps() }

@@ -1,8 +1,8 @@
-// What a test needs from the build.
+// Defines the trait that skips a slow test in a debug build. `scripts/test` still runs such a test.
 package import Testing
 
 extension Trait where Self == ConditionTrait {
-    /// For tests that only compute, and would do so for many minutes in a debug build.
+    /// Marks a test that computes for many minutes if the compiler has not optimised it.
     package static var needsOptimisation: Self {
         #if DEBUG
             .disabled("needs an optimised build, as in scripts/test")

@@ -64,6 +64,10 @@ final class ScriptedServer: Sendable {
         pthread_detach(thread)
     }
 
+    // The thread does not close it: a second `stop()` would then shut down the socket of another test that
+    // has got the same descriptor.
+    deinit { close(listener) }
+
     /// Replaces the script, for replies that contain a port which is known only now.
     func play(_ script: [Reply]) { self.script.withLock { $0 = script } }
 
@@ -119,7 +123,6 @@ final class ScriptedServer: Sendable {
             index += 1
             close(connection)
         }
-        close(listener)
     }
 
     private func play(_ answer: Reply, on connection: SocketStream) {

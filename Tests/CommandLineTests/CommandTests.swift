@@ -41,11 +41,12 @@ extension CLI {
                 load.start()
                 try #require(load.waitFor(writes: 200))
                 for id in cluster.ids {
-                    // The node writes to the log meanwhile.
+                    // The node writes to the log meanwhile. A note about an incomplete write must not land
+                    // within a number.
                     let run = try ProgramRun(
                         "bash",
                         [
-                            "-c", "set -o pipefail; \"$1\" log \"$2\" | jq -c .index", "bash",
+                            "-c", "set -o pipefail; \"$1\" log \"$2\" | jq --unbuffered .index", "bash",
                             TestCluster.program, cluster[id].data,
                         ])
                     try #require(run.end == 0, "\(run.output.suffix(500))")

@@ -20,7 +20,7 @@
 /// lists of that revision are evicted, or *displaced*; a very large list loses one value at a time. An undo
 /// needs all keys of a revision, so these lists are *condemned* together: they are queued for eviction before
 /// all others. A write to the key makes its list newer again, and takes it out of that queue. Each log entry
-/// does a bounded part of this work.
+/// does a bounded part of this work. *Effort* measures that work as ``Store/effort`` does: a put counts as 1.
 ///
 /// **Gaps.** An evicted list of a deleted key leaves no trace, so the key would seem never to have existed.
 /// A ``VersionGap`` records the key and the revision instead, and earlier states of it are refused. Gaps also

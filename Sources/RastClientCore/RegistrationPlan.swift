@@ -34,7 +34,7 @@ package struct RegistrationPlan<Lease: Sendable>: Sendable {
     private var wasStored = false
     private var outage = OutageLatch()
 
-    /// `report` gets one sentence when a problem begins, and one when it ends.
+    /// `report` gets one sentence for each kind of problem, and one when the key is registered again.
     package init(key: [UInt8], report: @escaping @Sendable (_ text: String, _ isProblem: Bool) -> Void) {
         quotedKey = quoted(key)
         self.report = report
@@ -69,7 +69,9 @@ package struct RegistrationPlan<Lease: Sendable>: Sendable {
 
     package mutating func noteFailure(_ error: some Error) {
         let verb = wasStored ? "renewed" : "stored"
-        note("the key \(quotedKey) cannot be \(verb), and rast keeps trying: \(error)")
+        note(
+            "the key \(quotedKey) cannot be \(verb), and rast keeps trying: \(error)", kind: OutageKind(error)
+        )
     }
 
     /// The lease to revoke at the end. That deletes the key, unless another client has written it since.
@@ -79,7 +81,7 @@ package struct RegistrationPlan<Lease: Sendable>: Sendable {
         report("the key \(quotedKey) cannot be deleted: it expires with its lease.", true)
     }
 
-    private mutating func note(_ problem: String) {
-        if outage.begin() { report(problem, true) }
+    private mutating func note(_ problem: String, kind: OutageKind = .unavailable) {
+        if outage.begin(kind) { report(problem, true) }
     }
 }

@@ -50,4 +50,20 @@ struct RegistrationPlanTests {
         ]
         #expect(reports.all.withLock { $0 } == expected)
     }
+
+    @Test("each kind of failure is reported once per outage, even if the kinds alternate")
+    func changingReasons() {
+        var plan = plan()
+        for outage in 1...2 {
+            for _ in 1...3 {
+                plan.noteFailure(ClientError.unreachable([]))
+                plan.noteFailure(ClientError.mixedClusters("a new cluster id"))
+                plan.noteFailure(Refusal())
+            }
+            let lines = reports.all.withLock { $0 }
+            #expect(lines.count { $0.contains("keeps trying") } == 3 * outage)
+            #expect(lines.count { $0.contains("a new cluster id") } == outage)
+            _ = plan.next(after: .stored)
+        }
+    }
 }

@@ -122,8 +122,8 @@ tests:
         exp_alerts:
           - exp_labels: {job: rast, method: PUT, route: "/kv/{key}", severity: warning}
             exp_annotations:
-              summary: "rast refuses 50% of PUT /kv/{key} with 429"
-              action: "Run `rast usage --clients` to find the client that sends too much. `rast status` names a full quota."
+              summary: "rast is rejecting 50% of PUT /kv/{key} requests with 429"
+              action: "Run `rast usage --clients` to find the busiest client, and `rast status` to check for exceeded quotas."
 
   - name: tokens that expire in 6 days, in 8 days, and never
     interval: 15s

@@ -1,0 +1,9 @@
+"""Clients for the rast key-value store: `Rast` blocks, and `AsyncRast` offers the same API for asyncio."""
+from ._async_client import AsyncLock, AsyncRast
+from ._blocking_client import Lock, Rast
+from ._errors import RastError, ignoring, warn
+from ._results import Entries, Entry, Event, Response
+
+__all__ = [
+    "AsyncLock", "AsyncRast", "Entries", "Entry", "Event", "Lock", "Rast", "RastError", "Response", "ignoring", "warn",
+]

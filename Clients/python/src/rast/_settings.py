@@ -1,0 +1,142 @@
+"""Reads endpoints and credentials from arguments, or from the environment variables of the `rast` command."""
+import codecs
+import contextlib
+import os
+import re
+import ssl
+from abc import ABC, abstractmethod
+from collections.abc import Sequence
+
+from ._arguments import check_seconds, check_type
+from ._errors import logger
+
+FilePath = str | os.PathLike[str]
+TOKEN_BYTES_MAX = 4096
+# Nodes remember an idempotency key for ten minutes, so retries must stop well before that.
+TIMEOUT_MAX = 300
+ENDPOINT = re.compile(
+    r"(?P<scheme>https?://)?(?P<host>[\w-]+(\.[\w-]+)*\.?|\[[0-9a-fA-F:.]+\])(:(?P<port>\d{1,5}))?"
+    r"(?P<path>/[\w.~%:/-]*)?", re.ASCII)
+
+
+class Settings(ABC):
+    """The constructor and the attributes that both clients share."""
+
+    def __init__(
+        self, endpoints: str | Sequence[str] | None = (), token: str | None = "", cacert: FilePath | None = "",
+        timeout: float = 30, *, token_file: FilePath | None = None, cert: FilePath | None = None,
+        key: FilePath | None = None,
+    ) -> None:
+        """Opens no connection yet. Each argument but `timeout` defaults to its variable, such as RAST_TOKEN_FILE.
+
+        `timeout` is the number of seconds for which a call is retried.
+        """
+        check_seconds("timeout", timeout)
+        self.timeout = min(timeout, TIMEOUT_MAX)
+
+        if not token and not token_file:
+            token = os.environ.get("RAST_TOKEN")
+        self._token_file = None if token else _path(token_file, "RAST_TOKEN_FILE")
+        self.token = _read_token(self._token_file) if self._token_file else token
+
+        cacert = _path(cacert, "RAST_CACERT")
+        cert = _path(cert, "RAST_CERT")
+        # Scripts may use the name RAST_KEY for a key in the store, so it counts only with a certificate.
+        self._tls_files = (cacert, cert, _path(key, "RAST_KEY") if cert else None)
+        self._tls_versions = self._current_tls_versions()
+        self.tls = _tls_context(*self._tls_files)
+
+        self.endpoints = _urls(endpoints or _default_endpoints(), bool(cacert or cert), bool(self.token))
+        self._set_up()
+
+    @abstractmethod
+    def _set_up(self) -> None:
+        """Completes the client once its settings are known."""
+
+    @property
+    def token(self) -> str | None:
+        return self._token
+
+    @token.setter
+    def token(self, text: str | None) -> None:
+        self._token: str | None = _checked_token(text, "the token") if text else None
+
+    def _current_tls_versions(self) -> list[int]:
+        return [os.stat(path).st_ctime_ns for path in self._tls_files if path and os.path.isfile(path)]
+
+    def reload_credentials(self) -> None:
+        """Picks up rotated files. It runs before each attempt, and ignores a missing or half-written file."""
+        with contextlib.suppress(ValueError):
+            # A pipe can be read only once.
+            if self._token_file and os.path.isfile(self._token_file):
+                self.token = _read_token(self._token_file)
+        with contextlib.suppress(OSError):
+            versions = self._current_tls_versions()
+            if versions != self._tls_versions:
+                self.tls = _tls_context(*self._tls_files)
+                self._tls_versions = versions
+
+
+def _path(argument: FilePath | None, variable: str) -> str | None:
+    return os.fspath(argument) if argument else os.environ.get(variable) or None
+
+
+def _tls_context(cacert: str | None, cert: str | None, key: str | None) -> ssl.SSLContext:
+    loading = f"the CA file {cacert}"
+    try:
+        context = ssl.create_default_context(cafile=cacert)
+        if cert:
+            loading = f"the certificate {cert} with its key"
+            context.load_cert_chain(cert, key, password="")
+    except OSError as error:
+        raise type(error)(error.errno, f"cannot load {loading}: {error.strerror}") from None
+    # As for the `rast` command, the CA file may contain only an intermediate CA.
+    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
+    return context
+
+
+def _checked_token(text: str, source: str) -> str:
+    check_type("token", text, str)
+    token = text.strip()
+    if len(text) > TOKEN_BYTES_MAX or token.startswith("{") or not re.fullmatch(r"[!-~]+", token):
+        raise ValueError(f"{source} must contain only the word that `rast token create` printed")
+    return token
+
+
+def _read_token(path: str) -> str:
+    try:
+        with open(path, "rb") as file:
+            content = file.read(4 * TOKEN_BYTES_MAX)
+    except OSError as error:
+        # A name that does not look like a path may be the token itself.
+        shown = f" {path}" if path.startswith(("/", ".")) else ""
+        raise ValueError(f"cannot read the token file{shown}: {error.strerror}") from None
+    # PowerShell redirects output as UTF-16.
+    encoding = "utf-16" if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig"
+    return _checked_token(content.decode(encoding, errors="replace"), f"the token file {path}")
+
+
+def _default_endpoints() -> str:
+    if endpoints := os.environ.get("RAST_ENDPOINTS"):
+        return endpoints
+    if os.environ.get("RAST_CONTEXT"):
+        logger.warning("rast: using 127.0.0.1, because RAST_CONTEXT applies only to commands: set RAST_ENDPOINTS")
+    return "127.0.0.1"
+
+
+def _urls(endpoints: str | Sequence[str], uses_tls: bool, has_token: bool) -> list[str]:
+    items = (endpoints if isinstance(endpoints, str) else ",".join(endpoints)).replace(",", " ").split()
+    if not items:
+        raise ValueError("the list of endpoints is empty")
+    urls = []
+    for number, item in enumerate(items, 1):
+        parts = ENDPOINT.fullmatch(item)
+        if not parts or item.isdigit() or not 0 < int(parts["port"] or 1) < 65536:
+            raise ValueError(f"endpoint {number} must be a URL such as https://kv1:8001, without user and password")
+        if not parts["scheme"]:
+            # A token goes to another machine unencrypted only if the user writes `http://`.
+            is_local = re.fullmatch(r"localhost|\[::1\]|127\.[\d.]+", parts["host"])
+            scheme = "https" if uses_tls or (has_token and not is_local) else "http"
+            item = f"{scheme}://{parts['host']}:{parts['port'] or 8001}{parts['path'] or ''}"
+        urls.append(item.rstrip("/"))
+    return list(dict.fromkeys(urls))

@@ -1,0 +1,60 @@
+// Sends a request to one node after another, as its RetryPlan decides.
+import { NodeFailure, RastError } from './errors.js';
+import { exchange } from './http.js';
+import { Nodes } from './nodes.js';
+import { RetryPlan } from './retries.js';
+import { Slots, sleep, within } from './waiting.js';
+
+/** The property of a client that holds its Cluster. */
+export const CLUSTER = Symbol('cluster');
+
+export class Cluster {
+  #settings;
+  #slots = new Slots();
+
+  /** @param {import('./settings.js').Settings} settings */
+  constructor(settings) {
+    this.#settings = settings;
+    this.nodes = new Nodes(settings);
+  }
+
+  /**
+   * Returns a successful response, or throws.
+   * @param {string} method @param {string} path @param {import('./retries.js').Options} options
+   */
+  async send(method, path, options) {
+    const { signal } = options;
+    const plan = new RetryPlan({ ...options, method, path }, this.#settings.timeoutMs, this.#settings.endpoints.length);
+    const retry = () => this.#retry(plan, signal);
+    try {
+      // A long poll would occupy a slot for too long, and a lease renewal must not wait for one.
+      const reply = options.waitMs || options.timeoutMs ? retry() : this.#slots.run(retry);
+      await within(Infinity, reply, signal);
+      return reply;
+    } catch (error) {
+      if (!(error instanceof RastError) || error === signal?.reason) throw error;
+      // A proxy may quote the request in its response.
+      const { token } = this.#settings;
+      throw new RastError(error.code, token ? error.detail.replaceAll(token, '[token]') : error.detail, plan.isInDoubt);
+    }
+  }
+
+  /** @param {RetryPlan} plan @param {AbortSignal} [signal] */
+  async #retry(plan, signal) {
+    for (;;) {
+      const endpoint = this.nodes.preferred;
+      this.#settings.reloadCredentials();
+      try {
+        await this.nodes.check(endpoint, plan.patienceMs, signal);
+        const reply = await exchange(this.#settings, endpoint, plan.beginAttempt(this.nodes.clusterId));
+        if (reply.response.ok) return reply;
+        throw plan.classify(reply);
+      } catch (error) {
+        if (!(error instanceof NodeFailure)) throw error;
+        // All nodes forward writes to the same overloaded leader.
+        if (!error.retryAfterMs) this.nodes.leave(endpoint);
+        await sleep(plan.delayAfter(error, endpoint), signal);
+      }
+    }
+  }
+}

@@ -1,0 +1,104 @@
+// Reads and writes keys.
+//
+// `fetch` resolves the path segments `.` and `..`, even if their dots are escaped. Escaping a key's slashes protects
+// `a/../b`, but the two keys `.` and `..` have no URL. They are read as a range, and written by a transaction.
+import { Buffer } from 'node:buffer';
+import { checkInteger, checkNotEmpty } from './arguments.js';
+import { RastError, ignoring } from './errors.js';
+import { stringify } from './json.js';
+
+/** @typedef {import('./cluster.js').Cluster} Cluster */
+/** @typedef {import('./retries.js').Options} Options */
+/** @typedef {Options & { ifRevision?: number }} WriteOptions */
+
+/** @param {string} key */
+function pathOf(key) {
+  checkNotEmpty('key', key);
+  return key === '.' || key === '..' ? null : `/kv/${encodeURIComponent(key)}`;
+}
+
+/** @param {any} document @returns {import('../types').Entry} */
+export function entryFrom(document) {
+  const { key, keyBase64, value, encoding, revision, createdRevision, version, contentType } = document;
+  return {
+    key,
+    value: encoding === 'utf-8' ? value : null,
+    data: Buffer.from(value, encoding),
+    revision,
+    createdRevision,
+    version,
+    contentType,
+    lease: document.lease ?? null,
+    ttl: document.ttl ?? null,
+    keyData: keyBase64 ? Buffer.from(keyBase64, 'base64') : Buffer.from(key),
+  };
+}
+
+/** @param {Cluster} cluster @param {Options} options */
+export async function readRange(cluster, options) {
+  // JSON lines are not split into pages, which could have different revisions.
+  const reply = await cluster.send('GET', '/kv', { ...options, headers: { accept: 'application/x-ndjson' } });
+  const entries = linesOf(reply.data).lines.map(line => entryFrom(JSON.parse(line)));
+  Object.defineProperty(entries, 'revision', { value: reply.revision });
+  return /** @type {import('../types').Entries} */ (entries);
+}
+
+/**
+ * Decodes each complete line separately, because a list may exceed the longest string.
+ * @param {Uint8Array} rest
+ */
+export function linesOf(rest) {
+  const decoder = new TextDecoder();
+  const lines = [];
+  for (let end = rest.indexOf(0x0A); end >= 0; end = rest.indexOf(0x0A)) {
+    lines.push(decoder.decode(rest.subarray(0, end)));
+    rest = rest.subarray(end + 1);
+  }
+  return { lines, rest };
+}
+
+/**
+ * Returns the entry and the store's revision, or null if the key is absent.
+ * @param {Cluster} cluster @param {string} key @param {Options} options
+ */
+export async function readKey(cluster, key, options) {
+  const path = pathOf(key);
+  if (!path) {
+    const entries = await readRange(cluster, { ...options, query: { ...options.query, start: key, end: `${key}\0` } });
+    return entries.length ? { entry: entries[0], revision: entries.revision } : null;
+  }
+  const query = { ...options.query, format: 'json' };
+  const reply = await cluster.send('GET', path, { ...options, query }).catch(ignoring('key_not_found'));
+  return reply && { entry: entryFrom(reply.json()), revision: reply.revision };
+}
+
+/**
+ * Returns the response's fields. As in a transaction, an absent key has the revision 0.
+ * @param {Cluster} cluster @param {'put' | 'add' | 'delete'} operation @param {string} key
+ * @param {WriteOptions} options
+ */
+export async function writeKey(cluster, operation, key, options) {
+  const { ifRevision } = options;
+  if (ifRevision !== undefined) checkInteger('ifRevision', ifRevision);
+  const path = pathOf(key);
+  if (!path) return writeByTransaction(cluster, operation, key, options);
+  const headers = { ...options.headers };
+  if (ifRevision === 0) headers['if-none-match'] = '*';
+  if (ifRevision) headers['if-match'] = `"${ifRevision}"`;
+  const method = { put: 'PUT', add: 'POST', delete: 'DELETE' }[operation];
+  return (await cluster.send(method, path, { ...options, headers })).json();
+}
+
+/** @param {Cluster} cluster @param {string} operation @param {string} key @param {WriteOptions} options */
+async function writeByTransaction(cluster, operation, key, { body, headers = {}, query = {}, ifRevision, ...terms }) {
+  if (Object.keys(headers).length) throw new TypeError(`the key '${key}' cannot be written with custom headers`);
+  const { add, ...expiry } = query;
+  const base64 = body === undefined ? undefined : Buffer.from(body).toString('base64');
+  const transaction = {
+    if: ifRevision === undefined ? [] : [{ key, revision: ifRevision }],
+    then: [{ [operation]: { key, base64, by: add, ...expiry } }],
+  };
+  const result = (await cluster.send('POST', '/txn', { ...terms, body: stringify(transaction) })).json();
+  if (!result.succeeded) throw new RastError('condition_failed', 'the key does not have the expected revision');
+  return result.results[0][operation];
+}

@@ -1,6 +1,6 @@
 #!/usr/bin/env node
 // Counts, follows a configuration, and writes under a lock. Start a cluster with `rast dev` first.
-import { Rast } from './rast.mjs';
+import { Rast } from 'rast-client';
 
 const rast = new Rast();
 

@@ -31,7 +31,7 @@ PREPARATIONS = [
     requirement("root", '[ "$(id -u)" -eq 0 ] && unshare --net --mount --pid --fork true',
                 "this user is not root, or may not create namespaces"),
     *map(tools, ["actionlint", "chart", "conda", "containers", "etcd", "files", "generator", "java", "nftables",
-                 "opentofu", "package", "postgresql", "proxies", "rclone"]),
+                 "opentofu", "package", "postgresql", "proxies", "rclone", "go", "oldest", "newest"]),
 ]
 
 # Omissions that every run has. The table still names them.
@@ -93,6 +93,10 @@ GROUPS = {
         acceptance("openapi", 30, "api/check-openapi --server"),
         acceptance("http-clients", 20, "api/try-clients", "java", "proxies"),
         acceptance("http-clients-secure", 15, "api/try-clients --secure", "java", "proxies"),
+        acceptance("client-packages", 20, "clients/check-clients --long --runtimes .build-tools/oldest/bin",
+                   "go", "oldest"),
+        acceptance("newest-runtimes", 10, "clients/check-clients --runtimes .build-tools/newest/bin", "newest"),
+        acceptance("released-clients", 10, "clients/try-released"),
         acceptance("servers", 15, "commands/try-servers"),
         acceptance("file-formats", 20, 'commands/check-files --seed "$SEED" --java '
                    '--helm "$PWD/.build-tools/files/bin/helm" --compose "$PWD/.build-tools/files/bin/docker-compose"',

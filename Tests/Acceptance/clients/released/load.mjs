@@ -1,8 +1,8 @@
-// Uses Examples/javascript until the file `stop` exists, and prints a line for each result. load.py does the same.
+// Uses the client until the file `stop` exists, and prints a line for each result. load.py does the same.
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Rast } from '../../../../Examples/javascript/rast.mjs';
+import { Rast } from 'rast-client';
 
 const rast = new Rast();
 const ODD_KEY = 'odd/a b+%?#&/../Zürich';

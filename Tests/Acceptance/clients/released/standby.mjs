@@ -1,5 +1,5 @@
 // Follows a key and waits for a lock, with a timeout that an outage soon exceeds. standby.py does the same.
-import { Rast } from '../../../../Examples/javascript/rast.mjs';
+import { Rast } from 'rast-client';
 
 const rast = new Rast({ timeoutMs: 200 });
 

@@ -1,4 +1,4 @@
-"""Uses Examples/python until the file `stop` exists, and prints a line for each result. load.mjs does the same."""
+"""Uses the client until the file `stop` exists, and prints a line for each result. load.mjs does the same."""
 import os
 import threading
 import time

@@ -1,0 +1,75 @@
+"""Runs whole programs: the examples of the guides, the demos, and the tests that concern only one language."""
+import re
+import shutil
+
+from lib.cluster import ROOT, SMALL_FILES, Cluster, Process, call, free_port, wait_until
+from remote import equal
+
+DEMO_OUTPUT = """\
+visits: {}
+config: db1
+config: db2 5433
+leader: 10.0.0.1
+with the lock: written
+without it: refused
+"""
+
+
+def blocks(page, language):
+    return re.findall(rf"^```{language}\n(.*?)^```$", (ROOT / "docs/guide" / page).read_text(), re.M | re.S)
+
+
+def the_demos_work(site, clients):
+    for visits, (program, demo) in enumerate([(site.python, "python/demo.py"), (site.node, "javascript/demo.mjs")], 1):
+        equal(site.output([program, shutil.copy(ROOT / "Examples" / demo, site.folder)]), DEMO_OUTPUT.format(visits))
+
+
+def the_guides_work(site, clients):
+    """A guide's first block is a service. Its other blocks form one program, which prints what follows each arrow."""
+    rast = clients[0]
+    for page, language, program, suffix in [("python.md", "python", site.python, "py"),
+                                            ("javascript.md", "js", site.node, "mjs")]:
+        service, *examples = blocks(page, language)
+        port = free_port()
+        (site.folder / f"service.{suffix}").write_text(service.replace("8080", str(port)))
+        process = Process("service", [program, f"service.{suffix}"], site.folder, site.environment)
+        wait_until("the service is registered", lambda: process.check() or rast.list("services/shop/"))
+        equal(call(port, "GET", "/", timeout=30)[2], b"Hello, visitor 1\n")
+        rast.put("shop/config/greeting", "Welcome")
+        wait_until("the service has the new setting", lambda: call(port, "GET", "/")[2].startswith(b"Welcome"))
+        process.terminate()
+        equal(process.wait(30), 0)
+        equal(rast.list("services/shop/"), [])
+
+        source = "\n".join(examples)
+        (site.folder / f"guide.{suffix}").write_text(source)
+        equal(site.output([program, f"guide.{suffix}"]).splitlines(), re.findall(r"→ (.*)", source))
+        rast.delete_prefix("shop/")
+
+
+def the_tests_of_each_language_pass(site, clients):
+    site.run("cert", "create-ca", "other-ca")
+    site.run("cert", "create-client", site.secrets.folder, "alice")
+    mutual = Cluster("mutual", site.cluster.rast, site.folder, *SMALL_FILES, secrets=site.secrets)
+    mutual.spawn(1, [mutual.rast, "serve", "--listen", f"127.0.0.1:{mutual.ports[1]}", "--data", mutual.data(1),
+                     "--tls-client-ca", site.secrets.ca])
+    mutual.wait_until_ready()
+    site.output([site.python, "python_only.py"], MUTUAL_TLS_ENDPOINT=mutual.url(1))
+    mutual.kill()
+    site.output([site.node, "javascript_only.mjs"])
+
+
+def the_go_guide_works_without_the_first_node(site, clients):
+    (source,) = blocks("go.md", "go")
+    # Debian 12 has version 3.4 of the library, which has other import paths.
+    source = source.replace("etcd/client/v3", "etcd/clientv3").replace("etcd/client/pkg/v3/", "etcd/pkg/")
+    (site.folder / "main.go").write_text(source)
+    site.output(["go", "build", "main.go"], seconds=900, GO111MODULE="off", GOPATH="/usr/share/gocode")
+    site.cluster.stop(1)
+    equal(site.output(["./main"], RAST_TOKEN=site.token), "hello\n")
+    site.cluster.start(1)
+    site.cluster.wait_until_ready()
+
+
+QUICK = [the_demos_work, the_guides_work, the_tests_of_each_language_pass]
+LONG = [the_go_guide_works_without_the_first_node]

@@ -1,0 +1,182 @@
+"""Scenarios in which the cluster fails. All variants go through each failure together."""
+import itertools
+import shutil
+import signal
+import time
+
+from faulty_proxy import LOST_RESPONSE, FaultyProxy
+from lib.cluster import NODES, SMALL_FILES, Cluster, wait_until
+from remote import equal
+
+
+class Service:
+    """A typical application: it watches and follows its settings, is registered, and holds a lock."""
+
+    def __init__(self, rast, scenario, ttl, **options):
+        self.rast = rast.another(**options)
+        self.prefix = f"{scenario}/{rast.name}"
+        self.setting = f"{self.prefix}/setting"
+        revision = rast.put(self.setting, "first")
+        self.watch = self.rast.start("watch", self.setting, since=revision - 1)
+        self.follow = self.rast.start("follow", self.setting, poll=1)
+        self.registration = self.rast.start("register", f"{self.prefix}/address", "here", ttl=ttl)
+        self.lock = self.rast.start("lock", f"{self.prefix}/lock", ttl=ttl)
+        equal(self.watch.next()["value"], "first")
+        self.await_setting("first")
+        self.registration.next()
+        self.fence = self.lock.next()["fence"]
+
+    def await_setting(self, value):
+        wait_until(f"{self.prefix} follows the change", lambda: self.follow.next() == {self.setting: value}, every=0)
+
+    def await_registration(self, observer):
+        wait_until(f"{self.prefix} is registered", lambda: observer.get(f"{self.prefix}/address") == "here")
+
+    def stop(self):
+        """Fails if the lock has reported a loss that the scenario did not expect."""
+        self.lock.release()
+        self.registration.release()
+
+
+def count_during(site, clients, key, node, fault, ttl):
+    """The clients start at `node`, which fails while their writes are in flight."""
+    endpoints = [site.cluster.url(each) for each in (node, *NODES)]
+    services = [Service(rast, key, ttl, endpoints=endpoints) for rast in clients]
+    revision = clients[0].put(key, "0")
+    watches = [each.rast.start("watch", key, since=revision) for each in services]
+    sums = []
+    for batch in range(6):
+        calls = [each.rast.start("add", key) for each in services for _ in range(4)]
+        sums.append(calls.pop(0).next())
+        if batch == 2:
+            fault()
+        sums += [call.next() for call in calls]
+    equal(sorted(sums), list(range(1, len(sums) + 1)))
+    for watch in watches:
+        # A watch that waited for the missing progress event would take longer.
+        equal([int(watch.next(seconds=12)["entry"]["value"]) for _ in sums], sorted(sums))
+    for each in services:
+        each.rast.put(each.setting, "second")
+        each.await_setting("second")
+    return services
+
+
+def a_killed_leader_loses_and_repeats_nothing(site, clients):
+    leader = site.cluster.leader()
+    for each in count_during(site, clients, "killed", leader, site.cluster.running.pop(leader).kill, ttl=60):
+        each.stop()
+    site.cluster.start(leader)
+    site.cluster.wait_until_ready()
+
+
+def a_frozen_node_costs_no_lock(site, clients):
+    for role in ("leader", "follower"):
+        leader = site.cluster.leader()
+        node = leader if role == "leader" else leader % len(NODES) + 1
+        process = site.cluster.running[node]
+        services = count_during(site, clients, role, node, lambda: process.send_signal(signal.SIGSTOP), ttl=10)
+        # Only renewals at another node keep a lock for longer than its TTL.
+        time.sleep(10)
+        for each in services:
+            equal(each.rast.entry(f"{each.prefix}/lock")["revision"], each.fence)
+            each.stop()
+        process.send_signal(signal.SIGCONT)
+        site.cluster.wait_until_ready()
+
+
+def a_revoked_token_is_reported_and_can_be_replaced(site, clients):
+    file = site.folder / "rotated.token"
+    file.write_text(site.run("token", "create", "old", "--grant", "revoked/:rw"))
+    services = [Service(rast, "revoked", ttl=3, token_file=str(file)) for rast in clients]
+    site.run("token", "revoke", "old")
+    for each in services:
+        each.watch.fails("unauthorized")
+        each.rast.start("put", each.setting, "refused").fails("unauthorized")
+        equal(each.lock.next(), {"is_held": False})
+        wait_until("the registration expires", lambda: clients[0].get(f"{each.prefix}/address") is None)
+        clients[0].put(each.setting, "second")
+    file.write_text(site.run("token", "create", "new", "--grant", "revoked/:rw"))
+    for each in services:
+        each.await_setting("second")
+        each.await_registration(clients[0])
+        each.stop()
+
+
+def services_recover_from_an_outage_longer_than_their_leases(site, clients):
+    """The services know only node 3, so the other nodes let their leases expire while it is frozen."""
+    services = [Service(rast, "outage", ttl=5, endpoints=site.cluster.url(3), timeout=2) for rast in clients]
+    standbys = [each.rast.start("lock", f"{each.prefix}/lock") for each in services]
+    site.cluster.running[3].send_signal(signal.SIGSTOP)
+    for each in services:
+        wait_until("the lock expires", lambda: clients[0].get(f"{each.prefix}/lock") is None, every=0.02)
+        equal(each.lock.next(seconds=0), {"is_held": False})
+    for each in services:
+        wait_until("the registration expires", lambda: clients[0].get(f"{each.prefix}/address") is None)
+        clients[0].put(each.setting, "second")
+    site.cluster.kill()
+    for call in [rast.start("lock", "outage/bounded", timeout=3) for rast in clients]:
+        call.fails("unreachable")
+    site.cluster.start(*NODES)
+    for each, standby in zip(services, standbys):
+        equal(each.watch.next()["value"], "second")
+        each.await_setting("second")
+        each.await_registration(clients[0])
+        assert standby.next()["fence"] > each.fence
+        each.stop()
+        standby.release()
+
+
+def clients_never_mix_two_clusters(site, clients):
+    other = Cluster("other", site.cluster.rast, site.folder, *SMALL_FILES, secrets=site.secrets)
+    endpoints = [site.cluster.url(1), other.url(1), site.cluster.url(2)]
+    running = [rast.another(endpoints=endpoints, timeout=5) for rast in clients]
+    for rast in running:
+        rast.put("home", "here")
+    other.start(*NODES)
+    other.wait_until_ready()
+    for rast in clients:
+        rast.another(endpoints=endpoints).start("get", "home").fails("mixed_clusters")
+    site.cluster.stop(1)
+    for rast in running:
+        equal(rast.get("home"), "here")
+    site.cluster.stop(2)
+    for call in [rast.start("get", "home") for rast in running]:
+        assert "different clusters" in call.fails("unreachable")
+    other.kill()
+    site.cluster.start(1, 2)
+    site.cluster.wait_until_ready()
+
+
+def services_follow_a_restore_although_hosts_stay_lost(site, clients):
+    cluster = site.cluster
+    with FaultyProxy(cluster) as proxy:
+        proxy.faults = itertools.repeat(LOST_RESPONSE)
+        doubtful = [rast.another(endpoints=proxy.url, timeout=120).start("add", "doubtful") for rast in clients]
+        wait_until("the writes are applied", lambda: clients[0].get("doubtful") == str(len(clients)))
+        services = [Service(rast, "in-backup", ttl=30) for rast in clients]
+        site.run("backup", "backup.gz")
+        services += [Service(rast, "after-backup", ttl=30) for rast in clients]
+        cluster.kill()
+        shutil.rmtree(cluster.data(1))
+        site.run("restore", "backup.gz", "--data", cluster.data(1))
+        listen = f"127.0.0.1:{cluster.ports[1]}"
+        cluster.spawn(1, [cluster.rast, "serve", "--listen", listen, "--data", cluster.data(1)])
+        cluster.wait_until_ready()
+        for call in doubtful:
+            call.fails("cluster_changed", may_be_applied=True)
+    equal(clients[0].get("doubtful"), str(len(clients)))
+    for each in services:
+        each.watch.fails("compacted")
+        equal(each.lock.next(), {"is_held": False})
+        assert each.rast.put(each.setting, "second") > each.fence
+        each.await_setting("second")
+        each.await_registration(clients[0])
+        each.stop()
+
+
+QUICK = [a_revoked_token_is_reported_and_can_be_replaced, a_killed_leader_loses_and_repeats_nothing]
+# The restore comes last, because it leaves a single node.
+LONG = [
+    a_frozen_node_costs_no_lock, services_recover_from_an_outage_longer_than_their_leases,
+    clients_never_mix_two_clusters, services_follow_a_restore_although_hosts_stay_lost,
+]

@@ -1,0 +1,60 @@
+"""A TLS proxy for one node, below the path /store, that injects faults into writes and watches."""
+import contextlib
+import http.server
+import json
+import ssl
+import threading
+
+from lib.cluster import call
+
+# A fault is this constant, a status with a JSON body, or the bytes of a stream that then breaks.
+LOST_RESPONSE = "the node applies the request, but the client gets no response"
+
+
+class FaultyProxy(http.server.ThreadingHTTPServer):
+    def __init__(self, cluster):
+        super().__init__(("127.0.0.1", 0), Handler)
+        self.cluster = cluster
+        self.url = f"https://127.0.0.1:{self.server_port}/store"
+        self.faults = iter(())
+        self.requests = []
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(cluster.secrets.folder / "node.pem", cluster.secrets.folder / "node-key.pem")
+        self.socket = tls.wrap_socket(self.socket, server_side=True, do_handshake_on_connect=False)
+        threading.Thread(target=self.serve_forever, args=[0.05], daemon=True).start()
+
+    def __exit__(self, *exception):
+        self.shutdown()
+        self.server_close()
+
+
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    disable_nagle_algorithm = True
+
+    def handle(self):
+        with contextlib.suppress(OSError):
+            super().handle()
+
+    def relay(self):
+        body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        assert self.path.startswith("/store/"), self.path
+        path = self.path.removeprefix("/store")
+        self.server.requests.append({"path": path, "headers": self.headers, "port": self.client_address[1]})
+        fault = next(self.server.faults, None) if self.command != "GET" or path.startswith("/watch") else None
+        self.close_connection = fault == LOST_RESPONSE or isinstance(fault, bytes)
+        if isinstance(fault, bytes):
+            self.wfile.write(b"HTTP/1.1 200 OK\r\nRast-Revision: 4\r\nConnection: close\r\n\r\n" + fault)
+        elif isinstance(fault, tuple):
+            self.respond(fault[0], json.dumps(fault[1]).encode())
+        else:
+            cluster = self.server.cluster
+            status, _, content = call(
+                cluster.ports[1], self.command, path, body, dict(self.headers), 30, cluster.secrets.context)
+            if not fault:
+                self.respond(status, content)
+
+    do_GET = do_PUT = do_POST = do_DELETE = relay
+
+    def respond(self, status, content):
+        self.wfile.write(f"HTTP/1.1 {status} Status\r\nContent-Length: {len(content)}\r\n\r\n".encode() + content)

@@ -1,0 +1,111 @@
+"""Tests what only the Python package has: threads, forks, event loops and TLS files."""
+import asyncio
+import contextlib
+import os
+import pickle
+import shutil
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
+
+from rast import AsyncRast, Lock, Rast, RastError
+
+
+class PythonTests(unittest.TestCase):
+    def test_threads_and_forked_workers_share_a_client(self):
+        rast = Rast()
+
+        def work(_):
+            return [rast.add("forked/count") for _ in range(5)]
+
+        with contextlib.ExitStack() as held:
+            held.enter_context(rast.register("forked/address", "parent", ttl=60))
+            lock = held.enter_context(rast.lock("forked/lock", ttl=60))
+            child = os.fork()
+            if not child:
+                status = 1
+                try:
+                    # A retry would hide that two processes have corrupted a shared TLS connection.
+                    with self.assertLogs("urllib3.connectionpool", "DEBUG") as logs:
+                        work(0)
+                    is_separate = "Starting new" in logs.output[0] and not lock.is_held
+                    held.close()
+                    status = 0 if is_separate else 2
+                finally:
+                    os._exit(status)
+            with ThreadPoolExecutor(8) as threads:
+                sums = sum(threads.map(work, range(8)), [])
+            self.assertEqual(os.waitpid(child, 0)[1], 0)
+            self.assertEqual(len(set(sums)), 40)
+            self.assertEqual([entry.value for entry in rast.list("forked/")], ["parent", "45", ""])
+
+    def test_a_client_serves_a_large_batch_in_each_of_several_loops(self):
+        rast = AsyncRast()
+
+        async def batch():
+            sums = await asyncio.gather(*(rast.add("python/batch") for _ in range(200)))
+            return len(set(sums))
+
+        files = len(os.listdir("/proc/self/fd"))
+        self.assertEqual(asyncio.run(batch()), 200)
+        self.assertEqual(asyncio.run(rast.get("python/batch")), "200")
+        self.assertLessEqual(len(os.listdir("/proc/self/fd")), files)
+
+    def test_cancellation_releases_everything(self):
+        async def serve(rast, started):
+            since = (await rast.list("cancelled/")).revision
+            async with rast.lock("cancelled/lock"), rast.register("cancelled/address", "here"):
+                async for _ in rast.watch("cancelled/", since=since):
+                    started.set()
+
+        async def main():
+            async with AsyncRast() as rast:
+                started = asyncio.Event()
+                task = asyncio.create_task(serve(rast, started))
+                await started.wait()
+                task.cancel()
+                await asyncio.wait([task])
+                self.assertEqual(await rast.list("cancelled/"), [])
+                self.assertEqual(asyncio.all_tasks(), {asyncio.current_task()})
+
+        asyncio.run(main())
+
+    def test_an_untrusted_node_is_refused_until_the_ca_file_is_replaced(self):
+        for kind, run in [(Rast, lambda result: result), (AsyncRast, asyncio.run)]:
+            rast = kind(cacert=shutil.copy("other-ca/ca.pem", "rotated.pem"), timeout=300)
+            with self.assertRaisesRegex(RastError, "certificate verify failed"):
+                run(rast.get("absent"))
+            shutil.copy(os.environ["RAST_CACERT"], "rotated.pem")
+            self.assertIsNone(run(rast.get("absent")))
+
+    def test_a_client_certificate_is_presented(self):
+        endpoint = os.environ["MUTUAL_TLS_ENDPOINT"]
+        with self.assertRaisesRegex(RastError, "client_certificate_required"):
+            Rast(endpoint).get("absent")
+        with mock.patch.dict(os.environ, RAST_CERT="secrets/alice.pem", RAST_KEY="secrets/alice-key.pem"):
+            self.assertIsNone(Rast(endpoint).get("absent"))
+            self.assertIsNone(asyncio.run(AsyncRast(endpoint).get("absent")))
+
+    def test_a_token_goes_to_another_host_only_with_tls(self):
+        with mock.patch.dict(os.environ, RAST_CACERT=""):
+            self.assertEqual(Rast("localhost,kv.invalid").endpoints,
+                             ["http://localhost:8001", "https://kv.invalid:8001"])
+
+    def test_errors_can_cross_processes(self):
+        self.assertTrue(pickle.loads(pickle.dumps(RastError("unreachable", "silent", True))).may_be_applied)
+
+    def test_calls_of_the_released_example_client_work(self):
+        rast = Rast(Rast().endpoints, Rast().token, os.environ["RAST_CACERT"], 30)
+        revision = rast.put("python/a?b", "1", {"If-None-Match": "*"}, ttl=60, timeout="5s")
+        body, _ = rast.request("GET", "/kv/python/a?b", None, {}, 1, after=revision - 1)
+        self.assertEqual(body, b"1")
+        self.assertEqual(rast.call("GET", "/kv", prefix="python/a?")["count"], 1)
+        lock = Lock(rast, "python/manual", 60)
+        self.assertTrue(lock.acquire("me"))
+        self.assertFalse(Lock(rast, "python/manual", 60).acquire("you"))
+        rast.put("python/attached", "x", lease=lock.lease)
+        lock.release()
+        self.assertIsNone(rast.get("python/attached"))
+
+
+unittest.main()

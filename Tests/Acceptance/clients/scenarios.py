@@ -1,0 +1,218 @@
+"""Scenarios on a healthy cluster. Each runs once per variant."""
+import itertools
+import json
+import random
+
+from faulty_proxy import LOST_RESPONSE, FaultyProxy
+from lib.cluster import Process, free_port, wait_until
+from remote import equal, integer
+
+
+def keys_and_values_round_trip(site, rast):
+    chance = random.Random(1)
+    pieces = [*"/.%+?#&= \\\"'\n\r\t\0é\u2028\ufeff😀", "..", "%2F", "e\u0301", "9007199254740993"]
+    generated = ["odd" + "".join(chance.choices(pieces, k=6)) for _ in range(12)]
+    for key in [".", "..", "/", "a/../b", "a//b/", "%2e", "\ufeffa", "__proto__", "é" * 512, *generated]:
+        revision = rast.put(key, key, if_absent=True)
+        equal(rast.get(key), key)
+        equal([(each["key"], each["value"], each["revision"]) for each in rast.list(key)], [(key, key, revision)])
+        equal(rast.delete(key), True)
+    for data, text in [(b"", ""), (bytes(range(256)) * 4096, None)]:
+        rast.put("bytes", data)
+        entry = rast.entry("bytes")
+        equal((entry["data"], entry["value"]), (data, text))
+    rast.start("get", "bytes").fails("argument")
+    equal((rast.get("absent"), rast.entry("absent"), rast.delete("absent")), (None, None, False))
+
+
+def counters_have_64_bits(site, rast):
+    for key in ["counter", "."]:
+        equal(rast.add(key, integer(2**63 - 2), ttl="1h"), 2**63 - 2)
+        equal(rast.add(key), 2**63 - 1)
+        assert rast.entry(key)["ttl"] > 3000
+        rast.start("add", key).fails("counter_overflow")
+        result = rast.transaction({"if": [{"key": key, "value": integer(2**63 - 1)}],
+                                   "then": [{"add": {"key": key, "by": integer(-2**53 - 1)}}]})
+        equal(result["results"][0]["add"]["value"], 2**63 - 2**53 - 2)
+        rast.delete(key)
+
+
+def conditions_use_the_revision_of_the_key(site, rast):
+    for key in ["swap", ".."]:
+        revision = rast.put(key, "1", ttl="1h", if_revision=0)
+        rast.put("other", "x")
+        equal(rast.entry(key)["revision"], revision)
+        assert rast.entry(key)["ttl"] > 3000
+        rast.start("put", key, "2", if_absent=True).fails("condition_failed")
+        latest = rast.put(key, "2", if_revision=revision)
+        rast.start("put", key, "3", if_revision=revision).fails("condition_failed")
+        rast.start("delete", key, if_revision=revision).fails("condition_failed")
+        equal(rast.delete(key, if_revision=latest), True)
+
+
+def large_results_are_complete(site, rast):
+    keys = [f"many/{number:04}" for number in range(1800)]
+    # Each response exceeds the size that nodes store for an idempotency key.
+    for part in (keys[:900], keys[900:]):
+        rast.transaction({"then": [{"put": {"key": key, "value": "x", "previous": True}} for key in part]})
+    equal([entry["key"] for entry in rast.list("many/")], keys)
+    equal(rast.call("GET", "/kv?prefix=many/&count")["count"], 1800)
+    equal(rast.delete_prefix("many/"), 1800)
+
+
+def call_reaches_the_administration_routes(site, rast):
+    admin = rast.another(token=site.secrets.admin)
+    for path in ["/status", "/token", "/usage", "/usage/clients", "/quotas", "/leases", "/cluster/members"]:
+        assert admin.call("GET", path), path
+    admin.call("POST", "/cluster/tokens", {"name": rast.name, "admin": True})
+    rast.start("call", "GET", "/cluster/tokens").fails("forbidden")
+
+
+def wrong_arguments_send_nothing(site, rast):
+    with FaultyProxy(site.cluster) as proxy:
+        start = rast.another(endpoints=proxy.url).start
+        calls = [
+            *(start("put", "k", value) for value in ({"workers": 4}, 4, None, ["x"], "\ud800")),
+            *(start("get", key) for key in ("", None, 4, "\ud800")),
+            *(start("add", "k", amount) for amount in (1.5, "1", True, 1e18)),
+            *(start("delete_prefix", prefix) for prefix in ("", None)),
+            *(start("transaction", each) for each in ({"than": []}, {"then": {}}, {"if": ["k"]}, [])),
+            start("transaction", {"then": [{"put": {"key": "k", "value": b"x"}}]}),
+            start("put", "k", "v", tll="30s"), start("put", "k", "v", ttl=True),
+            start("put", "k", "v", if_absent="no"), start("put", "k", "v", if_revision="4"),
+            start("put", "k", "v", if_revision=4, if_absent=True), start("put", "k", "v", headers={"A": "b\r\nC: d"}),
+            start("list", None), start("list", "\ud800"), start("watch", "k", since="soon"),
+            start("follow", "k", poll=0), start("lock", "k", ttl=0.01), start("lock", "k", timeout="5s"),
+            start("lock", ""), start("register", "k", 8080), start("call", "GET", "status")]
+        for call in calls:
+            call.fails("argument")
+        equal(proxy.requests, [])
+
+
+def endpoints_are_completed_or_refused(site, rast):
+    equal(rast.another(endpoints=" localhost:1, [::1],http://localhost/a/,localhost:1").endpoints,
+          ["https://localhost:1", "https://[::1]:8001", "http://localhost/a"])
+    for text in [",", "8001", "ftp://localhost", "localhost:65536", "https://me:secret@localhost", "localhost/?secret"]:
+        assert "secret" not in rast.start("connect", endpoints=text).fails("argument")
+    chance = random.Random(2)
+    pieces = ["http://", "localhost", "[::1]", ":1", ":", "/", "/a", ".", ",", " ", "é", "["]
+    for _ in range(100):
+        result = rast.start("connect", endpoints="".join(chance.choices(pieces, k=3))).result()
+        if result.get("code") != "argument":
+            equal(rast.another(endpoints=result["value"]).endpoints, result["value"])
+
+
+def token_files_are_read_as_editors_save_them(site, rast):
+    file = site.folder / "edited.token"
+    for encoding in ["utf-8-sig", "utf-16"]:
+        file.write_bytes(f" {site.token}\r\n".encode(encoding))
+        equal(rast.another(token_file=str(file)).get("absent"), None)
+    for text in ["", f"token: {site.token}", json.dumps({"secret": site.token}), site.token * 1000]:
+        file.write_text(text)
+        assert site.token not in rast.start("connect", token_file=str(file)).fails("argument")
+    for options in [{"token_file": site.token}, {"token": f"{site.token}\nx"}, {"tokn": site.token}]:
+        assert site.token not in rast.start("connect", **options).fails("argument")
+
+
+def connections_are_reused(site, rast):
+    with FaultyProxy(site.cluster) as proxy:
+        rast = rast.another(endpoints=proxy.url)
+        for _ in range(12):
+            rast.get("absent")
+        assert len({request["port"] for request in proxy.requests}) <= 4
+
+
+def a_lost_response_does_not_repeat_a_write(site, rast):
+    key = f"once/{rast.name}"
+    with FaultyProxy(site.cluster) as proxy:
+        rast = rast.another(endpoints=proxy.url)
+        proxy.faults = itertools.cycle([LOST_RESPONSE, None])
+        rast.put(key, "10", if_absent=True)
+        equal(rast.add(key), 11)
+        rast.start("put", key, "0", if_absent=True).fails("condition_failed")
+        equal(rast.delete(key), True)
+
+        # This route accepts no idempotency key, so a retry would report that the token does not exist.
+        site.run("token", "create", f"once-{rast.name}", "--grant", "once/:r")
+        proxy.faults = iter([LOST_RESPONSE])
+        admin = rast.another(endpoints=proxy.url, token=site.secrets.admin)
+        admin.start("call", "DELETE", f"/cluster/tokens/once-{rast.name}").fails("unreachable", may_be_applied=True)
+
+
+def errors_say_whether_a_write_may_be_applied(site, rast):
+    absent_node = f"https://127.0.0.1:{free_port()}"
+    rast.another(endpoints=absent_node, timeout=0.1).start("put", "k", "v").fails("unreachable")
+    refusal = (401, {"code": "unauthorized", "detail": f"a proxy quotes {site.token}"})
+    with FaultyProxy(site.cluster) as proxy:
+        rast = rast.another(endpoints=proxy.url)
+        for fault, is_in_doubt in [
+            ((503, {"code": "no_leader"}), False), ((429, {"code": "overloaded"}), False),
+            ((504, {"outcome": "not_applied"}), False), ((504, {"outcome": "unknown"}), True),
+            ((503, "the page of a proxy"), True), (LOST_RESPONSE, True),
+        ]:
+            proxy.faults = itertools.chain([fault], itertools.repeat(refusal))
+            assert site.token not in rast.start("put", "k", "v").fails("unauthorized", is_in_doubt)
+
+
+def a_watch_resumes_after_its_last_complete_event(site, rast):
+    def line(kind, position):
+        event = {"event": kind, "id": position, "revision": 5, "key": "é\u2028"}
+        return json.dumps(event, ensure_ascii=False).encode() + b"\n"
+    with FaultyProxy(site.cluster) as proxy:
+        proxy.faults = iter([
+            b"", line("delete", "5.0") + line("expire", "5")[:-5],
+            line("expire", "5") + line("progress", "7") + line("lagging", "9"), (410, {"code": "compacted"})])
+        watch = rast.another(endpoints=proxy.url).start("watch", "")
+        events = [watch.next(), watch.next()]
+        equal([(event["type"], event["key"]) for event in events], [("delete", "é\u2028"), ("expire", "é\u2028")])
+        watch.fails("compacted")
+        equal([each["headers"]["Last-Event-ID"] for each in proxy.requests if each["path"].startswith("/watch")],
+              [None, "4", "5.0", "7"])
+
+
+def locks_exclude_the_command_and_report_their_loss(site, rast):
+    key = f"lock/{rast.name}"
+    first = rast.start("lock", key, ttl=60)
+    held = first.next()
+    words = ["lock", rast.name, "--wait", "2m", "--hold", "10m", "--timeout", "30s", "--", "true"]
+    command = Process("lock", [site.cluster.rast, *words], site.folder, site.environment)
+    wait_until("the command waits", lambda: rast.list(f"lock-queue/{rast.name}/"))
+    rast.start("lock", key, timeout=0.3).fails("lock_timeout")
+    equal(command.poll(), None)
+    equal(rast.transaction({"if": [held["guard"]]})["succeeded"], True)
+    first.release()
+    equal(command.wait(30), 0)
+    equal(rast.transaction({"if": [held["guard"]]})["succeeded"], False)
+
+    second = rast.start("lock", key, ttl=600)
+    rast.start("lock", key, timeout=0).fails("lock_timeout")
+    rast.delete(key)
+    assert second.next()["fence"] > held["fence"]
+    rast.put(key, "another holder")
+    equal(second.next(), {"is_held": False})
+    second.release()
+    equal(rast.get(key), "another holder")
+
+
+def a_registration_returns_but_overwrites_nobody(site, rast):
+    rast.put("service", "an earlier process")
+    registration = rast.start("register", "service", "here", ttl=3)
+    registration.next()
+    equal(rast.get("service"), "here")
+    rast.put("service", "a later process")
+    wait_until("the client notices", lambda: "was overwritten" in rast.driver.log.read_text())
+    equal(rast.get("service"), "a later process")
+    rast.delete("service")
+    wait_until("the key is back", lambda: rast.get("service") == "here")
+    registration.release()
+    equal(rast.get("service"), None)
+
+
+ALL = [
+    keys_and_values_round_trip, counters_have_64_bits, conditions_use_the_revision_of_the_key,
+    large_results_are_complete, call_reaches_the_administration_routes, wrong_arguments_send_nothing,
+    endpoints_are_completed_or_refused, token_files_are_read_as_editors_save_them, connections_are_reused,
+    a_lost_response_does_not_repeat_a_write, errors_say_whether_a_write_may_be_applied,
+    a_watch_resumes_after_its_last_complete_event, locks_exclude_the_command_and_report_their_loss,
+    a_registration_returns_but_overwrites_nobody,
+]

@@ -104,8 +104,8 @@ jobs:
           docker build --file docker/Dockerfile --build-arg "RAST_COMMIT=${GITHUB_SHA::12}" --tag "rast:$ARCH" .
           mkdir -p out/dist
           cp dist/rast* out/dist
-          # The chart is the same for both architectures.
-          [ "$ARCH" = amd64 ] || rm out/dist/*.tgz
+          # The chart and the client packages are the same for both architectures.
+          [ "$ARCH" = amd64 ] || rm out/dist/*.{tgz,whl}
           docker save --output "out/image-$ARCH.tar" "rast:$ARCH"
       - uses: actions/upload-artifact@v6
         with:

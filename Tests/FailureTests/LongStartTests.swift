@@ -36,7 +36,10 @@ extension Failures {
                 for key in 0..<96 {
                     try #require(cluster.ask(.put(cluster.url(1, "/kv/\(key)"), value)).status == 201)
                 }
-                let run = try ProgramRun("curl", ["-sf", "-X", "POST", cluster.url(1, "/cluster/snapshot")])
+                // The snapshot thread runs at nice 10. On a busy machine, it gets about a tenth of the CPU
+                // time of other threads, so it needs ten times the usual deadline.
+                let run = try ProgramRun(
+                    "curl", ["-sf", "-X", "POST", cluster.url(1, "/cluster/snapshot")], seconds: 200)
                 try #require(run.end == 0, "\(run)")
                 var progress: [Int] = []
                 // A start takes less than a second. If the test stalls for all of it, it tries again.

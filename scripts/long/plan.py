@@ -31,7 +31,7 @@ PREPARATIONS = [
     requirement("root", '[ "$(id -u)" -eq 0 ] && unshare --net --mount --pid --fork true',
                 "this user is not root, or may not create namespaces"),
     *map(tools, ["actionlint", "chart", "conda", "containers", "etcd", "files", "generator", "java", "nftables",
-                 "opentofu", "package", "postgresql", "proxies", "rclone", "go", "oldest", "newest"]),
+                 "nodejs", "opentofu", "package", "postgresql", "proxies", "rclone", "go", "oldest", "newest"]),
 ]
 
 # Omissions that every run has. The table still names them.
@@ -56,6 +56,14 @@ def nemesis(name: str, minutes: int, options: str, *needs: str, omits: list[str]
 
 def acceptance(name: str, minutes: int, command: str, *needs: str) -> Command:
     return Command(name, minutes, f'Tests/Acceptance/{command} --rast "$PROGRAM"', [*needs, "setup", "program"])
+
+
+def http_clients(name: str, minutes: int, options: str) -> Command:
+    # Debian 12 ships Node.js 18, which has no EventSource.
+    return Command(
+        name, minutes,
+        f'PATH=$PWD/.build-tools/nodejs/bin:$PATH Tests/Acceptance/api/try-clients --rast "$PROGRAM" {options}',
+        ["java", "nodejs", "proxies", "setup", "program"])
 
 
 CHART = """
@@ -91,8 +99,8 @@ GROUPS = {
     "clients": [
         Command("generated-clients", 10, GENERATED_CLIENTS, ["java", "generator", "setup", "program"]),
         acceptance("openapi", 30, "api/check-openapi --server"),
-        acceptance("http-clients", 20, "api/try-clients", "java", "proxies"),
-        acceptance("http-clients-secure", 15, "api/try-clients --secure", "java", "proxies"),
+        http_clients("http-clients", 20, ""),
+        http_clients("http-clients-secure", 15, "--secure"),
         acceptance("client-packages", 20, "clients/check-clients --long --runtimes .build-tools/oldest/bin",
                    "go", "oldest"),
         acceptance("newest-runtimes", 10, "clients/check-clients --runtimes .build-tools/newest/bin", "newest"),
@@ -113,7 +121,7 @@ GROUPS = {
         acceptance("patroni-secure", 15, "etcd/try-etcd-patroni --secure", "postgresql"),
     ],
     "kubernetes": [
-        acceptance("kubeadm", 20, "kubernetes/try-kubeadm", "root", "conda"),
+        acceptance("kubeadm", 20, "kubernetes/try-kubeadm", "root", "nftables", "conda"),
         acceptance("kubernetes-storage", 45, "kubernetes/try-kubernetes-storage"),
         acceptance("control-plane", 60, "kubernetes/try-kubernetes", "conda"),
     ],

@@ -1,9 +1,10 @@
 // Sends a request to one node after another, as its RetryPlan decides.
 import { NodeFailure, RastError } from './errors.js';
-import { exchange } from './http.js';
+import { Reply, exchange } from './http.js';
 import { Nodes } from './nodes.js';
 import { RetryPlan } from './retries.js';
-import { Slots, sleep, within } from './waiting.js';
+import { Slots } from './slots.js';
+import { sleep, within } from './waiting.js';
 
 /** The property of a client that holds its Cluster. */
 export const CLUSTER = Symbol('cluster');
@@ -25,12 +26,15 @@ export class Cluster {
   async send(method, path, options) {
     const { signal } = options;
     const plan = new RetryPlan({ ...options, method, path }, this.#settings.timeoutMs, this.#settings.endpoints.length);
-    const retry = () => this.#retry(plan, signal);
+    const attempt = () => this.#attempt(plan, signal);
     try {
-      // A long poll would occupy a slot for too long, and a lease renewal must not wait for one.
-      const reply = options.waitMs || options.timeoutMs ? retry() : this.#slots.run(retry);
-      await within(Infinity, reply, signal);
-      return reply;
+      for (;;) {
+        // A long poll would occupy a slot for too long, and a lease renewal must not wait for one.
+        const running = options.waitMs || options.timeoutMs ? attempt() : this.#slots.run(attempt);
+        const outcome = await within(Infinity, running, signal);
+        if (outcome instanceof Reply) return outcome;
+        await sleep(outcome ?? 0, signal);
+      }
     } catch (error) {
       if (!(error instanceof RastError) || error === signal?.reason) throw error;
       // A proxy may quote the request in its response.
@@ -39,22 +43,25 @@ export class Cluster {
     }
   }
 
-  /** @param {RetryPlan} plan @param {AbortSignal} [signal] */
-  async #retry(plan, signal) {
-    for (;;) {
-      const endpoint = this.nodes.preferred;
-      this.#settings.reloadCredentials();
-      try {
-        await this.nodes.check(endpoint, plan.patienceMs, signal);
-        const reply = await exchange(this.#settings, endpoint, plan.beginAttempt(this.nodes.clusterId));
-        if (reply.response.ok) return reply;
-        throw plan.classify(reply);
-      } catch (error) {
-        if (!(error instanceof NodeFailure)) throw error;
-        // All nodes forward writes to the same overloaded leader.
-        if (!error.retryAfterMs) this.nodes.leave(endpoint);
-        await sleep(plan.delayAfter(error, endpoint), signal);
-      }
+  /**
+   * Returns a successful response, or the pause before the next attempt.
+   * @param {RetryPlan} plan @param {AbortSignal} [signal]
+   */
+  async #attempt(plan, signal) {
+    plan.checkDeadline();
+    const endpoint = this.nodes.preferred;
+    this.#settings.reloadCredentials();
+    try {
+      await this.nodes.check(endpoint, plan.patienceMs, signal);
+      const reply = await exchange(this.#settings, endpoint, plan.beginAttempt(this.nodes.clusterId));
+      if (reply.response.ok) return reply;
+      throw plan.classify(reply);
+    } catch (error) {
+      if (!(error instanceof NodeFailure)) throw error;
+      this.#slots.noteFailure();
+      // All nodes forward writes to the same overloaded leader.
+      if (!error.retryAfterMs) this.nodes.leave(endpoint);
+      return plan.delayAfter(error, endpoint);
     }
   }
 }

@@ -87,6 +87,11 @@ export class RetryPlan {
     return Math.max(Math.min(doubled, PATIENCE_MS_MAX, this.#msLeft), this.#firstPatienceMs);
   }
 
+  /** A call can be overdue after waiting for a slot, or after a pause in which nodes forgot its idempotency key. */
+  checkDeadline() {
+    if (this.#msLeft < -this.#firstPatienceMs) throw this.#unreachable();
+  }
+
   /** @param {string | undefined} clusterId @returns {import('./http.js').Attempt} */
   beginAttempt(clusterId) {
     const request = this.#request;
@@ -95,8 +100,7 @@ export class RetryPlan {
       throw new RastError('cluster_changed', 'the cluster was restored or replaced');
     }
     this.#clusterId = clusterId;
-    // After a long pause of this process, the nodes may have forgotten the key too.
-    if (this.#msLeft < -PATIENCE_MS_MAX) throw this.#unreachable();
+    this.checkDeadline();
 
     const query = { ...request.query };
     let timeoutMs = this.patienceMs;

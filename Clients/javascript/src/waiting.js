@@ -43,22 +43,3 @@ export async function within(ms, promise, signal) {
 
 /** @param {number} ms @param {AbortSignal} [signal] */
 export const sleep = (ms, signal) => within(ms, new Promise(() => {}), signal);
-
-/** Limits the number of concurrent calls. Otherwise `fetch` would open a connection for each call of a large batch. */
-export class Slots {
-  #free = 64;
-  /** @type {((value?: unknown) => void)[]} */
-  #waiting = [];
-
-  /** @template Result @param {() => Promise<Result>} work */
-  async run(work) {
-    this.#free -= 1;
-    if (this.#free < 0) await new Promise(resolve => this.#waiting.push(resolve));
-    try {
-      return await work();
-    } finally {
-      this.#free += 1;
-      this.#waiting.shift()?.();
-    }
-  }
-}

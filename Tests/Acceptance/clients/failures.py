@@ -2,6 +2,7 @@
 import itertools
 import shutil
 import signal
+import socket
 import time
 
 from faulty_proxy import LOST_RESPONSE, FaultyProxy
@@ -126,6 +127,17 @@ def services_recover_from_an_outage_longer_than_their_leases(site, clients):
         standby.release()
 
 
+def queued_calls_time_out_together(site, clients):
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        for rast in clients:
+            rast = rast.another(endpoints=f"http://127.0.0.1:{silent.getsockname()[1]}", timeout=1)
+            start = time.monotonic()
+            for call in [rast.start("put", "k", "v") for _ in range(500)]:
+                call.fails("unreachable")
+            # With a limit of 32 concurrent calls, one attempt for each would take 16 s.
+            assert time.monotonic() - start < 12, rast.name
+
+
 def clients_never_mix_two_clusters(site, clients):
     other = Cluster("other", site.cluster.rast, site.folder, *SMALL_FILES, secrets=site.secrets)
     endpoints = [site.cluster.url(1), other.url(1), site.cluster.url(2)]
@@ -178,5 +190,5 @@ QUICK = [a_revoked_token_is_reported_and_can_be_replaced, a_killed_leader_loses_
 # The restore comes last, because it leaves a single node.
 LONG = [
     a_frozen_node_costs_no_lock, services_recover_from_an_outage_longer_than_their_leases,
-    clients_never_mix_two_clusters, services_follow_a_restore_although_hosts_stay_lost,
+    queued_calls_time_out_together, clients_never_mix_two_clusters, services_follow_a_restore_although_hosts_stay_lost,
 ]

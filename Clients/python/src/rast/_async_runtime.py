@@ -9,13 +9,15 @@ import aiohttp
 import yarl
 
 from ._errors import NodeFailure
-from ._runtime import CONCURRENT_CALLS, STREAM_SILENCE, Attempt, Reply
+from ._runtime import STREAM_SILENCE, Attempt, Reply
 
 if sys.version_info >= (3, 11):
     from asyncio import timeout
 else:
     from async_timeout import timeout
 
+# Each concurrent call needs a connection, and a large batch must not time out on its own TLS handshakes.
+CONCURRENT_CALLS = 32
 NETWORK_ERRORS = (aiohttp.ClientError, aiohttp.http.HttpProcessingError, asyncio.TimeoutError, OSError)
 
 

@@ -12,9 +12,10 @@ import urllib3
 from urllib3 import exceptions
 
 from ._errors import NodeFailure
-from ._runtime import CONCURRENT_CALLS, STREAM_SILENCE, Attempt, Reply
+from ._runtime import STREAM_SILENCE, Attempt, Reply
 
 Result = TypeVar("Result")
+IDLE_CONNECTIONS_PER_NODE = 64
 
 
 def complete(work: Coroutine[Any, Any, Result]) -> Result:
@@ -70,7 +71,7 @@ class BlockingRuntime:
     def _pool(self, attempt: Attempt) -> urllib3.HTTPConnectionPool:
         process = os.getpid()
         if process not in self._pools:
-            self._pools.setdefault(process, urllib3.PoolManager(maxsize=CONCURRENT_CALLS))
+            self._pools.setdefault(process, urllib3.PoolManager(maxsize=IDLE_CONNECTIONS_PER_NODE))
         return self._pools[process].connection_from_url(attempt.endpoint, {"ssl_context": attempt.tls})
 
     async def send(self, attempt: Attempt) -> Reply:

@@ -42,6 +42,7 @@ class Cluster:
             await self.runtime.sleep(plan.delay_after(outcome, endpoint))
 
     async def _attempt(self, request: Request, plan: RetryPlan, endpoint: str) -> Reply | NodeFailure | RastError:
+        plan.check_deadline()
         self._settings.reload_credentials()
         try:
             await self.nodes.check(endpoint, plan.patience)

@@ -90,6 +90,11 @@ class RetryPlan:
     def patience(self) -> float:
         return max(min(self._patience, self._time_left), self._request.patience)
 
+    def check_deadline(self) -> None:
+        """A call can be overdue after waiting for a slot, or after a pause in which nodes forgot its key."""
+        if self._time_left < -self._request.patience:
+            raise self._unreachable()
+
     def begin_attempt(self, cluster_id: str | None) -> tuple[str, float]:
         """Returns the attempt's request target and timeout."""
         request = self._request
@@ -97,9 +102,7 @@ class RetryPlan:
         if (self.is_in_doubt or request.cluster_id) and self._cluster_id not in (None, cluster_id):
             raise RastError("cluster_changed", "the cluster was restored or replaced")
         self._cluster_id = cluster_id
-        # After a long pause of this process, the nodes may have forgotten the key too.
-        if self._time_left < -PATIENCE_MAX:
-            raise self._unreachable()
+        self.check_deadline()
 
         query = dict(request.query)
         timeout = self.patience

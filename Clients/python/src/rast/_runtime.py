@@ -11,8 +11,6 @@ from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 
-# The number of connections per node that are worth keeping for ordinary calls.
-CONCURRENT_CALLS = 64
 # Nodes send a progress event every 15 s, so a stream that is silent for longer is broken.
 STREAM_SILENCE = 20
 

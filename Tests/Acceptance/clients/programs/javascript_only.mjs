@@ -48,7 +48,8 @@ await test('a large batch uses a limited number of connections', async () => {
   const counted = new Rast({ fetch: countingFetch });
   const sums = await Promise.all(Array.from({ length: 200 }, () => counted.add('javascript/batch')));
   assert.equal(Math.max(...sums), 200);
-  assert.ok(peak > 1 && peak <= 64, `${peak} concurrent requests`);
+  // The limit starts at 8, and grows by one per 8 responses.
+  assert.ok(peak > 1 && peak <= 33, `${peak} concurrent requests`);
 });
 
 await test('random documents keep their integers and strings', () => {

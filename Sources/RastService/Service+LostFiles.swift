@@ -17,18 +17,22 @@ extension Service {
 
     var lostFilesWarning: NodeWarning? {
         guard hasLostFiles else { return uncheckedFilesWarning }
-        let (fact, hasFailed) = ("Files of node \(node) were deleted or moved.", journal.failure != nil)
-        let code: NodeWarning.Code = hasFailed ? .diskFailed : .corrupted
-        let step = hasFailed ? "It cannot recreate them." : "It is recreating them from memory."
+        let fact = "The data files of node \(node) were moved or deleted."
         let isAlone = replica.raft.membership.all == [node]
         let backup =
             isAlone
-            ? "The only copy of the data is in its memory: take a backup before you stop it."
-            : "Unless a majority is healthy, take a backup from this node before you stop it."
-        let restart = isAlone ? " Then restore that backup." : " Then start it with an empty data directory."
+            ? "take a backup before you stop the node, because its memory holds the only copy of the data."
+            : "take a backup from this node before you stop it, unless a majority is healthy."
+        let command = "rast backup FILE --consistency local" + (isAlone ? "" : " --endpoints URL")
+        guard journal.failure != nil else {
+            let step = "The node is recreating them from memory. Until this warning clears, \(backup)"
+            return NodeWarning(.corrupted, node, fact, step, command: command)
+        }
+        let restart = isAlone ? "Then restore that backup." : "Then start it with an empty directory."
         return NodeWarning(
-            code, node, fact, "\(step) \(backup)\(hasFailed ? restart : "")",
-            command: "rast backup FILE --consistency local" + (isAlone ? "" : " --endpoints URL"))
+            .diskFailed, node, fact,
+            "If the data directory was moved, move it back or correct --data, and restart the node. "
+                + "If it was deleted, \(backup) \(restart)", command: command)
     }
 
     private var uncheckedFilesWarning: NodeWarning? {

@@ -40,11 +40,12 @@ extension DataDirectory {
         return (try? isInPlace(folder)) == true
     }
 
-    /// Returns `path` itself if the process may not search the folders above its working directory.
+    /// Resolves links and the working directory, because a deployment may remove those without moving any
+    /// data. Returns `path` itself if the process may not search the folders above its working directory.
     static func absolutePath(of path: String, open raw: Int32) -> String {
-        guard !path.hasPrefix("/"), let current = getcwd(nil, 0) else { return path }
-        defer { free(current) }
-        let absolute = "\(String(cString: current))/\(path)"
+        guard let resolved = realpath(path, nil) else { return path }
+        defer { free(resolved) }
+        let absolute = String(cString: resolved)
         return (try? leads(absolute, to: raw)) == true ? absolute : path
     }
 

@@ -83,6 +83,38 @@ extension Failures {
             }
         }
 
+        @Test("the advice for a moved directory keeps its data")
+        func movedBack() throws {
+            try withNode(after: "cd .. && mv 1 old") { cluster in
+                try #require(cluster.logs(1, "move it back or correct --data, and restart", seconds: 30))
+                try ShellSession().run("cd '\(cluster.folder.path)' && mv old 1")
+                cluster.signal(1, SIGTERM)
+                #expect(cluster.waitForExit(1, seconds: 30) == 1)
+                try cluster.start(1)
+                #expect(cluster.sendUntilDecided(.get(cluster.url(1, "/kv/old"))).status == 200)
+                #expect(cluster.sendUntilDecided(.get(cluster.url(1, "/kv/new"))).status == 200)
+            }
+        }
+
+        @Test("a deployment may delete the link through which the node has opened its directory")
+        func deletedLink() throws {
+            try withCluster(of: 1, isStarted: false) { cluster in
+                let (data, shell) = (cluster[1].data, try ShellSession())
+                let link = "ln -s '\(data)-shared' '\(data)'"
+                try shell.run("mkdir '\(data)-shared' && \(link)")
+                try cluster.start(1)
+                try cluster.store(1, "old")
+                try shell.run("rm '\(data)'")
+                try cluster.store(1, "new")
+                try snapshot(cluster)
+                try cluster.store(1, "last")
+                cluster.signal(1, SIGTERM)
+                #expect(cluster.waitForExit(1, seconds: 30) == 0)
+                try shell.run(link)
+                try expectKeys(afterStartOf: cluster)
+            }
+        }
+
         @Test(
             "a node without its directory takes no more writes, and advises a backup that works",
             arguments: [

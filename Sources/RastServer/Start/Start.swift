@@ -56,9 +56,10 @@ public func serve(
         if node.core.service.end == .withoutData { try startWithoutData(directory, log, writer) }
         if node.core.service.hasLostFiles {
             throw StartFailure(
-                "Files in \(directory.path) were deleted or moved, and this node could not write them "
-                    + "again. If a majority is healthy, start it with an empty directory. Otherwise restore "
-                    + "a backup.")
+                "Files in \(directory.path) were moved or deleted while the node was running. If the "
+                    + "directory was moved, move it back or correct --data, and restart the node. If it was "
+                    + "deleted, start the node with an empty directory if a majority is healthy, and "
+                    + "otherwise restore a backup.")
         }
     } catch  where !(error is StartFailure || error is UsageError) {
         throw StartFailure("Cannot continue: \(error).")

@@ -114,7 +114,7 @@ extension Service {
                 case .notice: .notice
                 }
             let fact = warning.fact + connectionError(behind: warning)
-            log(level, "[\(warning.code.rawValue)] \(fact) \(warning.advice)")
+            log(level, "[\(warning.code.rawValue)] \(fact) \(warning.advice)", limitedAs: warning.logKind)
         }
         var ended: [NodeWarning] = []
         for var entry in exchange(&warningRecord.entries, with: []) {
@@ -129,7 +129,7 @@ extension Service {
         for warning in ended
         where !warningRecord.entries.contains(where: { $0.isLogged && $0.warning.isSame(as: warning) }) {
             let member = warning.member.map { " for node \($0)" } ?? ""
-            log(.notice, "warning \(warning.code.rawValue)\(member) is resolved")
+            log(.notice, "warning \(warning.code.rawValue)\(member) is resolved", limitedAs: warning.logKind)
         }
     }
 }
@@ -138,6 +138,9 @@ extension NodeWarning {
     var text: String { "\(fact) \(advice)" }
 
     fileprivate var advice: String { step + (command.map { " Run: \($0)" } ?? "") }
+
+    /// A warning and its resolution share a rate limit, so the last line shows the current state.
+    fileprivate var logKind: LimitedMessages { .changes(of: "\(code.rawValue) \(member?.rawValue ?? 0)") }
 
     fileprivate func isSame(as other: NodeWarning) -> Bool { code == other.code && member == other.member }
 

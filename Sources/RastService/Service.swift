@@ -100,8 +100,9 @@ public struct Service: ~Copyable {
         replies[ticket.frontend].append(ServiceReply(ticket: ticket.with(frontend: 0), result: result))
     }
 
-    mutating func log(_ severity: LogMessage.Severity, _ text: String) {
-        tasks.append(.log(LogMessage(severity, text)))
+    mutating func log(_ severity: LogMessage.Severity, _ text: String, limitedAs kind: LimitedMessages? = nil)
+    {
+        tasks.append(.log(LogMessage(severity, text, limitedAs: kind)))
     }
 
     /// Updates ``state``.

@@ -66,10 +66,32 @@ private final class MessageFilter {
         }
         #expect(written.map(\.element) == ["gone", "back"])
         #expect(messages.due(at: .max - 1).map(\.message) == ["gone"])
-        for number in 0..<9 {
-            #expect(messages.admits(LogLine(.info, "same"), at: UInt64(number)), "information is not limited")
-            #expect(messages.admits(LogLine(.error, "same", kind: .unlimited), at: UInt64(number)))
+    }
+
+    @Test(
+        "a retry loop writes one line per minute at any level, without naming a kind",
+        arguments: Logger.Level.allCases.filter { $0 > .debug })
+    func retryLoop(level: Logger.Level) {
+        let messages = MessageFilter()
+        var count = 0
+        for now in stride(from: 0, through: 5 * Self.minute, by: 100_000_000) {
+            if messages.admits(LogLine(level, "trying again"), at: now) { count += 1 }
+            count += messages.due(at: now).count
         }
+        #expect(count == (level < .warning ? 10 : 1) + 5)
+    }
+
+    @Test("debug messages are not limited")
+    func debug() {
+        let messages = MessageFilter()
+        #expect((0..<100).allSatisfy { messages.admits(LogLine(.debug, "same"), at: $0) })
+    }
+
+    @Test("many distinct routine messages are all written, and suppress no error")
+    func manyRoutineTexts() {
+        let messages = MessageFilter()
+        #expect((0..<1_000).allSatisfy { messages.admits(LogLine(.info, "snapshot \($0)"), at: 0) })
+        #expect((0..<100).allSatisfy { messages.admits(LogLine(.error, "error \($0)"), at: 0) })
     }
 
     @Test("any number of different texts takes little memory, and does not fill the log")

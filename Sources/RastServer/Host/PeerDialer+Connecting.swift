@@ -47,8 +47,9 @@ extension PeerDialer {
             let last = locations[place].addresses.first.map { " at its last address, \($0)" } ?? ""
             // The name of a new machine often appears a moment after its peers have started.
             log.log(
-                level: last.isEmpty ? min(.notice, id.failureLevel) : id.failureLevel,
-                "the name \(name) of \(id.logName) cannot be resolved; trying again\(last)")
+                last.isEmpty ? min(.notice, id.failureLevel) : id.failureLevel,
+                "the name \(name) of \(id.logName) cannot be resolved; trying again\(last)",
+                limitedAs: LimitedMessages("unresolved name \(name)", isOfLastingState: true))
         }
         if addresses.isEmpty { locations[place].failed("the name \(name) cannot be resolved") }
         for link in links(at: place) { if case .resolving = dials[link].phase { dial(link, &exchanges) } }

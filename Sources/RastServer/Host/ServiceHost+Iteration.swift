@@ -125,8 +125,7 @@ extension ServiceHost {
 
     private func report(_ event: OperatorEvent) {
         var urls: [String] = []
-        // Each change is logged. Only the events that the replica repeats are limited.
-        var kind = LimitedMessages.unlimited
+        var kind: LimitedMessages?
         if case .waitingFor(let nodes) = event {
             // In a usual start, the peers answer within a second.
             if now < core.service.meters.startedAt.nanoseconds + 1_000_000_000 { return }
@@ -135,7 +134,9 @@ extension ServiceHost {
         } else if case .refusedPeer(let node, _) = event {
             kind = LimitedMessages("refused messages of \(node.map(\.description) ?? "unknown nodes")")
         }
-        log.log(event.level, event.message(urls: urls), limitedAs: kind)
+        let message = event.message(urls: urls)
+        if kind == nil, event.level < .warning { return log.log(level: event.level, "\(message)") }
+        log.log(event.level, message, limitedAs: kind ?? .changes(of: message))
     }
 
     /// The URL of a node that the first start waits for, and why it does not answer.

@@ -2,8 +2,9 @@
 internal import Logging
 internal import RastService
 
-/// Decides which messages are written. Only warnings and errors repeat often, so others are not limited
-/// unless they name a kind.
+/// Decides which messages are written. Every message above the debug level is rate-limited, so a retry loop
+/// cannot fill the log even if its author has not thought of that. Messages below the warning level may
+/// first repeat in a short burst, because most of them confirm an operator's action, such as a reload.
 ///
 /// A message is written at once if the log had none of its kind in the last minute. Further ones are counted.
 /// At the end of the minute, the last of them is written with their number. So the log always ends with the
@@ -31,9 +32,12 @@ package struct RepeatedMessages {
 
     /// Whether a message is written now. Otherwise it is counted.
     package mutating func admits(_ line: LogLine, at now: UInt64) -> Bool {
-        let countMax = line.kind?.countMax ?? 1
-        if countMax == .max || line.kind == nil && line.level < .warning { return true }
+        if line.level <= .debug { return true }
+        let isRoutine = line.kind == nil && line.level < .warning
+        let countMax = isRoutine ? LimitedMessages.burst : line.kind?.countMax ?? 1
         var key = line.kind?.description ?? line.message
+        // Many distinct routine messages, such as one per snapshot, must leave room to track the warnings.
+        if isRoutine, minutes[key] == nil, minutes.count >= Self.kindsMax / 2 { return true }
         if minutes[key] == nil, minutes.count >= Self.kindsMax { key = "" }
         guard var minute = minutes[key] else {
             minutes[key] = Minute(end: now &+ Self.interval)

@@ -84,7 +84,7 @@ final class CredentialWatcher: Sendable {
             try changed.read(files.group, configuration)
         } catch {
             let message = "the previous \(files.group.rawValue) stay in use: \(error)"
-            if isDue || isForced { log.log(.error, message, limitedAs: .unlimited) }
+            if isDue || isForced { log.log(.error, message, limitedAs: .changes(of: message)) }
             if files.group == .tokens {
                 credentials.withLock { $0.tokensReport.isFileRefused = true }
                 version.add(1, ordering: .releasing)

@@ -30,8 +30,14 @@ public struct LimitedMessages: Hashable, Sendable, CustomStringConvertible {
         self.isOfLastingState = isOfLastingState
     }
 
-    /// For messages about a change, each of which must be logged.
-    public static let unlimited = LimitedMessages("", countMax: .max)
+    /// How many messages about changes are logged in a minute before the rate limit applies.
+    public static let burst = 10
+
+    /// For messages about the changes of one subject. Each is logged, unless the subject keeps changing.
+    public static func changes(of subject: String) -> LimitedMessages {
+        LimitedMessages(subject, countMax: burst)
+    }
+
     public static let longIterations = LimitedMessages("long iterations")
     public static let failedHandshakes = LimitedMessages("failed handshakes", countMax: 5)
     public static let refusedPeers = LimitedMessages("refused peers", countMax: 3)

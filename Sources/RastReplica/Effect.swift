@@ -169,7 +169,8 @@ public enum Effect: Sendable {
 public enum OperatorEvent: Hashable, Sendable {
     case became(Role, Term, leader: NodeID?)
     case waitingFor([NodeID])
-    case joinedCluster(ClusterID)
+    /// `isNew`: this node is one of those that have just created the cluster.
+    case joinedCluster(ClusterID, isNew: Bool)
     /// A peer belongs to another cluster.
     case otherCluster(NodeID, ClusterID)
     /// These named peers hold data of other clusters, and this node's cluster has no majority of the named

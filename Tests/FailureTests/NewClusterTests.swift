@@ -10,6 +10,19 @@ extension Failures {
             try #require([200, 201].contains(answer.status), "\(answer)")
         }
 
+        @Test("only a start with an empty data directory logs that it has created a cluster")
+        func creation() throws {
+            try withCluster(of: 1) { cluster in
+                try #require(cluster.logs(1, "notice created a new cluster"))
+                try put(cluster, "a", "1")
+                cluster.kill(1)
+                try cluster.start(1)
+                try #require(cluster.logs(1, "leader in term 2"))
+                let restart = cluster.log(1).components(separatedBy: "listening at").last
+                #expect(restart?.contains("created a new cluster") == false)
+            }
+        }
+
         @Test(
             "a watch reports that the store is another one, and continues with its events",
             arguments: [[], ["--initial"]])

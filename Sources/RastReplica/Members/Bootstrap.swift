@@ -230,7 +230,7 @@ extension Replica {
             step(.admitted(at: entry))
             effects.append(.report(.admitted))
         }
-        effects.append(.report(.joinedCluster(cluster)))
+        effects.append(.report(.joinedCluster(cluster, isNew: bootstrap.admitted == nil)))
         updateIdentity()
         // The disk may have failed while this node waited for its peers.
         if disk.hasFailed, isRunning { step(.retire) }

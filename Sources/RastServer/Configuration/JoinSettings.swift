@@ -62,7 +62,8 @@ struct NodeAddressRules: AddressRules {
         do throws(UsageError) {
             _ = try BaseURL(urls.client, for: "url")
             let (own, url) = (configuration.peerURL, try BaseURL(urls.peer, for: "peerUrl"))
-            try configuration.security.check(peer: "The new node", at: url)
+            try configuration.security.check(
+                peer: "The new node", at: url, on: "the existing node \(configuration.node) at \(own)")
             if own.isLoopback == url.isLoopback { return nil }
             return .badRequest(
                 "Other machines cannot reach \(own.isLoopback ? own : url): give that node an address with "

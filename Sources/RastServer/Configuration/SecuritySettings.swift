@@ -88,14 +88,16 @@ public struct SecuritySettings: Equatable, Sendable {
         }
     }
 
+    /// `node` names this node for a reader on another machine.
+    ///
     /// - Throws: ``UsageError`` if the peer is on another machine, and nothing proves its identity.
-    func check(peer name: String, at url: BaseURL) throws(UsageError) {
+    func check(peer name: String, at url: BaseURL, on node: String = "this node") throws(UsageError) {
         if allowsInsecurePeers || authenticatesPeers || url.isLoopback { return }
         throw UsageError(
             """
-            \(name) at \(url) is on another machine, and its identity cannot be verified: anyone who reaches \
-            this node's port could join the cluster. Set --peer-tls-cert or --peer-secret-file, or \
-            --insecure-peers if the network is trusted.
+            \(name) at \(url) is on another machine, but peer authentication is not configured, so anyone \
+            who can connect could join the cluster. Start \(node) with --peer-tls-cert or \
+            --peer-secret-file, or with --insecure-peers if the network is trusted.
             """)
     }
 }

@@ -9,7 +9,7 @@ internal import RastWire
 extension OperatorEvent {
     var level: Logger.Level {
         switch self {
-        case .became, .joinedCluster, .recovered, .transferred, .snapshotTaken, .sendsSnapshot,
+        case .became, .recovered, .transferred, .snapshotTaken, .sendsSnapshot,
             .receivesSnapshot,
             .installedSnapshot, .membership, .stateRepaired, .clustersMatch:
             .info
@@ -17,6 +17,7 @@ extension OperatorEvent {
             .storeBelowLimit,
             .lostData:
             .notice
+        case .joinedCluster(_, let isNew): isNew ? .notice : .info
         // The list of warnings has the warning and the advice.
         case .storeFull, .noStateMajority, .members(.removed): .notice
         case .handsOver(let handover): handover.reason == .priority ? .notice : .warning
@@ -41,7 +42,9 @@ extension OperatorEvent {
             the first start needs all nodes in --peers: waiting for node \
             \(nodes.map(\.description).joined(separator: ", ")) at \(urls.joined(separator: ", "))
             """
-        case .joinedCluster(let id): "member of cluster \(id)"
+        case .joinedCluster(let id, isNew: true):
+            "created a new cluster, because the data directory was empty: member of cluster \(id)"
+        case .joinedCluster(let id, isNew: false): "member of cluster \(id)"
         case .otherCluster, .conflictingClusters, .clustersMatch, .readmitsRolledBack, .setsDataAside:
             mismatchMessage
         case .lostData:

@@ -32,9 +32,11 @@ def adapted(file: str, cluster: Cluster, folder: pathlib.Path, **changes: str) -
 
 
 def start_nginx(cluster: Cluster, port: int, default_port: int, folder: pathlib.Path) -> Process:
-    """Starts nginx with the documented configuration, and with nothing but `proxy_pass` at another port."""
+    """Starts nginx with the documented configuration at / and /store/, and with only `proxy_pass` at another port."""
     site = adapted("nginx.conf", cluster, folder, **{
         "listen 443": f"listen 127.0.0.1:{port}", "kv.example.com": "localhost"})
+    below_path = DOCUMENTED.with_suffix(".md").read_text().split("```nginx\n")[1].split("```")[0]
+    site = site.replace("    location / {", below_path + "    location / {")
     (folder / "rast.conf").write_text(site)
     temporary = "".join(f"{name}_temp_path {folder}/{name};\n" for name in
                         ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"])

@@ -13,6 +13,7 @@ import time
 
 from client_load import Load
 from loading_node import answer_not_ready
+from nginx_outage import lose_nodes
 from lib.cluster import ENVIRONMENT, SMALL_FILES, Cluster, Secrets, free_ports, wait_until
 from lib.proxies import certificate, start_caddy, start_haproxy, start_nginx
 
@@ -310,7 +311,10 @@ def main():
         restarts, failures = ({}, {}) if secrets else try_restart(clients, urls, clusters, environment)
         for each, result in restarts.items():
             results[each]["restart"] = result
-    has_failed = report(options.clients, options.ways, results)
+        outage_errors = lose_nodes(*urls["nginx"], environment["SSL_CERT_FILE"]) if "nginx" in urls else []
+    has_failed = report(options.clients, options.ways, results) or bool(outage_errors)
+    for error in outage_errors:
+        print(error)
     for way, (failed, count) in failures.items():
         print(f"{way}, while one node after the other restarted: {failed or 'no failures'} in {count:,} requests")
         has_failed = has_failed or bool(failed)

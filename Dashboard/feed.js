@@ -1,13 +1,14 @@
 // Shows the recent changes of the folder on display, with their diffs, and follows new ones.
-const feedPageSize = 20, feedMax = 500, feedOpenKeys = 2;
+const feedPageSize = 20, feedMax = 500, feedOpenKeys = 2, feedRepeatsMin = 3;
 
 /**
- * `revision` is that of the store before the last read.
+ * `revision` is that of the store before the last read. `expanded` holds the series that the user has expanded.
  * @param {string | null} folder
  */
 const emptyFeed = folder => ({
   folder, limit: feedPageSize, revision: -1, nextAt: 0, isReading: false, isPaused: false,
   rows: /** @type {Map<string, HTMLElement>} */ (new Map()),
+  changes: /** @type {Change[]} */ ([]), expanded: /** @type {Set<string>} */ (new Set()),
 });
 let feed = emptyFeed(null);
 
@@ -42,13 +43,51 @@ async function keepFeed() {
   setText($('changes-note'), error ?? (changes.length ? '' : 'No changes yet. New ones appear here as they happen.'));
   if (error) return;
   own.revision = revision;
-  own.rows = new Map(changes.map(change => {
-    const content = JSON.stringify([change, hasUndo()]);
-    return [content, own.rows.get(content) ?? changeRow(folder, change)];
+  own.changes = changes;
+  showChanges(folder);
+  const hasMore = changes.length >= limit && limit < feedMax;
+  $('more-changes').hidden = !hasMore;
+  // A few busy counters must not push all other changes off the page.
+  if (hasMore && own.rows.size < feedPageSize / 2) extendFeed();
+}
+function extendFeed() {
+  feed.limit = Math.min(feedMax, feed.limit * 3);
+  renewFeed();
+}
+/** @param {string} folder */
+function showChanges(folder) {
+  feed.rows = new Map(collapsed(feed.changes).map(({ change, hiddenCount }) => {
+    const content = JSON.stringify([change, hiddenCount, hasUndo()]);
+    return [content, feed.rows.get(content) ?? changeRow(folder, change, hiddenCount)];
   }));
-  setChildren($('change-list'), [...own.rows.values()]);
-  $('more-changes').hidden = changes.length < limit || limit >= feedMax;
+  setChildren($('change-list'), [...feed.rows.values()]);
   keepDiffs();
+}
+/**
+ * One author's writes to a single key form a series. Deletes and changes to multiple keys always stand alone.
+ * @param {Change} change
+ */
+const seriesOf = ({ revision, by, put, deleted, keys }) => JSON.stringify(put === 1 && !deleted ? [keys, by] : revision);
+/**
+ * Keeps only the newest change of each long series.
+ * @param {Change[]} changes
+ */
+function collapsed(changes) {
+  const all = changes.map(seriesOf);
+  return changes.flatMap((change, place) => {
+    const series = all[place], length = all.filter(other => other === series).length;
+    if (length < feedRepeatsMin || feed.expanded.has(series)) return [{ change, hiddenCount: 0 }];
+    return all.indexOf(series) === place ? [{ change, hiddenCount: length - 1 }] : [];
+  });
+}
+/** @param {string} folder @param {Change} change @param {number} hiddenCount */
+function expandButton(folder, change, hiddenCount) {
+  return button(`Show ${count(hiddenCount, 'earlier change')} to this key`, 'small repeats', () => {
+    feed.expanded.add(seriesOf(change));
+    showChanges(folder);
+    const place = collapsed(feed.changes).findIndex(row => row.change.revision === change.revision);
+    restoreFocus($('change-list').children[place]?.querySelector('a'));
+  });
 }
 /**
  * The latest changes in all parts of a folder that the token may read. Expiring keys are left out: they have no undo,
@@ -72,8 +111,8 @@ async function readChanges(folder, limit) {
   return { changes: [...found.values()].sort((a, b) => b.revision - a.revision).slice(0, limit) };
 }
 
-/** @param {string} folder @param {Change} change */
-function changeRow(folder, change) {
+/** @param {string} folder @param {Change} change @param {number} hiddenCount */
+function changeRow(folder, change, hiddenCount) {
   const { revision, by, put, deleted, keys } = change, total = put + deleted;
   const what = [put && `wrote ${count(put, 'key')}`, deleted && `deleted ${count(deleted, 'key')}`]
     .filter(Boolean).join(', ');
@@ -93,7 +132,8 @@ function changeRow(folder, change) {
   const rest = total <= feedOpenKeys ? '' : make('details', null,
     make('summary', null, count(total - feedOpenKeys, 'more key')), ...blocks.slice(feedOpenKeys),
     total > keys.length ? make('p', { class: 'quiet' }, `and ${number(total - keys.length)} more`) : '');
-  return make('li', null, make('div', { class: 'row' }, head, revertButton, undo), ...blocks.slice(0, feedOpenKeys), rest);
+  return make('li', null, make('div', { class: 'row' }, head, revertButton, undo), ...blocks.slice(0, feedOpenKeys), rest,
+    hiddenCount ? expandButton(folder, change, hiddenCount) : '');
 }
 
 /**
@@ -121,7 +161,7 @@ async function keepDiffs() {
 addEventListener('scroll', keepDiffs, { passive: true });
 $('change-list').addEventListener('toggle', keepDiffs, true);
 $('to-changes').addEventListener('click', () => { $('changes-title').focus(); $('changes').scrollIntoView(); });
-$('more-changes').addEventListener('click', () => { feed.limit = Math.min(feedMax, feed.limit * 3); renewFeed(); });
+$('more-changes').addEventListener('click', extendFeed);
 $('pause-changes').addEventListener('click', () => {
   feed.isPaused = !feed.isPaused;
   setText($('pause-changes'), feed.isPaused ? 'Resume' : 'Pause');

@@ -6,8 +6,11 @@ function showSummary() {
     health: healthFinding(), store: storeFinding(), disk: diskFinding(),
     certificates: certificatesFinding(), backup: backupFinding(),
   };
-  for (const [name, { answer, detail, kind, bar }] of Object.entries(findings)) {
+  for (const [name, finding] of Object.entries(findings)) {
     const card = $(`summary-${name}`);
+    card.hidden = !finding;
+    if (!finding) continue;
+    const { answer, detail, kind, bar } = finding;
     card.dataset.kind = kind ?? '';
     setText(card.querySelector('strong'), answer);
     card.querySelector('span').replaceChildren(bar ?? '');
@@ -73,17 +76,11 @@ function certificatesFinding() {
   };
 }
 /**
- * A node knows only the backups that it has sent since its start.
- * @returns {Finding}
+ * A node knows only the backups that it has sent since its start. Knowing none is normal, so it shows no card.
+ * @returns {Finding | null}
  */
 function backupFinding() {
   const time = nodeTimes.lastBackup;
-  if (time === undefined) return unknownFinding();
-  const { id, uptimeSeconds } = status.node;
-  if (time) {
-    return { answer: capitalized(agoText(new Date(time).toISOString())), detail: `Sent by node ${id}.` };
-  }
-  const others = status.members.length > 1 ? ' Other nodes may have sent one.' : '';
-  const uptime = duration(Math.round(uptimeSeconds));
-  return { answer: 'None known', detail: `None from node ${id} in its uptime of ${uptime}.${others}` };
+  if (!time) return null;
+  return { answer: capitalized(agoText(new Date(time).toISOString())), detail: `Sent by node ${status.node.id}.` };
 }

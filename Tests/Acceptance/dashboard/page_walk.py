@@ -75,6 +75,15 @@ def recent_changes(page: Page, store: Store) -> None:
     store.put({"shop/flag": "on"})
     expect(page.locator("#change-list .changed-key > a").nth(0)).to_have_text("shop/flag")
     expect(page.locator("#change-list .changed-key > a").nth(1)).to_have_text("shop/app/motd")
+    # Two busy keys fill a page of changes, but take one row each until the user expands them.
+    for value in [*range(9), "on"]:
+        store.put({"shop/counter": str(value)})
+        store.put({"shop/flag": str(value)})
+    expect(page.locator("#change-list .repeats")).to_have_text(
+        ["Show 10 earlier changes to this key", "Show 9 earlier changes to this key"])
+    expect(page.locator("#change-list .changed-key > a").nth(2)).to_have_text("shop/app/motd")
+    press(latest.locator(".repeats"))
+    expect(page.locator("#change-list .changed-key > a", has_text="shop/flag")).to_have_count(11)
 
 
 def edit(page: Page, store: Store) -> None:
@@ -334,10 +343,10 @@ def file_token(page: Page, store: Store) -> None:
 
 def summary(page: Page, store: Store) -> None:
     press(page.locator("#to-cluster"))
-    expect(page.locator("#summary strong")).to_have_text(
-        ["Healthy", "<1% full", re.compile("iB free"), re.compile(r"^[\d,]+ days left"), "None known"])
+    expect(page.locator("#summary strong:visible")).to_have_text(
+        ["Healthy", "<1% full", re.compile("iB free"), re.compile(r"^[\d,]+ days left")])
     store.cluster.ask(1, "/backup", timeout=90)
-    expect(page.locator("#summary-backup p")).to_have_text("Sent by node 1.")
+    expect(page.locator("#summary-backup p:visible")).to_have_text("Sent by node 1.")
     state = store.cluster.status(1)
     state["store"] |= {"memoryBytes": 97, "maxBytes": 100, "full": True}
     state["warnings"] = [{"code": "certificate_expires", "member": 2, "message": "It expires."}]
@@ -346,4 +355,4 @@ def summary(page: Page, store: Store) -> None:
     expect(page.locator("#summary-certificates[data-kind=warn]")).to_contain_text("See the warning about node 2.")
     page.route("**/metrics", lambda route: route.fulfill(body="rast_certificate_expiry_timestamp_seconds 1\n"))
     expect(page.locator("#summary-certificates strong")).to_have_text("Expired")
-    expect(page.locator("#summary-backup strong")).to_have_text("Unknown")
+    expect(page.locator("#summary-backup")).to_be_hidden()

@@ -13,9 +13,24 @@ extension ClusterView {
                 if let same { warnings[same] = own } else { warnings.append(own) }
             }
         }
+        return withoutSymptoms(warnings)
+    }
+
+    /// Drops the warnings that another warning explains, because their advice would be wrong.
+    private func withoutSymptoms(_ warnings: [ClusterWarning]) -> [ClusterWarning] {
         // The leader takes a node that it ignores for a silent one.
         let ignored = warnings.filter { ["outdated_disk", "other_cluster"].contains($0.code) }.map(\.member)
-        return warnings.filter { $0.code != "member_down" || !ignored.contains($0.member) }
+        // While two clusters block each other, neither can commit a change or admit the empty nodes.
+        let isBlocked =
+            warnings.contains { $0.code == "other_cluster" }
+            && (leaderID == nil || leader?.condition == "other_cluster")
+        return warnings.filter { warning in
+            switch warning.code {
+            case "member_down", "link_down": !ignored.contains(warning.member)
+            case "no_leader", "majority_lost", "not_admitted", "wiped", "even_voters": !isBlocked
+            default: true
+            }
+        }
     }
 
     /// Nil if only nodes of 0.1.0 responded. A corrupted node may have lost its record of the format.

@@ -94,6 +94,26 @@ struct ClusterAgreementTests {
         }
     }
 
+    @Test(
+        "other_cluster hides the warnings that it causes, but none in a cluster that works",
+        arguments: [
+            ("candidate", "whole", true), ("leader", "other_cluster", true), ("leader", "whole", false),
+        ])
+    func symptoms(role: String, condition: String, isBlocked: Bool) throws {
+        let independent = ["other_cluster", "slow_disk", "member_down"]
+        let codes = independent + ["no_leader", "majority_lost", "not_admitted", "wiped"]
+        let warnings = codes.enumerated().map { #"{"code":"\#($1)","member":\#($0 + 2),"message":"m"}"# }
+        let reply = ScriptedServer.answer(
+            "200 OK",
+            #"{"node":{"id":1,"role":"\#(role)","condition":"\#(condition)"},"members":[{"id":1}],"#
+                + #""cluster":{"id":"x","format":{"active":4}},"#
+                + #""warnings":[\#(warnings.joined(separator: ","))]}"#)
+        try withClient([reply], [reply]) { client, _, _ in
+            let found = ClusterView(of: client.endpoints, timeoutNanoseconds: 60_000_000_000).warnings
+            #expect(found.map(\.code) == (isBlocked ? independent : codes))
+        }
+    }
+
     @Test("a stray node gets no request, although it is the first endpoint")
     func strayFirst() throws {
         try withClient([status("z")], [status("x")]) { client, stray, real in

@@ -749,7 +749,7 @@ paths:
                   - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 1204, lag: 1, rttMs: 0.342, syncMs: 0.587, format: 8 }
                   - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, healthy: false, full: false, matchIndex: 260, lag: 945, rttMs: 0.319, format: 8 }
                 warnings:
-                  - { code: member_down, severity: warning, member: 3, message: 'Voter 3 is unreachable. Start it, or check the network. Do not replace it unless its machine is permanently lost.', command: rast members replace 3 --url URL }
+                  - { code: member_down, severity: warning, member: 3, message: 'Node 3 is unreachable. Start it or check the network. If the machine is permanently lost, replace it:', command: rast members replace 3 --url URL }
         default: { $ref: '#/components/responses/Problem' }
     head: *headOfText
   /token:
@@ -1145,7 +1145,7 @@ paths:
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
-              example: { type: 'about:blank', title: Gone, status: 410, detail: "Events up to revision 16 are gone: list the keys, and watch from the list's revision.", code: compacted, oldest: 16 }
+              example: { type: 'about:blank', title: Gone, status: 410, detail: "Events up to revision 16 were compacted: list the keys, and watch from the list's revision.", code: compacted, oldest: 16 }
         '503': { $ref: '#/components/responses/Unavailable' }
         '504': { $ref: '#/components/responses/ReadTimeout' }
         default: { $ref: '#/components/responses/Problem' }
@@ -1552,7 +1552,7 @@ paths:
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
-              example: { type: 'about:blank', title: Gateway Timeout, status: 504, detail: The write was not confirmed in time; it may still be applied., code: timeout, outcome: unknown }
+              example: { type: 'about:blank', title: Gateway Timeout, status: 504, detail: The write timed out; it may still be applied., code: timeout, outcome: unknown }
         default: { $ref: '#/components/responses/Problem' }
   /cluster/tokens:
     get:
@@ -1681,7 +1681,7 @@ paths:
           content:
             application/problem+json:
               schema: { $ref: '#/components/schemas/Problem' }
-              example: { type: 'about:blank', title: Insufficient Storage, status: 507, detail: "The snapshot could not be written; this node's log says why.", code: disk_full }
+              example: { type: 'about:blank', title: Insufficient Storage, status: 507, detail: "The snapshot could not be written; see this node's log.", code: disk_full }
         default: { $ref: '#/components/responses/Problem' }
 
   /version:
@@ -2111,7 +2111,7 @@ components:
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
-          example: { type: 'about:blank', title: Temporary Redirect, status: 307, detail: 'Node 2 is the leader. Follow the redirect, as curl -L does, or add ?redirect=no, and this node forwards the request.', code: not_leader }
+          example: { type: 'about:blank', title: Temporary Redirect, status: 307, detail: 'Node 2 is the leader. Follow the redirect (curl -L), or add ?redirect=no to have this node forward the request.', code: not_leader }
     BadRequest:
       description: The request is malformed. `detail` has the reason and the position.
       content:
@@ -2130,7 +2130,7 @@ components:
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
-          example: { type: 'about:blank', title: Not Found, status: 404, detail: The key is absent., code: key_not_found }
+          example: { type: 'about:blank', title: Not Found, status: 404, detail: The key does not exist., code: key_not_found }
     LeaseNotFound:
       description: The lease does not exist.
       content:
@@ -2142,7 +2142,7 @@ components:
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
-          example: { type: 'about:blank', title: Conflict, status: 409, detail: 'There is no such lease: it has expired, or was revoked. Nothing was changed.', code: lease_not_found }
+          example: { type: 'about:blank', title: Conflict, status: 409, detail: 'There is no such lease: it has expired or was revoked. Nothing was changed.', code: lease_not_found }
     Unprocessable:
       description: |
         The idempotency key was used for another request (`idempotency_key_reused`), or too many keys would change at
@@ -2152,8 +2152,8 @@ components:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
           examples:
-            reused: { value: { type: 'about:blank', title: Unprocessable Content, status: 422, detail: This Idempotency-Key was used for another request; nothing was changed., code: idempotency_key_reused } }
-            tooMany: { value: { type: 'about:blank', title: Unprocessable Content, status: 422, detail: '11000 keys would change at once, and the limit is 10000: delete in batches. Nothing was changed.', code: too_many_keys, count: 11000 } }
+            reused: { value: { type: 'about:blank', title: Unprocessable Content, status: 422, detail: This Idempotency-Key was already used for a different request; nothing was changed., code: idempotency_key_reused } }
+            tooMany: { value: { type: 'about:blank', title: Unprocessable Content, status: 422, detail: 'The request would change 11000 keys, but the limit is 10000: delete in batches. Nothing was changed.', code: too_many_keys, count: 11000 } }
     LengthRequired:
       description: >-
         The request has neither a `Content-Length` nor chunks. This prevents empty values if `-d` was forgotten.
@@ -2182,7 +2182,7 @@ components:
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
-          example: { type: 'about:blank', title: Unsupported Media Type, status: 415, detail: 'Values are stored as they are: omit Content-Encoding.', code: unsupported_encoding }
+          example: { type: 'about:blank', title: Unsupported Media Type, status: 415, detail: 'Compressed request bodies are not supported: omit Content-Encoding.', code: unsupported_encoding }
     BadExpect:
       description: The only supported expectation is `100-continue`.
       content:
@@ -2203,20 +2203,20 @@ components:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
           examples:
-            noQuorum: { value: { type: 'about:blank', title: Service Unavailable, status: 503, detail: 'No majority of the members can be reached: nodes 1, 3 do not answer; nothing was applied.', code: no_leader, reason: no_quorum, reachable: [], missing: [1, 3], lastLeader: 1 } }
+            noQuorum: { value: { type: 'about:blank', title: Service Unavailable, status: 503, detail: 'There is no quorum, because nodes 1, 3 are unreachable; nothing was applied.', code: no_leader, reason: no_quorum, reachable: [], missing: [1, 3], lastLeader: 1 } }
             stopping: { value: { type: 'about:blank', title: Service Unavailable, status: 503, detail: This node is shutting down., code: shutting_down } }
     ReadTimeout:
       description: The read was not confirmed in time.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
-          example: { type: 'about:blank', title: Gateway Timeout, status: 504, detail: The read could not be confirmed in time., code: timeout }
+          example: { type: 'about:blank', title: Gateway Timeout, status: 504, detail: The read timed out before a majority confirmed it., code: timeout }
     WriteTimeout:
       description: The write was not confirmed in time. `outcome` says whether it may still take effect.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
-          example: { type: 'about:blank', title: Gateway Timeout, status: 504, detail: The write was not confirmed in time; it may still be applied., code: timeout, outcome: unknown }
+          example: { type: 'about:blank', title: Gateway Timeout, status: 504, detail: The write timed out; it may still be applied., code: timeout, outcome: unknown }
     DiskFull:
       description: >-
         The write had no effect. Reads continue. `disk_full`: the disk is full, and deletes continue from its reserve.

@@ -116,7 +116,8 @@ function health() {
   }
   if (troubles.length) {
     const critical = troubles.find(({ severity }) => severity === 'critical');
-    const texts = [(critical ?? troubles[0]).message];
+    // A final colon introduces the command, which only the Cluster tab shows.
+    const texts = [(critical ?? troubles[0]).message.replace(/:$/, '.')];
     if (troubles.length > 1) texts.push(`The Cluster tab has ${count(troubles.length - 1, 'more warning', 'more warnings')}.`);
     if (!critical && members.some(member => member.healthy === false)) texts.push(reserveText(members));
     return { kind: critical ? 'bad' : 'warn', head: 'Degraded', text: texts.join(' ') };

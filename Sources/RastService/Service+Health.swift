@@ -74,7 +74,7 @@ extension Service {
         if obstacle == nil, replica.appliedTerm < view.term,
             !health.hasCaughtUp || now - (health.obstructedSince ?? now) > HealthRecord.graceTime
         {
-            behind = behind ?? "no entry of the new leader is applied yet"
+            behind = behind ?? "no entry from the new leader has been applied yet"
         }
         add("applied", isOK: behind == nil, behind ?? "")
         if let row = obstacle?.row, row.check == "commit" {
@@ -85,10 +85,10 @@ extension Service {
             add(row.check, isOK: false, cause ?? conditionWarning?.text ?? "", alarm: row.alarm)
         } else if view.diskSpace != .plenty {
             add(
-                "disk", isOK: true, "it is full, and writes get 507. \(DiskSpaceRecord.advice)",
+                "disk", isOK: true, "it is full, so writes fail with 507. \(DiskSpaceRecord.advice)",
                 alarm: .noSpace)
         } else if view.role == .leader, view.lacksDiskSpace {
-            add("disks", isOK: true, "a majority of the disks is full: writes get 507", alarm: .noSpace)
+            add("disks", isOK: true, "most disks are full, so writes fail with 507", alarm: .noSpace)
         }
         if case .checking(let nodes) = view.clusterIdentity {
             let names = nodes.map(\.description).joined(separator: ", ")
@@ -98,7 +98,9 @@ extension Service {
             add("tokens", isOK: false, Refusal.noTokensHere.detail)
         }
         if replica.isStoreFull || view.leader.map(replica.alarms)?.contains(.storeFull) == true {
-            add("store", isOK: true, "it is full: writes that add to it get 507", alarm: .noSpace)
+            add(
+                "store", isOK: true, "it is full, so writes that add data fail with 507",
+                alarm: .noSpace)
         }
         return checks
     }

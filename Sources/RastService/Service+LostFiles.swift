@@ -39,7 +39,7 @@ extension Service {
         scrubber.uncheckedFile.map { finding in
             NodeWarning(
                 .corrupted, node, "Node \(node) cannot check that its files still exist: \(finding).",
-                "Check its disk and the permissions of its data directory. Take a backup before you stop it."
+                "Check the disk and the data directory permissions. Take a backup before you stop the node."
             ).onceLasting
         }
     }

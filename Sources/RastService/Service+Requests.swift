@@ -196,7 +196,7 @@ extension Service {
         case .formatNotActive(let format):
             return .refused(Refusal(409, .formatNotActive, replica.survey.explanation(ofInactive: format)))
         case .snapshotFailed:
-            let detail = "The snapshot could not be written; this node's log says why."
+            let detail = "The snapshot could not be written; see this node's log."
             return .refused(Refusal(507, .diskFull, detail))
         }
     }

@@ -33,7 +33,7 @@ extension Service {
         for warning in suspectedWarnings where !shown.contains(where: warning.isSame) {
             if !warning.mustLast || warningRecord.hasLasted(warning, at: now) { shown.append(warning) }
         }
-        return shown
+        return shown.map { replica.addingHost(to: $0) }
     }
 
     private var suspectedWarnings: [NodeWarning] {
@@ -65,17 +65,20 @@ extension Service {
         case .corrupted:
             text = (
                 "has a corrupted log or snapshot",
-                "The leader will repair it. If no leader can be elected, stop all members, and compare "
-                    + "them with `rast recover`"
+                "The leader repairs it automatically. If no leader can be elected, stop all nodes and "
+                    + "compare their data with `rast recover`"
             )
-        case .lostData: text = ("has lost its data", "It will vote again once the leader has readmitted it")
-        case .divergedState: text = ("has diverged from the majority", "It is being repaired")
+        case .lostData:
+            text = (
+                "has lost its data", "It copies the data from the leader automatically, and then votes again"
+            )
+        case .divergedState: text = ("has diverged from the majority", "It is being repaired automatically")
         case .otherCluster:
             text = (
                 "and its peers hold data of different clusters",
-                "Keep the data directory with the right data, move the others away, and restart those nodes"
+                "Keep the correct data directory, move the others away, and restart those nodes"
             )
-        case .diskFull: text = ("has a full disk, so writes get 507", DiskSpaceRecord.advice)
+        case .diskFull: text = ("has a full disk, so writes fail with 507", DiskSpaceRecord.advice)
         case .diskFailed: text = ("failed to write to its disk", DiskSpaceRecord.failureAdvice)
         }
         return NodeWarning.Code(rawValue: condition.rawValue).map {
@@ -113,7 +116,7 @@ extension Service {
                 case .warning: .warning
                 case .notice: .notice
                 }
-            let fact = warning.fact + connectionError(behind: warning)
+            let fact = replica.addingHost(to: warning).fact + connectionError(behind: warning)
             log(level, "[\(warning.code.rawValue)] \(fact) \(warning.advice)", limitedAs: warning.logKind)
         }
         var ended: [NodeWarning] = []
@@ -137,7 +140,10 @@ extension Service {
 extension NodeWarning {
     var text: String { "\(fact) \(advice)" }
 
-    fileprivate var advice: String { step + (command.map { " Run: \($0)" } ?? "") }
+    fileprivate var advice: String {
+        guard let command else { return step }
+        return step.hasSuffix(":") ? "\(step) \(command)" : "\(step) Run: \(command)"
+    }
 
     /// A warning and its resolution share a rate limit, so the last line shows the current state.
     fileprivate var logKind: LimitedMessages { .changes(of: "\(code.rawValue) \(member?.rawValue ?? 0)") }

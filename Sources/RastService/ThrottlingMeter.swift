@@ -35,7 +35,7 @@ struct ThrottlingMeter {
         return NodeWarning(
             .cpuThrottled, node,
             "Node \(node) hits its CPU limit in \(percent)% of scheduling periods, which delays requests.",
-            "Raise or remove the limit of its container or unit, or find the busiest client.",
+            "Raise or remove the CPU limit of its container or systemd unit, or find the busiest client.",
             command: "rast usage --clients")
     }
 }

@@ -326,13 +326,14 @@ struct TransactionTests {
     )
     func places() throws {
         typealias OperationPosition = Transaction.OperationPosition
-        let missing = "there is no such lease: it has expired, or was revoked. Nothing was changed."
+        let missing = "there is no such lease: it has expired or was revoked. Nothing was changed."
         let full = "the lease already has the maximum of 10000 keys; nothing was changed."
         let many =
-            "12345 keys would change at once, and the limit is 10000: delete in batches. Nothing was changed."
+            "the request would change 12345 keys, but the limit is 10000: delete in batches. "
+            + "Nothing was changed."
         let large = "the response would exceed 16.0 MiB. Nothing was changed."
         for (reply, status, detail, count): (Reply, Int, String, Int?) in [
-            (.tooManyKeys(count: 12_345, at: nil), 422, many, 12_345),
+            (.tooManyKeys(count: 12_345, at: nil), 422, "T" + many.dropFirst(), 12_345),
             (
                 .tooManyKeys(count: 12_345, at: OperationPosition(isThen: true, number: 2, .deleteAll)), 422,
                 "At /then/2/delete/prefix: " + many, 12_345

@@ -44,7 +44,7 @@ extension CLI {
                 let output = try shell(
                     cluster, files,
                     """
-                    until rast status | tr '\\n' ' ' | grep -o 'Member 2 is less protected.*--audit-log[.]'
+                    until rast status | tr '\\n' ' ' | grep -o 'Node 2 is less protected.*--audit-log[.]'
                     do sleep 0.2; done
                     rast token import tokens
                     rast put a 1 --endpoints \(cluster[2].url) --timeout 30s >/dev/null && echo stored
@@ -226,9 +226,9 @@ extension CLI {
                     rast token create extra --admin --file third >/dev/null
                     until rast status | grep -o "tokens files differ"; do sleep 0.2; done
                     echo '{' >third
-                    until rast status | grep -o 'Member 3 failed to reload'; do sleep 0.2; done
+                    until rast status | grep -o 'Node 3 failed to reload'; do sleep 0.2; done
                     """)
-                #expect(output == "010101\nheld a\n1\ntokens files differ\nMember 3 failed to reload\n")
+                #expect(output == "010101\nheld a\n1\ntokens files differ\nNode 3 failed to reload\n")
             }
         }
     }

@@ -17,6 +17,9 @@ extension CLI {
             try shell.start("rast serve --data 1 --listen \(addresses[0])", until: LogMessage.becameLeader)
             shell.profile = "export RAST_ENDPOINTS=http://\(addresses[0])"
             try shell.run("rast put a kept")
+            try shell.run(
+                "rast members add --url http://new.invalid:1", 1,
+                "Start the existing node 1 at http://\(addresses[0]) with --peer-tls-cert")
             let add = "rast members add --url http://\(addresses[1]) --role voter"
             try shell.run(add, 0, "Member 2 is a learner")
             try shell.run("rast members promote 2", 1, "caught up")

@@ -132,7 +132,7 @@ extension Failures {
                 try cluster.ready([3])
                 try cluster.start(4, only: ["--id", "3"])
                 #expect(cluster.logs(4, "runs on a copy of the data of node 3", seconds: 20))
-                #expect(cluster.logs(3, "Two processes run as node 3", seconds: 20))
+                #expect(cluster.logs(3, "Two processes are running as node 3", seconds: 20))
                 #expect(cluster.get(4, "/kv/a?consistency=local")?.status == 503)
                 try cluster.store(3, "b")
             }

@@ -70,7 +70,7 @@ extension Failures {
                     return run?.output.contains("Start the missing members (3)") == true
                 }
                 #expect(isExplained && run?.end == 3, "\(String(describing: run))")
-                #expect(run?.output.contains("after all members in --peers have answered") == true)
+                #expect(run?.output.contains("waiting for all members in --peers to start") == true)
             }
         }
     }

@@ -120,7 +120,7 @@ struct ExpiryWriteTests {
             ),
             (
                 "POST /txn", #"{"then":[{"delete":{"key":"a"}},{"expire":{"key":"b","ttl":9}}]}"#, 404,
-                "At /then/1/expire: the key is absent"
+                "At /then/1/expire: the key does not exist"
             ),
         ])
     func refused(line: String, body: String, status: Int, words: String) throws {

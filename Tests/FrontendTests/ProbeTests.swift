@@ -59,7 +59,7 @@ struct ProbeTests {
         // Sooner than the 2 s after which any node needs such an entry.
         for _ in 0..<190 where cluster.leader == nil { cluster.run(milliseconds: 10) }
         let client = LocalClient(try #require(cluster.leader))
-        #expect(try client.ask("GET /readyz").text.contains("no entry of the new leader is applied yet"))
+        #expect(try client.ask("GET /readyz").text.contains("no entry from the new leader has been applied"))
         cluster.isCut = { false }
         cluster.run(milliseconds: 20)
         #expect(try client.ask("GET /readyz").status == 200)

@@ -5,17 +5,17 @@ extension Refusal {
     /// `401`: the request has no token.
     public static let missingToken = Refusal(
         401, .unauthorized,
-        "Send a token: Authorization: Bearer TOKEN, or as the password of curl -u :TOKEN. "
+        "Authentication is required. Send the header Authorization: Bearer TOKEN, or use curl -u :TOKEN. "
             + "A client certificate without grants is not enough.")
-    public static let unknownToken = Refusal(401, .unauthorized, "The token is unknown, or was revoked.")
+    public static let unknownToken = Refusal(401, .unauthorized, "The token is unknown or was revoked.")
     public static let expiredToken = Refusal(401, .unauthorized, "The token has expired.")
     public static let noTokensHere = Refusal.notReady(
-        "The cluster requires tokens, and this node has none: add --tokens, or run `rast token import FILE`.")
+        "The cluster requires tokens, but this node has none: add --tokens, or run `rast token import FILE`.")
     public static let leaseForbidden = Refusal.forbidden(
         "The lease has keys that this token may not write; nothing was changed.")
     /// `400`: plain HTTP has arrived at a port with TLS.
     public static let tlsRequired = Refusal(
-        400, .tlsRequired, "This port expects TLS (HTTPS), and received plain HTTP: use https:// in the URL.")
+        400, .tlsRequired, "This port expects TLS (HTTPS), but received plain HTTP: use https:// in the URL.")
 
     /// `403`: the caller lacks a right.
     public static func forbidden(_ detail: String) -> Refusal { Refusal(403, .forbidden, detail) }
@@ -36,7 +36,7 @@ extension Refusal {
             case .nameTaken(let name):
                 exists("Token \"\(name)\" already exists: choose another name, or use `rast token update`.")
             case .otherCertificate:
-                .badRequest("The certificate of a token cannot change: create another token.")
+                .badRequest("A token's certificate cannot be changed: create a new token.")
             case .hashTaken:
                 exists("This token already exists, with a different name or different permissions.")
             case .certificateTaken:

@@ -131,13 +131,14 @@ public struct Refusal: Error, Equatable, Sendable {
         429, .overloaded, "Too many requests are in progress; nothing was applied.")
     /// The connections together use the maximum memory. The request was not applied.
     public static let bodyMemoryFull = Refusal(
-        429, .overloaded, "The memory limit for requests and responses is reached; nothing was applied.")
+        429, .overloaded, "This node is out of memory for requests and responses; nothing was applied.")
     /// The maximum number of backups is in progress.
     public static let tooManyBackups = Refusal(
-        429, .overloaded, "This node is already sending four backups; try again when one has ended.")
+        429, .overloaded, "This node is already sending four backups; try again when one has finished.")
     /// A local read has a limit for its age, and the leader cannot confirm this node's state.
     public static let tooStale = Refusal(
-        503, .tooStale, "This node's state may be older than max-staleness, and no leader confirms it.")
+        503, .tooStale,
+        "This node's data may be older than max-staleness, and no leader is available to confirm it.")
 
     /// This node is shutting down.
     public static let shuttingDown = Refusal(503, .shuttingDown, "This node is shutting down.")
@@ -148,7 +149,7 @@ public struct Refusal: Error, Equatable, Sendable {
     )
     public static let tooManyStreams = Refusal(
         503, .tooManyConnections,
-        "This connection has its share of the node's HTTP/2 streams: see --max-connection-memory.")
+        "This connection has too many concurrent HTTP/2 streams: see --max-connection-memory.")
     /// The disk is full. The write was refused before it was proposed.
     public static let diskFull = Refusal(507, .diskFull, "The disk is full; nothing was applied.")
 
@@ -163,8 +164,8 @@ public struct Refusal: Error, Equatable, Sendable {
         let most = Transaction.changesMax
         return Refusal(
             422, .tooManyKeys,
-            "\(count) keys would change at once, and the limit is \(most): delete in batches. Nothing was "
-                + "changed.")
+            "The request would change \(count) keys, but the limit is \(most): delete in batches. Nothing "
+                + "was changed.")
     }
     /// A transaction was not applied, because its response would be too large.
     public static let answerTooLarge = Refusal(
@@ -183,14 +184,15 @@ public struct Refusal: Error, Equatable, Sendable {
         422, .tooManyKeys, "The lease already has the maximum of \(Lease.keysMax) keys; nothing was changed.")
     /// `409`: the lease that a write names does not exist.
     public static let noSuchLease = Refusal(
-        409, .leaseNotFound, "There is no such lease: it has expired, or was revoked. Nothing was changed.")
+        409, .leaseNotFound, "There is no such lease: it has expired or was revoked. Nothing was changed.")
     /// `404`: the lease in the request's path does not exist.
     public static let leaseAbsent = Refusal(
         404, .leaseNotFound, "There is no such lease: it has expired, was revoked, or never existed.")
     public static let leaseExists = Refusal(409, .leaseExists, "A lease with this id already exists.")
     /// The idempotency key was used for another request.
     public static let keyReused = Refusal(
-        422, .idempotencyKeyReused, "This Idempotency-Key was used for another request; nothing was changed.")
+        422, .idempotencyKeyReused,
+        "This Idempotency-Key was already used for a different request; nothing was changed.")
     /// The maximum number of idempotency keys is stored.
     public static let keysFull = Refusal(
         429, .idempotencyFull,

@@ -105,7 +105,7 @@ extension Refusal {
 
     public init(_ failure: OperationFailure) {
         switch failure {
-        case .keyNotFound, .keyAndLeaseNotFound: self.init(404, .keyNotFound, "The key is absent.")
+        case .keyNotFound, .keyAndLeaseNotFound: self.init(404, .keyNotFound, "The key does not exist.")
         case .notANumber:
             self.init(409, .notANumber, "The value is not a 64-bit integer. Nothing was changed.")
         case .comparedNotANumber(let index):

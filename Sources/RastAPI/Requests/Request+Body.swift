@@ -15,10 +15,11 @@ extension Request {
         }
         guard head[.contentEncoding] == nil else {
             throw Refusal(
-                415, .unsupportedEncoding, "Values are stored as they are: omit Content-Encoding.")
+                415, .unsupportedEncoding,
+                "Compressed request bodies are not supported: omit Content-Encoding.")
         }
         guard head[.contentRange] == nil else {
-            throw Refusal.badRequest("Values cannot be written in parts: omit Content-Range.")
+            throw Refusal.badRequest("Partial writes are not supported: omit Content-Range.")
         }
         guard let range = head[.contentType] else { return }
         let type = bytes.extracting(range)

@@ -55,13 +55,13 @@ extension NoLeader {
     fileprivate var quorumDetail: String {
         if hasQuorum {
             return """
-                No leader contacts this node, though a majority of the members answers it. Nothing was \
-                applied. See the warnings of `rast status`.
+                This node can reach a majority of the members, but has not heard from a leader. Nothing was \
+                applied. Run `rast status` to see the warnings.
                 """
         }
         let names = missing.map(String.init).joined(separator: ", ")
-        let subject = missing.count == 1 ? "node \(names) does" : "nodes \(names) do"
-        return "No majority of the members can be reached: \(subject) not answer; nothing was applied."
+        let subject = missing.count == 1 ? "node \(names) is" : "nodes \(names) are"
+        return "There is no quorum, because \(subject) unreachable; nothing was applied."
     }
 }
 
@@ -96,8 +96,8 @@ extension ResponseWriter {
         fields.append(bytes: url)
         fields.append(literal: "\"\r\n")
         let detail = """
-            Node \(leader) is the leader. Follow the redirect, as curl -L does, or add ?redirect=no, and \
-            this node forwards the request.
+            Node \(leader) is the leader. Follow the redirect (curl -L), or add ?redirect=no to have this \
+            node forward the request.
             """
         return appendProblem(Refusal(307, .notLeader, detail), fields: fields.span, to: &out)
     }
@@ -110,23 +110,23 @@ extension ResponseWriter {
             case .noQuorum: noLeader.quorumDetail
             case .election: "A leader is being elected; nothing was applied."
             case .starting:
-                "The cluster starts after all members in --peers have answered; nothing was applied."
+                "The new cluster is waiting for all members in --peers to start; nothing was applied."
             case .diskFailed:
                 "A write to this node's disk has failed; see `rast status`. Nothing was applied."
             case .lostData:
-                "This node has lost its data, and is not readmitted; nothing was applied. See /readyz."
+                "This node has lost its data and has not rejoined yet; nothing was applied. See /readyz."
             case .corrupted:
-                "This node's data are corrupted. It needs a leader or `rast recover`; nothing was applied."
+                "This node's data is corrupted. It needs a leader or `rast recover`; nothing was applied."
             case .divergedState:
-                "This node's state differs from the majority's, and is being repaired; nothing was applied."
-            case .statesDiffer: "No majority of the members has the same state; nothing was applied."
+                "This node's data has diverged from the majority and is being repaired; nothing was applied."
+            case .statesDiffer: "The nodes' data has diverged and no majority agrees; nothing was applied."
             case .otherCluster:
-                "This node's peers have the data of another cluster; nothing was applied. See /readyz."
-            case .outdatedDisk: "The cluster ignores this node's disk; nothing was applied. See /readyz."
-            case .behind: "This node is far behind its leader: ask another one. Nothing was applied."
-            case .stalled: "The leader's writes do not commit; nothing was applied. See /readyz."
+                "This node and its peers belong to different clusters; nothing was applied. See /readyz."
+            case .outdatedDisk: "This node's data directory is outdated; nothing was applied. See /readyz."
+            case .behind: "This node is far behind the leader: try another node. Nothing was applied."
+            case .stalled: "The leader cannot commit writes; nothing was applied. See /readyz."
             case .unreachable: "The leader cannot be reached from this node; nothing was applied."
-            case .removed: "This node was removed from the cluster: ask another one. Nothing was applied."
+            case .removed: "This node was removed from the cluster: try another node. Nothing was applied."
             case .notLeading: "This node is not the leader; nothing was applied."
             }
         return appendProblem(Refusal(503, .noLeader, detail), to: &out) {
@@ -142,9 +142,9 @@ extension ResponseWriter {
     public func appendTimeout(_ outcome: WriteOutcome?, to out: inout [UInt8]) -> Int {
         let detail =
             switch outcome {
-            case .unknown: "The write was not confirmed in time; it may still be applied."
-            case .notApplied: "The write was not applied, and will not be."
-            case nil: "The read could not be confirmed in time."
+            case .unknown: "The write timed out; it may still be applied."
+            case .notApplied: "The write timed out and was not applied, so it is safe to retry."
+            case nil: "The read timed out before a majority confirmed it."
             }
         return appendProblem(Refusal(504, .timeout, detail), to: &out) {
             $0.field("outcome", outcome?.rawValue)

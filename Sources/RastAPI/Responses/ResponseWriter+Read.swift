@@ -173,7 +173,7 @@ extension ResponseWriter {
         field("Rast-Revision: ", storeRevision.rawValue, to: &out)
         appendFields(of: staleness, to: &out)
         let start: StaticString =
-            #"{"type":"about:blank","title":"Not Found","status":404,"detail":"The key is absent."#
+            #"{"type":"about:blank","title":"Not Found","status":404,"detail":"The key does not exist."#
         let rest: StaticString = "\",\"code\":\"key_not_found\"}\n"
         let hint = isFolderName ? Array(" \(Refusal.listHint)".utf8) : []
         end(bodyBytes: start.utf8CodeUnitCount + hint.count + rest.utf8CodeUnitCount, to: &out)

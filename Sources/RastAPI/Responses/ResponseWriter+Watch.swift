@@ -27,7 +27,8 @@ extension ResponseWriter {
     @discardableResult
     public func appendCompacted(oldest: Revision, storeRevision: Revision, to out: inout [UInt8]) -> Int {
         let detail =
-            "Events up to revision \(oldest) are gone: list the keys, and watch from the list's revision."
+            "Events up to revision \(oldest) were compacted: list the keys, and watch from the "
+            + "list's revision."
         return append(
             Refusal(410, .compacted, detail), oldest: oldest, storeRevision: storeRevision, to: &out)
     }

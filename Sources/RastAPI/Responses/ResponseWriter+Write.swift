@@ -159,7 +159,7 @@ extension ResponseWriter {
         lacksStrongTag: Bool = false,
         to out: inout [UInt8]
     ) -> Int {
-        var detail = current.map { "The key's revision is \($0)." } ?? "The key is absent."
+        var detail = current.map { "The key's revision is \($0)." } ?? "The key does not exist."
         if lacksStrongTag {
             detail +=
                 " If-Match needs a revision in quotes. A weak tag, such as that of format=json, never "

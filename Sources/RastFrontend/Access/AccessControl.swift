@@ -100,7 +100,7 @@ struct AccessControl {
         if !caller.usesTLS, settings.requiresTLS { throw .tlsRequired }
         if audience == .probes { return audience }
         if caller.isAtPeerPort {
-            throw .forbidden("This port is for peers. Clients use the port of --listen.")
+            throw .forbidden("This port is for peers. Clients must use the --listen port.")
         }
         if case .invalid(let reason) = caller.clientCertificate { throw .certificateRequired(reason) }
         return audience
@@ -177,7 +177,7 @@ struct AccessControl {
         peer: Caller, _ head: borrowing RequestHead, in bytes: Span<UInt8>
     ) throws(Refusal) {
         if settings.hasPeerPort, !peer.isAtPeerPort, !settings.allowsInsecurePeers {
-            throw .forbidden("This port is for clients. Peers use the port of --peer-listen.")
+            throw .forbidden("This port is for clients. Peers must use the --peer-listen port.")
         }
         if head[.authorization] != nil {
             throw .forbidden("A client token cannot access the peer API.")

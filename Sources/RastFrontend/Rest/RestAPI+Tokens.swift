@@ -52,7 +52,7 @@ extension RestAPI {
         var update = try TokenUpdate.wanted(in: call.body)
         let name = call.key.copied
         guard update.name?.utf8.elementsEqual(name) != false else {
-            throw .badRequest("The name of a token cannot change: create another token.")
+            throw .badRequest("A token cannot be renamed: create a new token.")
         }
         if update.isEmpty {
             throw .badRequest(#"Give "grants", "addGrants", "removeGrants", "admin", "backup" or "expires"."#)

@@ -218,7 +218,7 @@ extension Replica {
             .pastLimitsDiffer, nil,
             "The members have different limits for versions and history: "
                 + differences.joined(separator: "; ")
-                + ".", "Set the same flags on all members: the defaults depend on each node's memory.")
+                + ".", "Set the same flags on all nodes, because the defaults depend on each node's memory.")
     }
 
     /// Only once the lowered limits are about to matter.
@@ -232,9 +232,9 @@ extension Replica {
         let small = raft.membership.voters.sorted().filter { pastReport(of: $0)?.diskBytes ?? .max <= space }
         return NodeWarning(
             .pastShortened, nil,
-            "The disks are too small for versions and history: they are limited to "
-                + "\(readable(bytes: past.versionBytes)) and \(readable(bytes: limits.memoryBytes)), "
-                + "so that writes continue.",
+            "The disks are too small for versions and history, which are now limited to "
+                + "\(readable(bytes: past.versionBytes)) and \(readable(bytes: limits.memoryBytes)) "
+                + "to leave room for writes.",
             "Free some space on "
                 + small.map { "node \($0)" }.joined(separator: ", ") + ".")
     }
@@ -248,7 +248,7 @@ extension Replica {
             else { return nil }
             return NodeWarning(
                 .pastExceedsDisk, id,
-                "The disk of node \(id) is too small for versions and history: it may fill up.",
+                "The disk of node \(id) is too small for versions and history, and may fill up.",
                 "Free some space, or lower --versions-bytes and --history-bytes on all members.")
         }
     }
@@ -264,8 +264,8 @@ extension Replica {
             return NodeWarning(
                 .pastExceedsMemory, id,
                 "Node \(id) may run out of memory: it has \(readable(bytes: memory)) for versions and "
-                    + "history, and the cluster keeps up to \(readable(bytes: bytes)).",
-                "Add memory to it. Or let all members keep less, which drops older versions: set "
+                    + "history, but the cluster keeps up to \(readable(bytes: bytes)).",
+                "Add memory to the node, or lower the limits on all nodes, which drops older versions: "
                     + "--versions-bytes \(report.versionBytes) --history-events \(report.historyEvents) "
                     + "--history-bytes \(report.historyBytes).")
         }
@@ -277,7 +277,7 @@ extension Replica {
         else { return nil }
         return NodeWarning(
             .versionsDropped, nil,
-            "Old versions were dropped in the last 10 minutes: they exceed their limit of "
-                + "\(readable(bytes: bytesMax)).", "To keep more, \(remedy).")
+            "Old versions were dropped in the last 10 minutes to stay within the limit of "
+                + "\(readable(bytes: bytesMax)).", "To keep more versions, \(remedy).")
     }
 }

@@ -48,7 +48,7 @@ extension Replica {
             let use = uses.first(where: { $0.quota == refused.quota }), use.usedBytes >= refused.usedBytes,
             !Self.isNearlyFull(use)
         else { return nil }
-        return "A write was refused because it would exceed the quota of \(use.quotedPrefix), which uses "
+        return "A write was rejected because it would exceed the quota of \(use.quotedPrefix), which uses "
             + "\(readable(bytes: use.usedBytes)) of \(readable(bytes: use.quota.bytes))."
     }
 }

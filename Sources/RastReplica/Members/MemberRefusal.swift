@@ -61,7 +61,8 @@ public enum MemberRefusal: Error, Hashable, Sendable, CustomStringConvertible {
     private var reason: String {
         switch self {
         case .notFound(let id): "There is no member \(id)"
-        case .idTaken(let id, _): "Member \(id) exists with another URL. Choose another id, or replace it"
+        case .idTaken(let id, _):
+            "Member \(id) already exists with a different URL. Choose another id, or replace the member"
         case .urlTaken(let url, let id):
             "\(url) belongs to member \(id). A node that joins there without data becomes that member again"
         case .wasRemoved(let id, _): "Member \(id) was removed. Join without --id, or add it again"
@@ -72,19 +73,19 @@ public enum MemberRefusal: Error, Hashable, Sendable, CustomStringConvertible {
         case .notCaughtUp(let id): "Learner \(id) is down or has not caught up: start it, or wait for it"
         case .inProgress(let blockers):
             "Another membership change is in progress"
-                + (blockers.isEmpty ? ": try again" : ", and waits for node \(blockers.listed)")
+                + (blockers.isEmpty ? ": try again" : ", and is waiting for node \(blockers.listed)")
         case .beingReplaced(let old, let new):
-            "Member \(old) is being replaced by \(new). Wait for that, or cancel it"
-        case .lastVoter(let id): "Member \(id) is the only voter. Add another one first, or replace it"
+            "Member \(old) is being replaced by \(new). Wait for the replacement to finish, or cancel it"
+        case .lastVoter(let id): "Member \(id) is the only voter. Add another voter first, or replace it"
         case .quorumAtRisk(let voters, let blockers, let isReversible):
             "The change needs \(voters.count / 2 + 1) of the voters \(voters.listed), but node "
-                + "\(blockers.listed) is down, behind or full. First bring it back"
+                + "\(blockers.listed) is down, lagging or out of space. First bring it back"
                 + (isReversible ? ", remove it, or replace it" : "")
         case .formatNotActive(let format, let holders):
             "This request needs format \(format), which is not active yet: "
                 + (holders.isEmpty ? "try again" : holders.map(\.description).joined(separator: "; "))
                 + (holders.contains { $0.cause == .unreachable }
-                    ? ". If it is lost, remove it with --force" : "")
+                    ? ". If that node is permanently lost, remove it with --force" : "")
         }
     }
 }

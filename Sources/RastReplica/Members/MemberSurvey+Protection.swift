@@ -72,18 +72,18 @@ extension MemberSurvey {
         }
         for (id, report) in reports where report.isFileRefused {
             let text =
-                "Member \(id) failed to reload its tokens file, and keeps the old tokens."
-            warnings.append(NodeWarning(.tokensReloadFailed, id, text, "See its log."))
+                "Node \(id) failed to reload its tokens file, and is still using the previous tokens."
+            warnings.append(NodeWarning(.tokensReloadFailed, id, text, "Fix the error shown in its log."))
         }
         let files = reports.filter { !$0.report.fileHash.isEmpty }
         guard files.contains(where: { $0.report.fileHash != files[0].report.fileHash }) else {
             return warnings
         }
         let hashes = files.map {
-            "\(String(decoding: $0.report.fileHash.prefix(8), as: UTF8.self)) on \($0.id)"
+            "\(String(decoding: $0.report.fileHash.prefix(8), as: UTF8.self)) on node \($0.id)"
         }
         let text = "The members' tokens files differ: \(hashes.joined(separator: ", "))."
-        let step = "Copy the same file to all members, or import it."
+        let step = "Copy the same file to all nodes, or import it into the cluster."
         return warnings + [NodeWarning(.tokensDiffer, nil, text, step, command: "rast token import FILE")]
     }
 
@@ -108,7 +108,7 @@ extension MemberSurvey {
         if lacks.isEmpty { return nil }
         return NodeWarning(
             .lessProtected, id,
-            "Member \(id) is less protected than the rest of the cluster: "
+            "Node \(id) is less protected than the rest of the cluster: "
                 + "it has no \(lacks.map(\.0).joined(separator: ", no ")).",
             "Restart it with these changes: \(lacks.map(\.1).joined(separator: ", ")).")
     }

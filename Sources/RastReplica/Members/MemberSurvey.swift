@@ -17,7 +17,7 @@ public struct FormatHolder: Hashable, Sendable, CustomStringConvertible {
         switch cause {
         case .oldVersion: "node \(id) runs an older version"
         case .holdFormat: "node \(id) runs with --hold-format"
-        case .unreachable: "node \(id) does not answer"
+        case .unreachable: "node \(id) is unreachable"
         }
     }
 }

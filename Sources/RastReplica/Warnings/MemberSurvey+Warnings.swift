@@ -9,7 +9,8 @@ extension Replica {
             let (node, urls) = (settings.node, settings.urls)
             let peer = urls.peer == urls.client ? "" : " --peer-url \(urls.peer)"
             let warning = NodeWarning(
-                .removed, node, "Node \(node) was removed from the cluster.", "Stop it, or add it again.",
+                .removed, node, "Node \(node) was removed from the cluster.",
+                "Stop the node, or add it back to the cluster.",
                 command: "rast members add \(node) --url \(urls.client)\(peer) --role voter")
             return [expectsRemoval ? warning.onceLasting : warning]
         }
@@ -42,16 +43,17 @@ extension MemberSurvey {
             warnings.append(
                 NodeWarning(
                     .evenVoters, nil,
-                    "The number of voters is even: \(count) tolerate no more failures than \(count - 1).",
+                    "The number of voters is even: \(count) voters tolerate no more failures than "
+                        + "\(count - 1).",
                     isComplete ? "Add or remove a voter." : "Fix the unreachable voter first.",
                     command: isComplete ? addition : nil))
         }
         for holder in holders(of: own.reads) {
             let step =
                 switch holder.cause {
-                case .oldVersion: "Upgrade it."
+                case .oldVersion: "Upgrade the node."
                 case .holdFormat: "Restart it without that flag to complete the upgrade."
-                case .unreachable: "Start it, or remove it."
+                case .unreachable: "Start the node or remove it from the cluster."
                 }
             warnings.append(
                 NodeWarning(
@@ -69,11 +71,11 @@ extension MemberSurvey {
     fileprivate func warning(of id: NodeID, in members: Membership, mayChange: Bool) -> NodeWarning? {
         guard id != raft.id else { return nil }
         if let reads = contacts[id]?.reads, reads < members.roster.format {
-            let fact = "Member \(id) cannot read format \(members.roster.format), so it receives no data."
-            return NodeWarning(.memberOutdated, id, fact, "Upgrade it.")
+            let fact = "Node \(id) cannot read format \(members.roster.format), so it receives no data."
+            return NodeWarning(.memberOutdated, id, fact, "Upgrade the node.")
         }
         if let record = members.roster[id], !record.hasStarted {
-            let fact = "Member \(id) was added, but has never responded at \(record.urls.peer)."
+            let fact = "Node \(id) was added, but has never responded at \(record.urls.peer)."
             return NodeWarning(.memberNotStarted, id, fact, "Start it.", command: joinCommand + " --id \(id)")
         }
         // A leader that still sends heartbeats to this node gets a separate warning.
@@ -86,25 +88,26 @@ extension MemberSurvey {
         return NodeWarning(
             .learnerBehind, id,
             "Learner \(id) has not caught up for \((now - since).milliseconds / 1_000) s.",
-            "Check its log, disk and network, or remove it.", command: "rast members remove \(id)")
+            "Check its log, disk and network. If you no longer need the node, remove it:",
+            command: "rast members remove \(id)")
     }
 
     private func warning(ofSilent id: NodeID, in members: Membership, mayChange: Bool) -> NodeWarning {
         if isRunningBehindFault(id) { return .linkDown(from: raft.id, to: id, at: contacts[id]?.peerURL) }
-        let fact = "Member \(id) is unreachable."
+        let fact = "Node \(id) is unreachable."
         if let new = members.roster.records.first(where: { $0.replaces == id })?.id {
-            return NodeWarning(.memberDown, id, fact, "Member \(new) will replace it.")
+            return NodeWarning(.memberDown, id, fact, "Node \(new) will replace it.")
         }
         guard mayChange, members.isQuorum(where: isAnswering) else {
             return NodeWarning(
                 .memberDown, id, fact,
-                "Start it, or check the network. If a majority is lost, see `rast recover`.")
+                "Start it or check the network. If a majority is permanently lost, see `rast recover`.")
         }
         let isNeeded = members.isVoter(id) && members.voters.count % 2 == 1
         let action = isNeeded ? "replace" : "remove"
         return NodeWarning(
-            .memberDown, id, "\(members.isVoter(id) ? "Voter" : "Learner") \(id) is unreachable.",
-            "Start it, or check the network. Do not \(action) it unless its machine is permanently lost.",
+            .memberDown, id, fact,
+            "Start it or check the network. If the machine is permanently lost, \(action) it:",
             command: "rast members \(action) \(id)" + (isNeeded ? " --url URL" : ""))
     }
 
@@ -123,8 +126,8 @@ extension NodeWarning {
     static func linkDown(from caller: NodeID, to member: NodeID, at url: String?) -> NodeWarning {
         NodeWarning(
             .linkDown, member,
-            "Member \(member) is running, but node \(caller) cannot reach it at \(shellWord(url ?? "")).",
-            "Check that address, the network between them, and their peer certificates or secret.")
+            "Node \(member) is running, but node \(caller) cannot reach it at \(shellWord(url ?? "")).",
+            "Check that address, the network between the two nodes, and their peer certificates or secret.")
     }
 
     static func leaderUnreachable(from node: NodeID, _ leader: NodeID, at url: String?) -> NodeWarning {
@@ -132,6 +135,6 @@ extension NodeWarning {
             .leaderUnreachable, node,
             "Node \(node) receives heartbeats from leader \(leader), but cannot reach it at "
                 + "\(shellWord(url ?? "")). Requests that need the leader fail on node \(node).",
-            "Check that address, and the firewall, packet loss and MTU between them.")
+            "Check that address, and look for a firewall, packet loss or a wrong MTU between the two nodes.")
     }
 }

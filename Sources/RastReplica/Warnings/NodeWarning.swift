@@ -63,7 +63,7 @@ public struct NodeWarning: Hashable, Sendable {
     public let code: Code
     public let member: NodeID?
     /// The observation, with its numbers.
-    public let fact: String
+    public internal(set) var fact: String
     /// The next step. It has no measured numbers, so it stays the same while the warning lasts.
     public let step: String
     /// It is safe to paste, once its placeholders in capitals are replaced.

@@ -20,7 +20,8 @@ extension Replica {
             .lessProtected, nil,
             "The cluster uses TLS, but does not authenticate clients: anyone who can connect can read "
                 + "and write all keys.",
-            "If it had tokens before, it has lost its data: restore a backup. Otherwise create a token.",
+            "If the cluster had tokens before, it has lost its data and you should restore a backup. "
+                + "Otherwise create an admin token.",
             command: "rast token create root --admin --to root.token")
     }
 
@@ -41,7 +42,7 @@ extension Replica {
         if hasAdmin { return nil }
         return NodeWarning(
             .noAdminToken, nil, "There is no valid admin token, so tokens and members cannot be changed.",
-            "Create one in a tokens file, and pass that file to a node with --tokens.",
+            "Create an admin token in a tokens file, and pass that file to a node with --tokens.",
             command: "rast token create rescue --admin --file FILE --to rescue.token")
     }
 }

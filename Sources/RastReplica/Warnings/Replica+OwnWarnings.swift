@@ -34,8 +34,8 @@ extension Replica {
         return NodeWarning(
             .otherCluster, settings.node,
             "The node at \(settings.urls.peer) runs on a copy of the data of node \(settings.node), which "
-                + "responds at \(shellWord(url)). The copy refuses all requests.",
-            "Stop it. To create a second cluster, restore a backup. "
+                + "responds at \(shellWord(url)). The copy rejects all requests.",
+            "Stop the copy. To create a second cluster, restore a backup. "
                 + "To move the member, stop it before you copy its data directory.")
     }
 
@@ -44,8 +44,9 @@ extension Replica {
             guard let otherURL else { return nil }
             return NodeWarning(
                 .duplicateNode, node,
-                "Two processes run as node \(node): one at \(shellWord(url)), and another that advertises "
-                    + "\(shellWord(otherURL)).", "Stop the one with the copied data directory.")
+                "Two processes are running as node \(node): one at \(shellWord(url)), and another that "
+                    + "advertises \(shellWord(otherURL)).",
+                "Stop the process that uses the copied data directory.")
         }
         let peers = contacts.all.map {
             warning($0.id, at: $0.peerURL ?? "", $0.incarnations.copyURL(at: now))
@@ -64,7 +65,7 @@ extension Replica {
         if hasWrittenSinceRestore, !isBlocking, other.calledAt != nil {
             return NodeWarning(
                 .otherCluster, node,
-                text + " This node has accepted writes since its restore, and keeps serving.",
+                text + " This node has accepted writes since its restore, and remains available.",
                 Self.oldClusterStep)
         }
         let callers = other.url == nil ? "its nodes" : "its nodes, such as the one at \(url),"
@@ -72,11 +73,12 @@ extension Replica {
             other.calledAt == nil ? "correct --join" : "stop \(callers) if that cluster is outdated"
         guard isBlocking || identity.state.isInConflict else {
             return NodeWarning(
-                .otherCluster, node, text, "This node keeps serving its own cluster: \(correction).")
+                .otherCluster, node, text,
+                "This node continues to serve its own cluster. To clear this warning, \(correction).")
         }
         let step = bootstrap.cluster == nil ? "restart it" : "move its data directory away, and restart it"
         return NodeWarning(
-            .otherCluster, node, text + " This node refuses all requests.",
+            .otherCluster, node, text + " This node rejects all requests.",
             "To join that cluster, \(step) with --join. Otherwise \(correction).",
             command: settings.urls.joinCommand(at: url) + survey.serveOptions)
     }
@@ -94,7 +96,7 @@ extension Replica {
     }
 
     private static let oldClusterStep =
-        "Stop the nodes of the old cluster; back it up first if clients have written to it. Then move "
+        "Stop the nodes of the old cluster, after taking a backup if clients have written to it. Then move "
         + "their data directories away, and restart them with --join."
 
     /// This node has no data, and the members that it has learned do not lead to it.
@@ -131,9 +133,9 @@ extension Replica {
         guard isForwardingLate else { return nil }
         return NodeWarning(
             .linkDown, leader,
-            "Writes that node \(settings.node) forwards time out on their way to leader \(leader).",
-            "Check the bandwidth between them, or reduce the load. If the leader's link is at fault, "
-                + "transfer leadership.", command: "rast transfer-leader")
+            "Writes forwarded from node \(settings.node) to leader \(leader) are timing out.",
+            "Check the bandwidth between the two nodes, or reduce the load. If the leader's link is the "
+                + "bottleneck, transfer leadership.", command: "rast transfer-leader")
     }
 
     /// No leader can ever be elected, because too many voters run without their data.
@@ -152,13 +154,13 @@ extension Replica {
         let recovery =
             rest.count == 1
             ? "run `rast recover --data DIR --yes` on \(rest.names),"
-            : "run `rast recover --data DIR` on each, repeat it with --yes on the one with the newest entry, "
-                + "empty the other directories,"
+            : "run `rast recover --data DIR` on each node, repeat it with --yes on the node with the newest "
+                + "entry, empty the other data directories,"
         return NodeWarning(
             .majorityLost, nil,
-            "No leader can be elected: these members have lost their data: \(empty.names).",
-            "If their volumes still exist, mount them, and restart these nodes. Otherwise stop all nodes, "
-                + "\(recovery) and start all nodes again. Writes that the recovered node lacks are lost.",
+            "No leader can be elected, because these members have lost their data: \(namesWithHosts(empty)).",
+            "If their volumes still exist, mount them and restart these nodes. Otherwise stop all nodes, "
+                + "\(recovery) and start all nodes again. Writes missing from the recovered node are lost.",
             command: "rast recover --data DIR")
     }
 
@@ -176,9 +178,9 @@ extension Replica {
             return NodeWarning(
                 .noLeader, nil,
                 "Node \(node) has no leader, because the quorum is lost. These voters are unreachable or "
-                    + "cannot vote: \(missing.names).",
-                "Start them with their data, or repair the network. Use `rast recover` only if they are "
-                    + "permanently lost."
+                    + "cannot vote: \(namesWithHosts(missing)).",
+                "Start them with their existing data, or fix the network. Use `rast recover` only if they "
+                    + "are permanently lost."
             ).onceLasting
         }
         // An election can take several rounds.
@@ -197,25 +199,27 @@ extension Replica {
             return NodeWarning(
                 .outdatedDisk, node,
                 "Node \(node) is using an outdated data directory, so the cluster ignores it.",
-                "Restart it with the newer directory, or with an empty one.",
+                "Restart the node with its current data directory, or with an empty one.",
                 command: settings.urls.joinCommand(at: shellWord(url)) + survey.serveOptions)
         }
         if obstacle == .stalled {
             return NodeWarning(
                 .writesStalled, leader,
                 "Leader \(leader ?? node) cannot commit writes.",
-                "Check its warnings, the disks of lagging members, and the network, including its MTU.",
+                "Check the leader's other warnings, the disks of lagging nodes, the network and the MTU.",
                 command: "rast status")
         }
         if obstacle == .noStateMajority {
             return NodeWarning(
-                .statesDiffer, nil, "No majority of the members has the same state, so writes are refused.",
-                "Take a local backup of each node, compare them, and restore the correct one.")
+                .statesDiffer, nil,
+                "The nodes' data has diverged and no majority agrees, so writes are rejected.",
+                "Take a local backup of each node, compare the backups, and restore the correct one.")
         }
         guard obstacle == .behind else { return nil }
         return NodeWarning(
             .behind, node,
-            "Node \(node) is behind its leader.", "If it does not catch up, check its network and its disk.")
+            "Node \(node) is lagging behind the leader.",
+            "If it does not catch up, check its network and disk.")
     }
 }
 
@@ -227,7 +231,7 @@ extension NodeWarning {
         let start = "An empty node at \(url) claims to be node \(node), but was not admitted: "
         guard let known else {
             return NodeWarning(
-                .notAdmitted, node, start + "it is not a member.", "Add it, or stop it.",
+                .notAdmitted, node, start + "it is not a member.", "Stop the node, or add it to the cluster.",
                 command: "rast members add \(node) --url \(url) --role voter")
         }
         guard known != text else {
@@ -238,8 +242,8 @@ extension NodeWarning {
         return NodeWarning(
             .notAdmitted, node,
             start + "it does not respond at that member's address, \(shellWord(known)).",
-            "Correct its --id. Or replace the member, and restart the node with --join instead of --id "
-                + "and --peers.",
+            "Correct its --id. If it is meant to replace that member, run the following command and restart "
+                + "the node with --join instead of --id and --peers.",
             command: "rast members replace \(node) --url \(url)")
     }
 }

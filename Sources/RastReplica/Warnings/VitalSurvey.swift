@@ -56,9 +56,9 @@ struct VitalSurvey {
         return NodeWarning(
             .slowDisk, member.id,
             "The disk of node \(member.id) is slow: "
-                + "a sync takes \(member.vitals.syncMicroseconds / 1_000) ms. "
+                + "fsync takes \(member.vitals.syncMicroseconds / 1_000) ms. "
                 + (isNeeded ? "This delays writes and elections." : "Writes are not delayed yet."),
-            "Check for other processes that use the disk, or move the data directory to a faster one."
+            "Check for other processes that use the disk, or move the data directory to a faster disk."
         ).onceLasting
     }
 
@@ -78,8 +78,9 @@ struct VitalSurvey {
         guard let best = fitter.first else { return nil }
         return NodeWarning(
             .farLeader, leader.id,
-            "Leader \(leader.id) is far from the others: it reaches a majority in \(distance / 1_000) ms, "
-                + "and node \(best.id) in \((best.vitals.majorityMicroseconds + 999) / 1_000) ms.",
+            "Leader \(leader.id) has high network latency: it needs \(distance / 1_000) ms to reach a "
+                + "majority, while node \(best.id) needs "
+                + "\((best.vitals.majorityMicroseconds + 999) / 1_000) ms.",
             "Transfer leadership. To make this permanent, lower node \(leader.id)'s --leader-priority.",
             command: "rast transfer-leader \(best.id)"
         ).onceLasting
@@ -102,7 +103,7 @@ struct VitalSurvey {
                 + "Otherwise add memory and raise --max-store-bytes."
         }
         return "The other members allow a larger store, so node \(member.id) may run out of memory. Add "
-            + "memory to it and raise its --max-store-bytes, or lower that flag on the others."
+            + "memory to that node and raise its --max-store-bytes, or lower the flag on the other nodes."
     }
 
     private func fullStore(_ member: MemberVitals) -> NodeWarning? {
@@ -138,7 +139,7 @@ struct VitalSurvey {
         guard limit > 0, count * 100 >= limit * Self.nearPercent else { return nil }
         return NodeWarning(
             .connectionsNearLimit, member.id,
-            "Node \(member.id) uses \(min(count, limit)) of \(limit) connections, and refuses new clients "
+            "Node \(member.id) uses \(min(count, limit)) of \(limit) connections, and rejects new clients "
                 + "at the limit.",
             "Find the client with the most connections, or add memory and raise --max-connections.",
             command: "rast usage --clients"
@@ -154,9 +155,9 @@ struct VitalSurvey {
         return NodeWarning(
             .idempotencyNearLimit, member.id,
             percent >= 100
-                ? "Leader \(member.id) refuses writes with an Idempotency-Key, for lack of memory."
+                ? "Leader \(member.id) is out of memory for idempotency keys, and rejects new ones."
                 : "Idempotency keys use \(percent)% of their memory limit on leader \(member.id).",
-            "Each key is kept for 10 minutes. Send fewer keys, or add memory to all nodes.",
+            "Each Idempotency-Key is kept for 10 minutes. Send fewer of them, or add memory to all nodes.",
             command: "rast usage --clients")
     }
 
@@ -170,7 +171,7 @@ struct VitalSurvey {
         return NodeWarning(
             .certificateExpires, member.id,
             "On node \(member.id), \(subject) \(end > seconds ? "expires" : "expired") at \(date).",
-            "Renew the certificate, and copy it to the node. No restart is needed.",
+            "Renew the certificate and copy it to the node. No restart is needed.",
             command: "rast cert create-node DIR --name NAME --force")
     }
 
@@ -180,8 +181,8 @@ struct VitalSurvey {
         guard !refused.isEmpty else { return nil }
         return NodeWarning(
             .handshakeRefused, member.id,
-            "New connections from node \(member.id) to \(refused.names) are refused, because their "
-                + "certificates or secrets do not match. Open connections still work, until a node restarts.",
+            "New connections from node \(member.id) to \(refused.names) are rejected, because their "
+                + "certificates or secrets do not match. Existing connections work until a node restarts.",
             "Do not restart any node. On all members, add both the old and the new CA to --peer-tls-ca, or "
                 + "both secrets to --peer-secret-file. See the log of node \(member.id) for details.")
     }
@@ -211,7 +212,7 @@ struct VitalSurvey {
         guard leads.count(where: { ($0 - usual).magnitude < limit }) > leads.count / 2 else {
             let spread = (leads[leads.count - 1] - leads[0] + 500) / 1_000
             return [
-                NodeWarning(.clockSkew, nil, "The clocks of the members differ by \(spread) s.", step)
+                NodeWarning(.clockSkew, nil, "The nodes' clocks differ by \(spread) s.", step)
                     .onceLasting
             ]
         }
@@ -222,7 +223,7 @@ struct VitalSurvey {
             return NodeWarning(
                 .clockSkew, member.id,
                 "The clock of node \(member.id) is \((lead.magnitude + 500) / 1_000) s "
-                    + "\(lead > 0 ? "ahead of" : "behind") the others.",
+                    + "\(lead > 0 ? "ahead of" : "behind") the other nodes.",
                 step
             ).onceLasting
         }

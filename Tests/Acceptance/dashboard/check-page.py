@@ -114,7 +114,7 @@ def dead_leader(visitor, page, follower, leader):
     kill(leader)
     wait_until("a new leader", lambda: status(follower)["cluster"].get("leader", {}).get("id") not in (None, leader))
     expect(page.locator("#health")).to_have_text("Degraded", timeout=20000)
-    expect(page.locator("#health-text")).to_contain_text(f"Voter {leader} is unreachable.")
+    expect(page.locator("#health-text")).to_contain_text(f"Node {leader} is unreachable.")
     go(page, "#/cluster")
     row = page.locator("#members li", has_text=f"Node {leader}").first
     expect(row).to_contain_text("progress unknown", timeout=10000)
@@ -138,7 +138,7 @@ def lost_data(visitor, pages, node, leader_url):
             expect(page.locator("#health-text")).to_contain_text(f"The disk of node {node} is full.")
         own = visitor.visit(node, address="#/cluster")
         expect(own.locator("#role")).to_have_text("learner")
-        expect(own.locator("#health-text")).to_contain_text(re.compile("lost|full|is behind"))
+        expect(own.locator("#health-text")).to_contain_text(re.compile("lost|full|is lagging behind"))
         visitor.take_picture(own, "lost-data")
         own.context.close()
     finally:

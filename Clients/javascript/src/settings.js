@@ -50,6 +50,7 @@ export class Settings {
 /** @param {string} text @param {string} source */
 function checkedToken(text, source) {
   const token = text.trim();
+  if (!token) throw new TypeError(`${source} is empty`);
   if (text.length > TOKEN_BYTES_MAX || token.startsWith('{') || !/^[!-~]+$/.test(token)) {
     throw new TypeError(`${source} must contain only the word that \`rast token create\` printed`);
   }

@@ -98,6 +98,8 @@ def _tls_context(cacert: str | None, cert: str | None, key: str | None) -> ssl.S
 def _checked_token(text: str, source: str) -> str:
     check_type("token", text, str)
     token = text.strip()
+    if not token:
+        raise ValueError(f"{source} is empty")
     if len(text) > TOKEN_BYTES_MAX or token.startswith("{") or not re.fullmatch(r"[!-~]+", token):
         raise ValueError(f"{source} must contain only the word that `rast token create` printed")
     return token

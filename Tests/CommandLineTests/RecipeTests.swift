@@ -64,10 +64,10 @@ extension CLI {
         /// The rights that the page names for recipes with `rast`. These run only on a secured cluster.
         private static let rights = [
             "Service discovery": "--grant services/web/:rw",
-            "A configuration file with reload": "--grant shop/:rw",
-            "Roll a change out, and back": "--grant web/:rw --lock restart/web",
+            "Generate a configuration file": "--grant shop/:rw",
+            "Rolling restart and rollback": "--grant web/:rw --lock restart/web",
             "A job that runs once": "--lock report",
-            "Who broke it, what changed, take it back": "--admin",
+            "Find and undo a bad change": "--admin",
         ]
 
         @Test("recipes with `rast` work through a follower, with TLS and only the rights that they name")
@@ -111,7 +111,7 @@ extension CLI {
         @Test("six clients that ask for 90 seats get 48 of 50")
         func stock() throws {
             let output = try compete(
-                "Take from a stock",
+                "Reserve inventory",
                 """
                 rast put seats 50 >/dev/null
                 for client in {1..6}; do for try in {1..5}; do take 3 && echo taken; done >>log & done; wait
@@ -123,7 +123,7 @@ extension CLI {
         @Test("six clients all pass the semaphore, and two of them at a time")
         func semaphore() throws {
             let output = try compete(
-                "A semaphore",
+                "Semaphore",
                 """
                 for client in {1..6}; do (
                     lease=$(grant)
@@ -142,7 +142,7 @@ extension CLI {
 
         @Test("the rate limit admits slow clients, and refused calls do not extend it")
         func rate() throws {
-            let block = try #require(Self.blocks.first { $0.title == "A rate limit" })
+            let block = try #require(Self.blocks.first { $0.title == "Rate limiting" })
             let lines = block.script.split(separator: "\n").prefix { !$0.contains("# → ") }
             let recipe = lines.joined(separator: "\n")
             // The recipe with a shorter duration.

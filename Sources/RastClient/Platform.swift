@@ -15,11 +15,8 @@ enum Platform {
 
     #if canImport(Darwin)
         static let keepAliveIdle = TCP_KEEPALIVE
-        /// Whether the system, and not BoringSSL, verifies a chain against the system's own roots.
-        static let verifiesDefaultRoots = true
     #else
         static let keepAliveIdle = TCP_KEEPIDLE
-        static let verifiesDefaultRoots = false
     #endif
     static let keepAliveInterval = TCP_KEEPINTVL
     static let keepAliveCount = TCP_KEEPCNT

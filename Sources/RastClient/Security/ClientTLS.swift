@@ -49,15 +49,14 @@ struct ClientTLS: Sendable {
     }
 
     /// Adds TLS to a new connection. The caller must write nothing before the outcome is `accepted`, because
-    /// the checks of the host and of the chain follow the handshake.
+    /// the host check follows the handshake.
     func secure(_ channel: any Channel, for urlHost: String) throws -> EventLoopFuture<HandshakeOutcome> {
         let host = urlHost.hasSuffix(".") ? String(urlHost.dropLast()) : urlHost
-        let report = ChainReport()
-        guard let session = try? session(for: host, report) else {
+        guard let session = try? session(for: host) else {
             throw TLSFailure(description: "this host name is not valid for TLS", isRejection: true)
         }
         let outcome = channel.eventLoop.makePromise(of: HandshakeOutcome.self)
-        let observer = TLSObserver(session, report, trust: trust, host: host, outcome: outcome)
+        let observer = TLSObserver(session, trust: trust, host: host, outcome: outcome)
         do {
             try channel.pipeline.syncOperations.addHandlers(session, observer)
         } catch {
@@ -67,13 +66,13 @@ struct ClientTLS: Sendable {
         return outcome.futureResult
     }
 
-    private func session(for host: String, _ report: ChainReport) throws -> NIOSSLClientHandler {
+    private func session(for host: String) throws -> NIOSSLClientHandler {
         let serverName = Platform.addressBytes(of: host) == nil ? host : nil
-        guard usesPins else { return try report.session(context: context, serverName: serverName) }
+        guard usesPins else { return try NIOSSLClientHandler(context: context, serverHostname: serverName) }
         return try NIOSSLClientHandler(context: context, serverHostname: serverName) {
             [trust] (chain: [NIOSSLCertificate], verdict: EventLoopPromise<NIOSSLVerificationResult>) in
             let isValid = chain.prefix(1).contains {
-                trust.isPinned($0) && trust.problem(with: $0, chain: [], forHost: host) == nil
+                trust.isPinned($0) && $0.problem(asServerFor: host) == nil
             }
             verdict.succeed(isValid ? .certificateVerified : .failed)
         }
@@ -90,7 +89,7 @@ struct ClientTLS: Sendable {
             .rsaPkcs1Sha256, .rsaPkcs1Sha384, .rsaPkcs1Sha512,
         ]
         configuration.applicationProtocols = ["http/1.1"]
-        // `ServerTrust` checks the host.
+        // `TLSObserver` checks the host.
         configuration.certificateVerification = .noHostnameVerification
         // A node that hangs never confirms the end of a connection.
         configuration.shutdownTimeout = .zero
@@ -101,7 +100,7 @@ struct ClientTLS: Sendable {
         let chain = try file.certificates()
         // Later certificates may be expired, because verifiers can have another path to a root.
         let dateProblem = chain.prefix(2).compactMap(\.dateProblem).first
-        if let problem = dateProblem ?? chain[0].clientUsageProblem ?? chain[0].strengthProblem {
+        if let problem = dateProblem ?? chain[0].clientUsageProblem {
             throw file.failure(problem)
         }
         return chain

@@ -23,7 +23,6 @@ final class TLSObserver: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
     private let session: NIOSSLClientHandler
-    private let report: ChainReport
     private let trust: ServerTrust
     private let host: String
     /// The first completion counts.
@@ -36,11 +35,10 @@ final class TLSObserver: ChannelInboundHandler {
     ]
 
     init(
-        _ session: NIOSSLClientHandler, _ report: ChainReport, trust: ServerTrust, host: String,
+        _ session: NIOSSLClientHandler, trust: ServerTrust, host: String,
         outcome: EventLoopPromise<HandshakeOutcome>
     ) {
         self.session = session
-        self.report = report
         self.trust = trust
         self.host = host
         self.outcome = outcome
@@ -64,7 +62,7 @@ final class TLSObserver: ChannelInboundHandler {
 
     private var problemWithServer: String? {
         guard let server = session.peerCertificate else { return "the server has sent no certificate" }
-        return trust.problem(with: server, chain: report.verified, forHost: host)
+        return server.problem(asServerFor: host)
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
@@ -90,7 +88,7 @@ final class TLSObserver: ChannelInboundHandler {
         let reason = Self.reason(of: cause)
         if reason == "CERTIFICATE_VERIFY_FAILED", let server = session.peerCertificate {
             outcome.succeed(.unverified(server))
-            let description = trust.explainRefusal(of: server, report, forHost: host)
+            let description = trust.explainRefusal(of: server, forHost: host)
             return TLSFailure(description: description, isRejection: true)
         }
         let description =

@@ -125,7 +125,6 @@ struct CertificateTests {
             ("address", "127.0.0.1", "app", "not signed by a CA"),
             ("address", "127.0.0.1", "address", "accepted"),
             ("address", "localhost", "address", "is for 127.0.0.1, not for localhost"),
-            ("rsa1024", "127.0.0.1", "rsa1024", "too weak"),
             ("client-only", "127.0.0.1", "client-only", "'localhost' is not for servers"),
             ("chain", "127.0.0.1", "node", "accepted"),
             ("rsa2048", "127.0.0.1", "address", "not signed by a CA"),
@@ -134,8 +133,6 @@ struct CertificateTests {
             ("common-name", "localhost", "node", "no subject alternative name"),
             ("client-only", "127.0.0.1", "node", "not for servers"),
             ("expired", "127.0.0.1", "node", "expired on"),
-            ("sha1", "127.0.0.1", "node", "too weak"), ("rsa1024", "127.0.0.1", "node", "too weak"),
-            ("netscape-client", "127.0.0.1", "node", "not for servers"),
             ("netscape-server", "127.0.0.1", "node", "accepted"),
         ])
     func servers(certificate: String, host: String, ca: String, words: String) async throws {
@@ -147,7 +144,7 @@ struct CertificateTests {
     }
 
     @Test(
-        "only a strong CA for servers can issue certificates, and any other certificate stands for itself",
+        "only a CA for servers can issue certificates, and any other certificate stands for itself",
         arguments: [
             ("below-leaf", ["app", "address"], "not signed by a CA"),
             ("below-self-leaf", ["self-leaf"], "not signed by a CA"),
@@ -156,10 +153,7 @@ struct CertificateTests {
             ("below-signing-only", ["signing-only"], "not signed by a CA"),
             ("below-self-client", ["self-client"], "'self-client' is not for servers"),
             ("self-client", ["self-client"], "'self-client' is not for servers"),
-            ("below-weak-ca", ["app", "weak-ca"], "'weak-ca' is too weak"),
-            ("below-odd-ca", ["app", "odd-ca"], "'odd-ca' has an unknown critical extension"),
-            ("odd-ca", ["odd-ca"], "unknown critical extension"),
-            ("odd-ca", ["app"], "unknown critical extension"),
+            ("odd-ca", ["app"], "not signed by a CA"),
             ("signing-only", ["signing-only"], "accepted"),
             ("below-last-ca", ["last-ca"], "accepted"),
             ("chain", ["last-ca", "node"], "accepted"),
@@ -180,26 +174,23 @@ struct CertificateTests {
     }
 
     @Test(
-        "each CA of a chain is checked, up to the first one in the CA file",
+        "a chain is verified up to a root or an intermediate in the CA file",
         arguments: [
-            ("below-weak-team", ["node"], "'weak-team' is too weak"),
-            ("below-sha1-team", ["node"], "'sha1-team' is too weak"),
             ("below-sha1-team", ["sha1-team"], "accepted"),
             ("below-sha1-team", ["node", "sha1-team"], "accepted"),
-            ("below-expired-team", ["node"], "'expired-team' expired on"),
+            ("below-expired-team", ["node"], "expired intermediates"),
             ("below-expired-team", ["app", "expired-team"], "'expired-team' expired on"),
-            ("below-no-team", ["node"], "'no-team' is not a CA"),
-            ("below-forbidden", ["last-ca", "node"], "'last-ca' allows (pathlen:0)"),
+            ("below-no-team", ["node"], "chain is invalid"),
             ("below-forbidden", ["last-ca", "forbidden"], "accepted"),
             ("below-new-key", ["last-ca"], "accepted"),
             ("below-first-team", ["short-ca"], "accepted"),
-            ("below-second-team", ["short-ca"], "'short-ca' allows (pathlen:1)"),
             ("below-last-team", ["last-team"], "accepted"),
-            ("below-extra-team", ["app", "last-team"], "'last-team' allows (pathlen:0)"),
-            ("below-narrow-ca", ["narrow-ca"], "violates a name constraint"),
-            ("below-policy-team", ["node"], "'policy-team' has policy constraints"),
+            ("below-narrow-ca", ["narrow-ca"], "chain is invalid"),
+            ("below-policy-team", ["node"], "chain is invalid"),
             ("below-policy-team", ["policy-team"], "accepted"),
-            ("chain", ["app"], "use the CA file with 'node'"),
+            ("below-lenient-team", ["node"], "accepted"),
+            ("below-extra-team", ["node"], "chain is invalid"),
+            ("chain", ["app"], "use the CA file with 'intermediate' or its root"),
         ])
     func chains(certificate: String, trusted: [String], words: String) async throws {
         try await expect(
@@ -222,7 +213,7 @@ struct CertificateTests {
 
     @Test(
         "TLS 1.2 has the same checks, and a refused server cannot respond with the end of its handshake",
-        arguments: [("chain", "accepted"), ("below-weak-team", "too weak"), ("name", "not for 127.0.0.1")])
+        arguments: [("chain", "accepted"), ("expired", "expired on"), ("name", "not for 127.0.0.1")])
     func olderVersion(certificate: String, words: String) async throws {
         try await withServer(certificate, version: .tlsv12, isEager: words != "accepted") { port, requests in
             let verdict = try await verdict(client(port, .init(caFile: secret("node.pem"))))
@@ -236,12 +227,10 @@ struct CertificateTests {
         "without a CA file, SSL_CERT_FILE and the hashed files of each folder in SSL_CERT_DIR are trusted",
         arguments: [
             ("below-old-ca", "DIR", "accepted"), ("below-last-ca", "DIR", "accepted"),
-            ("app", "DIR", "not signed by a CA"), ("below-forbidden", "DIR", "'last-ca' allows (pathlen:0)"),
+            ("app", "DIR", "not signed by a CA"),
             ("below-sha1-ca", "FILE", "accepted"), ("self-leaf", "FILE", "accepted"),
-            ("below-self-leaf", "FILE", "'self-leaf' is not a CA"),
-            ("below-weak-ca", "FILE", "'weak-ca' is too weak"),
+            ("below-self-leaf", "FILE", "not signed by a CA"),
             ("below-self-client", "FILE", "'self-client' is not for servers"),
-            ("below-odd-ca", "FILE", "unknown critical extension"),
         ])
     func variables(certificate: String, variable: String, words: String) async throws {
         let isSet = ProcessInfo.processInfo.environment["SSL_CERT_\(variable)"] != nil
@@ -291,7 +280,7 @@ struct CertificateTests {
             (nil, "name-key.pem", "needs its certificate"),
             ("name-key.pem", "name.pem", "swapped"), ("expired.pem", "expired-key.pem", "expired on"),
             ("server-only.pem", "server-only-key.pem", "not for clients"), ("token", nil, "no certificate"),
-            ("rsa1024.pem", "rsa1024-key.pem", "too weak"), ("missing.pem", nil, "cannot read it"),
+            ("missing.pem", nil, "cannot read it"),
         ] as [(String?, String?, String)])
     func files(certificate: String?, key: String?, words: String) {
         let credentials = RastCredentials(certificateFile: certificate.map(secret), keyFile: key.map(secret))

@@ -88,10 +88,19 @@ extension RastClient {
     public func revoke(_ lease: RastLease) async throws { try await revoke(lease, until: nil) }
 
     /// Revokes a lease, also in a cancelled task. Returns false if that fails, and the lease has to expire.
+    ///
+    /// A cancellation usually means that the process is shutting down, and Docker kills it after 10 s.
+    /// Services shut down one after another, so each may use only a fifth of the timeout: 2 s by default.
     @discardableResult
     func release(_ lease: RastLease, ttl: Duration) async -> Bool {
-        let revocation = Task { try await revoke(lease, until: .now + min(ttl, transport.timeout)) }
-        return (try? await revocation.value) != nil
+        do {
+            try await revoke(lease, until: .now + min(ttl, transport.timeout))
+            return true
+        } catch {
+            guard Task.isCancelled else { return false }
+            let revocation = Task { try await revoke(lease, until: .now + min(ttl, transport.timeout / 5)) }
+            return (try? await revocation.value) != nil
+        }
     }
 
     private func revoke(_ lease: RastLease, until deadline: CallDeadline?) async throws {

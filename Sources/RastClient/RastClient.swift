@@ -34,7 +34,7 @@ public struct RastClient: Sendable {
     ///   - usesIdempotencyKeys: a cluster accepts a million such writes in ten minutes. Without them, a write
     ///     is repeated only if it was certainly not applied.
     ///   - eventLoopGroup: a group of NIOPosix that outlives all requests; by default its shared one.
-    ///   - logger: gets one line when an outage begins, and one when it ends. No line has a value or a token.
+    ///   - logger: receives outages, their reasons and recoveries, but never a value or a token.
     /// - Throws: ``RastError/invalidArgument(_:)``.
     public init(
         endpoints: [String], credentials: RastCredentials = RastCredentials(),

@@ -1,4 +1,6 @@
 // The errors of the client.
+package import RastClientCore
+
 #if canImport(FoundationEssentials)
     public import FoundationEssentials
 #else
@@ -69,6 +71,11 @@ public enum RastError: Error, Hashable, CustomStringConvertible {
         case .unavailable, .outcomeUnknown, .tls, .refused(_, code: "", _): true
         default: false
         }
+    }
+
+    package var outageKind: OutageKind {
+        if case .tls = self { return .tls }
+        return isOutage ? .unavailable : .refused
     }
 
     /// A sentence for people, such as `The condition does not hold.`

@@ -11,6 +11,12 @@ private enum AttemptEvent: Sendable {
     case timer
 }
 
+/// No node served a call, and at least one has another cluster id. Callers see `RastError.unavailable`, but
+/// the outage log has to tell the two apart.
+struct OtherClusterFailure: Error {
+    let error: RastError
+}
+
 extension ClusterTransport {
     /// Sends a call until the plan ends it.
     func retry(
@@ -90,6 +96,9 @@ private struct CallRun {
             if let conflict = failures.first(where: { $0.cause == .mixedClusters }) {
                 throw RastError.invalidArgument("Nothing was sent, because \(conflict.reason).")
             }
+            if failures.contains(where: { $0.cause == .otherCluster }) {
+                throw OtherClusterFailure(error: .unavailable(Self.text(failures)))
+            }
             let isTLS = !failures.isEmpty && failures.allSatisfy { $0.cause == .rejected }
             throw isTLS ? RastError.tls(Self.text(failures)) : RastError.unavailable(Self.text(failures))
         }
@@ -123,6 +132,7 @@ private struct CallRun {
             var cause: NodeFailure.Cause = .now < deadline ? .failed : .timedOut
             if (error as? TLSFailure)?.isRejection == true { cause = .rejected }
             if case .ambiguous? = error as? ClusterAgreement.Objection { cause = .mixedClusters }
+            if case .otherCluster? = error as? ClusterAgreement.Objection { cause = .otherCluster }
             let failure = NodeFailure(attempt.node.endpoint, cause, "\(error)")
             // A server reads no request before the handshake has succeeded.
             await finish(attempt, .failed(failure, wasSent: wasSent && cause != .rejected))

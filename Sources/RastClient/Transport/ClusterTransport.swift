@@ -53,12 +53,15 @@ final class ClusterTransport: Sendable {
             if response.status < 400 || !response.error.isOutage {
                 outages.noteResponse(to: call)
             } else if !call.isGeneral {
-                outages.noteFailure(of: call, since: start, response.error)
+                outages.noteFailure(of: call, since: start, response.error, kind: .unavailable)
             }
             return response
         } catch let error as RastError where error.isOutage {
-            outages.noteFailure(of: call, since: start, error)
+            outages.noteFailure(of: call, since: start, error, kind: error.outageKind)
             throw error
+        } catch let failure as OtherClusterFailure {
+            outages.noteFailure(of: call, since: start, failure.error, kind: .otherCluster)
+            throw failure.error
         }
     }
 

@@ -1,4 +1,4 @@
-// Logs the beginning and the end of an outage, once for all tasks of a client.
+// Logs an outage, each new kind of reason for it, and the recovery, once for all tasks of a client.
 internal import Logging
 internal import RastClientCore
 internal import Synchronization
@@ -19,14 +19,13 @@ final class OutageLog: Sendable {
 
     init(_ logger: Logger) { self.logger = logger }
 
-    func noteFailure(of call: ClusterCall, since start: CallDeadline, _ error: RastError) {
-        let hasBegun = observations.withLock { seen in
+    func noteFailure(of call: ClusterCall, since start: CallDeadline, _ error: RastError, kind: OutageKind) {
+        let isNew = observations.withLock { seen in
             if let response = seen.lastResponseOfLeader, response > start { return false }
-            guard seen.latch.begin() else { return false }
-            seen.firstFailure = (start, call.needsLeader)
-            return true
+            if seen.firstFailure == nil { seen.firstFailure = (start, call.needsLeader) }
+            return seen.latch.begin(kind)
         }
-        if hasBegun { logger.warning("the cluster is unavailable", metadata: ["reason": "\(error)"]) }
+        if isNew { logger.warning("the cluster is unavailable", metadata: ["reason": "\(error)"]) }
     }
 
     func noteResponse(to call: ClusterCall) {

@@ -45,4 +45,29 @@ struct ClusterTests {
         firstIDs.add("z")
         #expect(try await client.put("a", "") == 1)
     }
+
+    @Test("a client that is stuck on the old cluster id after an outage logs that once")
+    func restoreWithLostHost() async throws {
+        let restores = Recorded<String>()
+        let member: @Sendable (String) -> ScriptedServer.Reaction = { id in
+            .response(200, #"{"node":{"id":1,"role":"leader"},"cluster":{"id":"\#(id)"}}"#)
+        }
+        let restored = try ScriptedServer(
+            status: { member(restores.all.last ?? "old-id") }, react: { _, _ in .overloaded })
+        let lost = try ScriptedServer(
+            status: { restores.all.isEmpty ? member("old-id") : .sendAndClose("") },
+            react: { _, _ in .overloaded })
+        let log = Recorded<String>()
+        let client = try client(of: restored.url, lost.url, timeout: outageTime, log: log)
+        try await eventually {
+            await failure { try await client.get("a") } == "unavailable" && !lost.requests.all.isEmpty
+        }
+        restores.add("new-id")
+        async let read = failure { try await client.get("a") }
+        async let write = failure { try await client.put("a", "") }
+        let failures = await [read, write]
+        #expect(failures == ["unavailable", "unavailable"])
+        #expect(log.count(of: "the cluster is unavailable") == 2)
+        #expect(log.count(of: "new-id") == 1)
+    }
 }

@@ -6,10 +6,10 @@ internal import RastJSON
 
 extension ConfigContent {
     /// Nil if the value does not have this type.
-    init?(_ value: RastValue, as type: ConfigType) {
+    init?(_ value: RastValue, as type: ConfigType, bytesDecoder: (any ConfigBytesFromStringDecoder)?) {
         let content: ConfigContent? =
             switch type {
-            case .bytes: .bytes(value.bytes)
+            case .bytes: value.decodedBytes(by: bytesDecoder).map { .bytes($0) }
             case .string: value.scalar.map { .string($0) }
             case .int: value.scalar.flatMap(Self.int).map { .int($0) }
             case .double: value.scalar.flatMap(Self.double).map { .double($0) }
@@ -18,7 +18,8 @@ extension ConfigContent {
             case .intArray: value.list(of: Self.int).map { .intArray($0) }
             case .doubleArray: value.list(of: Self.double).map { .doubleArray($0) }
             case .boolArray: value.list(of: Self.bool).map { .boolArray($0) }
-            case .byteChunkArray: value.list(of: Self.base64).map { .byteChunkArray($0) }
+            case .byteChunkArray:
+                value.list { Self.chunk($0, decoder: bytesDecoder) }.map { .byteChunkArray($0) }
             }
         guard let content else { return nil }
         self = content
@@ -35,7 +36,10 @@ extension ConfigContent {
 
     private static func bool(_ text: String) -> Bool? { Notation.isOn(text) }
 
-    private static func base64(_ text: String) -> [UInt8]? { JSONValue(jsonString(text))?.base64 }
+    private static func chunk(_ text: String, decoder: (any ConfigBytesFromStringDecoder)?) -> [UInt8]? {
+        guard let decoder else { return JSONValue(jsonString(text))?.base64 }
+        return decoder.decode(text)
+    }
 }
 
 extension RastValue {
@@ -48,6 +52,11 @@ extension RastValue {
         }
         guard let text = String(validating: bytes, as: UTF8.self) else { return nil }
         return text.last == "\n" || text.last == "\r\n" ? String(text.dropLast()) : text
+    }
+
+    fileprivate func decodedBytes(by decoder: (any ConfigBytesFromStringDecoder)?) -> [UInt8]? {
+        guard let decoder else { return bytes }
+        return scalar.flatMap(decoder.decode)
     }
 
     /// The elements of a JSON array, as `rast import` stores lists, or else of a text with commas.

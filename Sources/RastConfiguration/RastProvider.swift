@@ -2,6 +2,7 @@
 public import Configuration
 public import Logging
 public import RastClient
+internal import RastClientCore
 public import ServiceLifecycle
 internal import Synchronization
 
@@ -12,7 +13,7 @@ internal import Synchronization
 /// its last values.
 ///
 /// ```swift
-/// let provider = try await RastProvider(client: client, prefix: "shop/")
+/// let provider = try await RastProvider(client: client, prefix: "shop/", allowEmpty: false)
 /// let config = ConfigReader(providers: [EnvironmentVariablesProvider(), provider])
 /// print(config.int(forKey: "db.port", default: 5432))
 /// try await ServiceGroup(services: [provider], logger: Logger(label: "shop")).run()
@@ -20,11 +21,13 @@ internal import Synchronization
 public final class RastProvider: Sendable {
     private struct Subscriptions {
         var snapshot: SettingsSnapshot
+        var outage: OutageLatch
         var watchers: [UInt64: AsyncStream<SettingsSnapshot>.Continuation] = [:]
         var nextWatcher: UInt64 = 0
     }
 
     private let client: RastClient
+    private let allowEmpty: Bool
     private let lookup: SettingLookup
     private let logger: Logger
     private let current: Mutex<Subscriptions>
@@ -32,64 +35,110 @@ public final class RastProvider: Sendable {
     /// The pause before a new attempt, after the cluster has refused one or was unavailable at its start.
     private static let retryDelay = Duration.seconds(1)
 
+    private static let emptyPrefixWarning: Logger.Message =
+        "the prefix contains no keys, so all settings come from other providers or defaults"
+
+    private static func emptyPrefixError(_ prefix: String) -> RastError {
+        .invalidArgument(
+            "The prefix \(quoted(Array(prefix.utf8))) contains no keys. "
+                + "Check the prefix and the endpoints, or store the settings.")
+    }
+
     /// Loads the keys.
     ///
     /// - Parameters:
     ///   - client: its token must be able to read the prefix.
-    ///   - prefix: the beginning of all keys, usually with a final slash. It need not have any keys.
+    ///   - prefix: the beginning of all keys, usually with a final slash.
     ///   - allowMissing: whether to start empty if the cluster is unavailable. ``run()`` then loads the keys.
+    ///   - allowEmpty: whether a prefix without keys is valid, as it is for optional overrides. If false, an
+    ///     empty prefix is an error at startup, and the provider keeps its last values if all keys are
+    ///     deleted later. If true, the provider only logs a warning.
+    ///   - bytesDecoder: decodes values that are read as bytes, such as `.base64` or `.hex`. By default, a
+    ///     value is returned exactly as stored, and the elements of an array are Base64.
     ///   - secretsSpecifier: the values that swift-configuration redacts in its logs, by their whole keys.
     ///   - logger: gets outages, and the keys of values with a wrong type. By default it is the client's.
-    /// - Throws: `RastError`, if the keys cannot be loaded.
+    /// - Throws: `RastError`, if the keys cannot be loaded, or if there are none and `allowEmpty` is false.
     public init(
-        client: RastClient, prefix: String, allowMissing: Bool = false,
+        client: RastClient, prefix: String, allowMissing: Bool = false, allowEmpty: Bool = true,
+        bytesDecoder: (any ConfigBytesFromStringDecoder)? = nil,
         secretsSpecifier: SecretsSpecifier<String, RastValue> = .all, logger: Logger? = nil
     ) async throws {
         var logger = logger ?? client.logger
         logger[metadataKey: "prefix"] = "\(prefix)"
         var state = RastState(entries: [], revision: 0, isStale: true)
+        var outage = OutageLatch()
         do {
             state = try await client.follow(prefix: prefix).first { _ in true } ?? state
         } catch let error as RastError where allowMissing && error.isTransient {
+            _ = outage.begin(error.outageKind)
             logger.warning("starting without the settings from rast", metadata: ["reason": "\(error)"])
         }
+        if state.entries.isEmpty, !state.isStale {
+            guard allowEmpty else { throw Self.emptyPrefixError(prefix) }
+            logger.warning(Self.emptyPrefixWarning)
+        }
         self.client = client
+        self.allowEmpty = allowEmpty
         self.logger = logger
-        lookup = SettingLookup(prefix: prefix, secrets: secretsSpecifier, logger: logger)
-        current = Mutex(Subscriptions(snapshot: SettingsSnapshot(state: state, lookup: lookup)))
+        lookup = SettingLookup(
+            prefix: prefix, bytesDecoder: bytesDecoder, secrets: secretsSpecifier, logger: logger)
+        current = Mutex(
+            Subscriptions(snapshot: SettingsSnapshot(state: state, lookup: lookup), outage: outage))
     }
 
-    /// Whether the values may be outdated, because the cluster is unavailable or refuses the client.
+    /// Whether the values may be outdated: the cluster is unavailable or refuses the client, or the prefix
+    /// is empty and `allowEmpty` is false.
     public var isStale: Bool { current.withLock { $0.snapshot.state.isStale } }
 
     /// Ends only by cancellation. A revoked token must not end all replicas of a service at once.
     private func follow() async throws {
         while true {
             do {
-                for try await state in try await client.follow(prefix: lookup.prefix) { publish(state) }
+                for try await state in try await client.follow(prefix: lookup.prefix) { receive(state) }
             } catch let error as RastError {
-                let last = current.withLock { $0.snapshot.state }
-                publish(RastState(entries: last.entries, revision: last.revision, isStale: true), error)
+                keepLastValues(error.outageKind, reason: error)
             }
             try await Task.sleep(for: Self.retryDelay)
         }
     }
 
-    private func publish(_ state: RastState, _ error: RastError? = nil) {
-        let wasStale = current.withLock { current in
-            let old = current.snapshot.state
-            current.snapshot = SettingsSnapshot(state: state, lookup: lookup)
-            guard !state.hasSameWrites(as: old) else { return old.isStale }
-            for watcher in current.watchers.values { watcher.yield(current.snapshot) }
-            return old.isStale
-        }
-        guard state.isStale != wasStale else { return }
-        var metadata: Logger.Metadata = ["revision": "\(state.revision)"]
-        metadata["reason"] = error.map { "\($0)" }
+    private func receive(_ state: RastState) {
         if state.isStale {
-            logger.warning("keeping the last settings from rast", metadata: metadata)
+            // The client has logged the reason.
+            keepLastValues(.unavailable, reason: nil)
+        } else if state.entries.isEmpty, !allowEmpty {
+            keepLastValues(.missingKeys, reason: Self.emptyPrefixError(lookup.prefix))
         } else {
-            logger.notice("the settings from rast are current again", metadata: metadata)
+            publish(state)
+        }
+    }
+
+    private func keepLastValues(_ kind: OutageKind, reason: RastError?) {
+        let (revision, isNew) = current.withLock { current in
+            let last = current.snapshot.state
+            let stale = RastState(entries: last.entries, revision: last.revision, isStale: true)
+            current.snapshot = SettingsSnapshot(state: stale, lookup: lookup)
+            return (last.revision, current.outage.begin(kind))
+        }
+        guard isNew else { return }
+        var metadata: Logger.Metadata = ["revision": "\(revision)"]
+        metadata["reason"] = reason.map { "\($0)" }
+        logger.warning("keeping the last settings from rast", metadata: metadata)
+    }
+
+    private func publish(_ state: RastState) {
+        let (hasChanged, hasRecovered) = current.withLock { current in
+            let hasChanged = !state.hasSameWrites(as: current.snapshot.state)
+            current.snapshot = SettingsSnapshot(state: state, lookup: lookup)
+            if hasChanged {
+                for watcher in current.watchers.values { watcher.yield(current.snapshot) }
+            }
+            return (hasChanged, current.outage.end())
+        }
+        let metadata: Logger.Metadata = ["revision": "\(state.revision)"]
+        if hasRecovered { logger.notice("the settings from rast are current again", metadata: metadata) }
+        if state.entries.isEmpty, hasChanged || hasRecovered {
+            logger.warning(Self.emptyPrefixWarning, metadata: metadata)
         }
     }
 
@@ -131,9 +180,15 @@ extension RastProvider: ConfigProvider {
     }
 
     /// Reads a value from the cluster. Unlike the other reads, it throws `RastError` in an outage.
+    ///
+    /// If the prefix is empty and `allowEmpty` is false, it returns the last value, as the other reads do.
     public func fetchValue(forKey key: AbsoluteConfigKey, type: ConfigType) async throws -> LookupResult {
         let name = lookup.name(of: key)
-        return try lookup.result(for: await client.get(name), named: name, as: type)
+        let entry = try await client.get(name)
+        if entry == nil, !allowEmpty, try await client.count(prefix: lookup.prefix) == 0 {
+            return try value(forKey: key, type: type)
+        }
+        return try lookup.result(for: entry, named: name, as: type)
     }
 
     /// Passes the current value, and then each change of this key.

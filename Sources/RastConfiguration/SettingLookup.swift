@@ -34,13 +34,18 @@ struct WrongSettingType: Error, Hashable, CustomStringConvertible {
 
 final class SettingLookup: Sendable {
     let prefix: String
+    private let bytesDecoder: (any ConfigBytesFromStringDecoder)?
     private let secrets: SecretsSpecifier<String, RastValue>
     private let logger: Logger
     /// The revision at which each wrong value was logged. A service may read it for each request.
     private let logged = Mutex<[WrongSettingType: UInt64]>([:])
 
-    init(prefix: String, secrets: SecretsSpecifier<String, RastValue>, logger: Logger) {
+    init(
+        prefix: String, bytesDecoder: (any ConfigBytesFromStringDecoder)?,
+        secrets: SecretsSpecifier<String, RastValue>, logger: Logger
+    ) {
         self.prefix = prefix
+        self.bytesDecoder = bytesDecoder
         self.secrets = secrets
         self.logger = logger
     }
@@ -51,7 +56,7 @@ final class SettingLookup: Sendable {
         guard let entry, !MediaType(entry.value.contentType).isNull(entry.value.bytes) else {
             return LookupResult(encodedKey: name, value: nil)
         }
-        guard let content = ConfigContent(entry.value, as: type) else {
+        guard let content = ConfigContent(entry.value, as: type, bytesDecoder: bytesDecoder) else {
             // The reader returns its default without a word.
             let error = WrongSettingType(key: name, type: type)
             if logged.withLock({ $0.updateValue(entry.revision, forKey: error) }) != entry.revision {

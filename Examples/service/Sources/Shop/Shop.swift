@@ -31,6 +31,7 @@ package enum Shop {
     package static func services(
         client: RastClient, local: any ConfigProvider, logger: Logger
     ) async throws -> [any Service] {
+        // Every setting has a usable default. A service that depends on its keys passes `allowEmpty: false`.
         let settings = try await RastProvider(client: client, prefix: "shop/")
         let config = ConfigReader(providers: [local, settings])
         let instance = config.string(forKey: "instance", default: ProcessInfo.processInfo.hostName)

@@ -203,4 +203,86 @@ struct ProviderTests {
         try await end
         #expect(log.count(of: "unauthorized") == 1)
     }
+
+    @Test("an empty prefix is logged at startup and whenever all keys are deleted")
+    func optionalPrefix() async throws {
+        try await RastNode.withNode(quickConfiguration()) { node in
+            let log = Recorded<String>()
+            let client = try client(of: node.url, log: log)
+            let provider = try await RastProvider(client: client, prefix: "shop/")
+            let reader = ConfigReader(provider: provider)
+            try await whileRunning(provider) {
+                try await client.put("shop/port", "6000")
+                try await eventually { reader.int(forKey: "port") == 6000 }
+                #expect(log.count(of: "contains no keys") == 1)
+                try await client.delete("shop/port")
+                try await eventually { log.count(of: "contains no keys") == 2 }
+                #expect(reader.int(forKey: "port") == nil)
+                #expect(!provider.isStale)
+            }
+        }
+    }
+
+    @Test("without allowEmpty, a mistyped prefix is an error at startup", arguments: [false, true])
+    func mistypedPrefix(allowMissing: Bool) async throws {
+        try await withClient { client in
+            try await client.put("shop/port", "6000")
+            let error = await #expect(throws: RastError.self) {
+                try await RastProvider(
+                    client: client, prefix: "shpo/", allowMissing: allowMissing, allowEmpty: false)
+            }
+            #expect(error?.description.contains(#""shpo/" contains no keys"#) == true)
+        }
+    }
+
+    @Test("without allowEmpty, the last values remain from the deletion of the prefix until keys return")
+    func deletedPrefix() async throws {
+        try await RastNode.withNode(quickConfiguration()) { node in
+            let log = Recorded<String>()
+            let client = try client(of: node.url, log: log)
+            try await client.transaction(then: [.put("shop/port", "6000"), .put("shop/host", "db1")])
+            let provider = try await RastProvider(client: client, prefix: "shop/", allowEmpty: false)
+            let reader = ConfigReader(provider: provider)
+            try await whileRunning(provider) {
+                try await client.transaction(then: [.delete("shop/port"), .delete("shop/host")])
+                try await eventually { log.count(of: "contains no keys") == 1 }
+                #expect(provider.isStale)
+                #expect(reader.int(forKey: "port") == 6000)
+                #expect(try await reader.fetchInt(forKey: "port") == 6000)
+                try await client.put("shop/host", "db2")
+                try await eventually { log.count(of: "current again") == 1 }
+                #expect(!provider.isStale)
+                #expect(reader.string(forKey: "host") == "db2")
+                #expect(try await reader.fetchInt(forKey: "port") == nil)
+            }
+        }
+    }
+
+    @Test("bytesDecoder decodes single values and arrays, and rejects other encodings")
+    func bytesDecoder() async throws {
+        try await withClient { client in
+            try await client.transaction(then: [
+                .put("key", untyped("aGVsbG8=\n")), .put("keys", typed(#"["00ff","1234"]"#, "json")),
+            ])
+            let base64 = try await RastProvider(client: client, prefix: "", bytesDecoder: .base64)
+            let hex = try await RastProvider(client: client, prefix: "", bytesDecoder: .hex)
+            #expect(ConfigReader(provider: base64).bytes(forKey: "key") == Array("hello".utf8))
+            #expect(ConfigReader(provider: hex).byteChunkArray(forKey: "keys") == [[0, 255], [18, 52]])
+            #expect(throws: (any Error).self) { try hex.value(forKey: ["key"], type: .bytes) }
+        }
+    }
+
+    @Test("a token that is revoked during an outage is logged as a new reason")
+    func changingReason() async throws {
+        let current = "HTTP/1.1 200 OK\r\n\r\n" + #"{"event":"progress","id":"1","revision":1}"# + "\n"
+        let server = try ScriptedServer(
+            .sendAndClose(current), .overloaded, .response(401, #"{"code":"unauthorized"}"#))
+        let log = Recorded<String>()
+        let client = try client(of: server.url, timeout: failoverTimeout, log: log)
+        try await whileRunning(RastProvider(client: client, prefix: "")) {
+            try await eventually { server.requests.all.count >= 5 }
+        }
+        #expect(log.count(of: "keeping the last settings") == 2)
+        #expect(log.count(of: "unauthorized") == 1)
+    }
 }

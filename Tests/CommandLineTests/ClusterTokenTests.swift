@@ -88,7 +88,7 @@ extension CLI {
                     rast token revoke own 2>error; echo $? $(grep -o 'file of member 3' error)
                     rast token import third >/dev/null
                     for name in both own; do
-                      rast token revoke $name; echo -n "$? "
+                      rast token revoke $name 2>/dev/null; echo -n "$? "
                       rast token list --token-file $name --endpoints \(cluster[3].url) &>/dev/null; echo $?
                     done
                     """)
@@ -97,6 +97,29 @@ extension CLI {
                         == "admin (tokens file of member 3)\n1 needs format 8\n1 file of member 3\n0 1\n0 1\n"
                 )
             }
+        }
+
+        @Test("a revocation lists each token of the name, and the advised order keeps the replacement valid")
+        func replacedSecret() throws {
+            let (shell, port) = (try ShellSession(), try Ports.free(1)[0])
+            shell.profile = """
+                set -e; export RAST_ENDPOINTS=http://127.0.0.1:\(port) RAST_TOKEN_FILE=root
+                create() {
+                  rast token create ci --grant app/:rw --file tokens --to $1
+                  until rast whoami --token-file $1 &>/dev/null; do sleep 0.1; done
+                }
+                """
+            try shell.run("rast token create root --admin --file tokens --to root")
+            try shell.start(
+                "rast serve --data d --listen 127.0.0.1:\(port) --tokens tokens",
+                until: LogMessage.becameLeader)
+            try shell.run("create leaked; rast token import tokens --timeout 30s")
+            try shell.run("rast token revoke ci --file tokens", 0, "before you reuse the name")
+            let both = try shell.run("create early; rast token revoke ci >/dev/null")
+            #expect(both == "rast: revoked \"ci\": app/:rw\nrast: revoked \"ci\": app/:rw (tokens file)\n")
+            try shell.run("rast token revoke ci --file tokens; create new; rast put app/a 1 --token-file new")
+            try shell.run("rast put app/a 2 --token-file leaked", 1)
+            #expect(try !shell.run("rast token revoke unknown", 1).contains("rast: revoked"))
         }
 
         @Test("a member with another secret under the same name is named, also if it has never answered")

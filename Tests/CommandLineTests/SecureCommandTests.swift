@@ -83,7 +83,7 @@ extension CLI {
             try shell.run("rast token import empty", 2, "has no tokens")
             try shell.run("rast token import other --timeout 30s", 0, "Keep --tokens")
             try shell.run("rast token import tokens", 0, "Keep --tokens")
-            #expect(try shell.run("rast token remove ci 2>&1") == "")
+            #expect(try shell.run("rast token remove ci") == "rast: revoked \"ci\": a:r\n")
             try shell.run("rast token import tokens", 0, "1 of the file's 2 tokens", "1 had been revoked")
             try shell.run("rast token remove b --file other", 0, "without --file")
         }

@@ -193,7 +193,11 @@ private struct RemoveToken: ParsableCommand {
             try TokenFileEditor(path: file).remove(name: name)
             ClusterFolder.copyTokens(ifOriginal: file)
             printError(
-                "To end an imported copy too, and to keep this in backups, also revoke it without --file.")
+                """
+                removed \(quoted(Array(name.utf8))) from this file only. If `rast token list` shows an \
+                imported copy, revoke it without --file before you reuse the name. To invalidate a secret \
+                in old copies of the file too, first revoke it in the cluster, and then edit the file.
+                """)
             return
         }
         var client = try TokensClient(options.cluster)
@@ -204,6 +208,10 @@ private struct RemoveToken: ParsableCommand {
         let refusal = try client.remove(name)
         let isInFile = !before.fileItems(named: name).isEmpty
         if isInFile { try checkFiles(before, &client) }
+        for item in before.items where item.token.name == name && refusal == nil {
+            let rights = item.rightsText.isEmpty ? "no grants" : item.rightsText
+            printError("revoked \(quoted(Array(name.utf8))): \(rights)")
+        }
         if let unknown = before.unknownFiles {
             let doubt = "a token of this name may stay valid: \(unknown). Check `rast token list` later."
             // The revocation of a cluster's token must not fail only because a node is down.

@@ -51,6 +51,20 @@ extension CLI {
             try run("\(command) --wait 0", 0, "not started, replaces 3", status, accepted)
         }
 
+        @Test("a leadership transfer succeeds only if the requested node wins the election")
+        func transfer() throws {
+            func ledBy(_ id: Int) -> (Int, String) { (200, #"{"cluster":{"leader":{"id":\#(id)}}}"#) }
+            let (accepted, electing) = ((200, members()), (200, #"{"cluster":{}}"#))
+            try run("transfer-leader 2", 0, "Node 2 leads.", accepted, electing, ledBy(2))
+            try run("transfer-leader 2", 1, "node 1 won the election", accepted, electing, ledBy(1))
+            try run("transfer-leader 2 -o json", 1, "node 3 won the election", accepted, ledBy(3))
+            try run("transfer-leader", 0, "Node 3 leads.", accepted, ledBy(3))
+            let server = try CannedServer([accepted, electing])
+            defer { server.end() }
+            try ShellSession().run(
+                "rast transfer-leader 2 --endpoints \(server.url) --timeout 3s", 3, "no successor")
+        }
+
         @Test("wrong arguments, old nodes and other servers are explained")
         func mistakes() throws {
             for (command, words) in [

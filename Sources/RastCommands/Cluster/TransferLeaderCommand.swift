@@ -5,6 +5,7 @@ internal import RastBlockingClient
 internal import RastClientCore
 internal import RastJSON
 internal import RastProgramSupport
+internal import RastSystem
 
 struct TransferLeaderCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -35,13 +36,19 @@ struct TransferLeaderCommand: ParsableCommand {
         request.attach(json: JSONWriter.object { $0.field("id", leader) })
         var client = try options.client()
         let response = try client.expectSuccess(request)
-        let successor = Self.leader(seenBy: response.endpoint) ?? leader
+        let successor = try Self.leader(
+            seenBy: response.endpoint, expecting: leader, within: client.timeoutNanoseconds)
         if output == .json {
             try writeOutput(response.body)
         } else if let successor {
             try writeLine("Node \(successor) leads.")
         } else {
             try writeLine("Leadership was transferred; `rast status` shows the new leader.")
+        }
+        if let leader, let successor, successor != leader {
+            throw failed(
+                "the transfer failed: node \(successor) won the election instead of node \(leader). "
+                    + "Check `rast status`, and try again.")
         }
         let members = JSONValue(response.body).map { NodeStatus.MemberReport.all(in: $0) } ?? []
         let candidates = members.filter { $0.isVoter && $0.isHealthy != false }
@@ -54,15 +61,29 @@ struct TransferLeaderCommand: ParsableCommand {
         )
     }
 
-    /// The new leader, as the former one reports it. It knows within a moment.
-    private static func leader(seenBy endpoint: Endpoint) -> UInt64? {
+    /// Behind a load balancer, the status may come from a node that has not heard of the election yet.
+    private static let confirmationNanoseconds: UInt64 = 500_000_000
+
+    /// Waits for the winner of the election, because the former leader responds as soon as it steps down.
+    /// Returns `expected` if the node's status is unavailable.
+    private static func leader(
+        seenBy endpoint: Endpoint, expecting expected: UInt64?, within timeout: UInt64
+    ) throws -> UInt64? {
         let request = ClientRequest(.get, path: "/status")
-        for _ in 0..<50 {
-            let answer = ClusterClient.send(request, to: endpoint, timeoutNanoseconds: 1_000_000_000)
-            guard case .success(let response) = answer else { return nil }
-            if let leader = JSONValue(response.body)?["cluster"]?["leader"]?["id"]?.number { return leader }
+        let start = bootNanoseconds()
+        while true {
+            let answer = ClusterClient.send(request, to: endpoint, timeoutNanoseconds: timeout)
+            guard case .success(let response) = answer, response.isSuccess else { return expected }
+            let elapsed = bootNanoseconds() - start
+            if let leader = JSONValue(response.body)?["cluster"]?["leader"]?["id"]?.number {
+                if expected == nil || leader == expected || elapsed >= confirmationNanoseconds {
+                    return leader
+                }
+            } else if elapsed >= timeout {
+                let reason = "the leader stepped down, but knows of no successor yet"
+                throw ClientError.outcomeUnknown(NodeFailure(endpoint, .noLeader, reason))
+            }
             usleep(20_000)
         }
-        return nil
     }
 }

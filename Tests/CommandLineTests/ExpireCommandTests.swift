@@ -47,6 +47,21 @@ extension CLI {
             try shell.run("holds '.ttl == null'")
         }
 
+        @Test("--keep-ttl warns if it creates the key, and rast expire if it detaches a lease")
+        func surprisingExpiry() throws {
+            let shell = try session()
+            try shell.run("rast put k 1 --keep-ttl >/dev/null", 0, "created a permanent key")
+            try shell.run("rast put typed 1 --keep-ttl --content-type a/b", 0, "created a permanent key")
+            try shell.run(#"curl -s $RAST_ENDPOINTS/leases -d '{"id":"7","ttl":"1h"}'"#)
+            for ttl in ["1h", "none"] {
+                try shell.run(
+                    "rast put k 1 --lease 7; rast expire k \(ttl) >/dev/null", 0, "no longer attached")
+            }
+            try shell.run("rast token create root --admin --to root")
+            try shell.run("rast token create writer --grant k:w --to writer --token-file root")
+            #expect(try shell.run("rast expire k 1h --token-file writer >/dev/null").isEmpty)
+        }
+
         @Test("both writes need format 8")
         func heldFormat() throws {
             let shell = try session("--hold-format 7")

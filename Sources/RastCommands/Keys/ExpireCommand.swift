@@ -44,11 +44,13 @@ struct ExpireCommand: ParsableCommand {
         request.add("ttl", ttl == "none" ? ttl : try ttlParameter(ttl, of: "TTL"))
         if let ifRevision { WriteCondition.revision(ifRevision).apply(to: &request) }
         var client = try options.client()
+        let previous = entry(in: try client.send(entryRequest(key)))
         let response = try client.send(request)
         if response.status == 412 || response.problem?.code == "key_not_found" {
             throw failed("nothing was changed: \(present(key, response)).")
         }
         guard response.isSuccess else { throw refused(expiryWrite: response) }
+        if let previous { warnOfDetachedLease(of: key, previous) }
         try output.write(text: "\(try revision(of: response))", json: response.body)
     }
 }

@@ -101,6 +101,7 @@ struct PutCommand: ParsableCommand {
         }
         guard response.isSuccess else { throw keepTtl ? refused(expiryWrite: response) : refused(response) }
         if !namesExpiry, let replaced { warnOfLostExpiry(of: key, replaced) }
+        if keepTtl, response.status == 201 { warnOfMissingExpiry(of: key) }
         // Tools mark a folder with an empty key.
         if response.status == 201, !input.bytes.isEmpty { warnOfFolder(key) }
         try output.write(text: "\(try revision(of: response))", json: response.body)
@@ -156,19 +157,6 @@ struct PutCommand: ParsableCommand {
         }
     }
     private static let attemptsMax = 8
-
-    private func entry(in listing: ClientResponse) -> JSONValue? {
-        JSONValue(listing.body)?.list("entries").first
-    }
-
-    /// Lists the key with its revision, media type and expiry, without its value.
-    private func entryRequest(_ key: [UInt8]) -> ClientRequest {
-        var request = ClientRequest.read("/kv".utf8)
-        request.add("start", key)
-        request.add("end", key + [0])
-        request.add("keys")
-        return request
-    }
 }
 
 /// The condition of a write.
@@ -185,6 +173,19 @@ enum WriteCondition {
 }
 
 extension ParsableCommand {
+    func entry(in listing: ClientResponse) -> JSONValue? {
+        JSONValue(listing.body)?.list("entries").first
+    }
+
+    /// Lists the key with its revision, media type and expiry, without its value.
+    func entryRequest(_ key: [UInt8]) -> ClientRequest {
+        var request = ClientRequest.read("/kv".utf8)
+        request.add("start", key)
+        request.add("end", key + [0])
+        request.add("keys")
+        return request
+    }
+
     /// Why a condition was false, from a 412 response.
     func present(_ key: [UInt8], _ response: ClientResponse) -> String {
         response.keyRevision.map { "the key \(quoted(key)) is at revision \($0)" }

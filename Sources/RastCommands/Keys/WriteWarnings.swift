@@ -1,4 +1,4 @@
-// Warnings of `rast put` and `rast edit` about a write that is probably a mistake.
+// Warnings of `rast put`, `edit` and `expire` about a write that is probably a mistake.
 internal import RastBlockingClient
 internal import RastClientCore
 
@@ -18,6 +18,21 @@ func warnOfLostExpiry(of key: [UInt8], _ replaced: JSONValue) {
     printError(
         "warning: \(quoted(key)) had a \(replaced["ttl"] != nil ? "TTL" : "lease"), and is now permanent. "
             + "--keep-ttl keeps the expiry, and --ttl none silences this.")
+}
+
+/// Warns that `--keep-ttl` has created the key, which may be a session that had just expired.
+func warnOfMissingExpiry(of key: [UInt8]) {
+    printError(
+        "warning: \(quoted(key)) did not exist or had expired, so --keep-ttl created a permanent key. "
+            + "Use `rast expire` to set a TTL.")
+}
+
+/// Warns if the entry whose TTL was changed had a lease.
+func warnOfDetachedLease(of key: [UInt8], _ previous: JSONValue) {
+    guard previous["lease"] != nil else { return }
+    printError(
+        "warning: \(quoted(key)) is no longer attached to its lease. If it is a lock, the holder loses it, "
+            + "and nobody can acquire it until the key expires or is deleted.")
 }
 
 /// Returns whether the value has a JSON type, and is no JSON.

@@ -100,7 +100,7 @@ package struct CommandHints {
     /// Names that other programs have for the same thing. Two words take precedence over one.
     private static let synonyms = [
         "rm": "delete", "remove": "delete", "unset": "delete", "set": "put", "write": "put", "store": "put",
-        "add": "put", "read": "get", "cat": "get", "show": "get", "ls": "list", "keys": "list",
+        "read": "get", "cat": "get", "show": "get", "ls": "list", "keys": "list",
         "scan": "list", "start": "serve", "run": "serve", "server": "serve", "nodes": "members",
         "info": "status", "ping": "health", "check": "health", "transaction": "txn", "subscribe": "watch",
         "follow": "watch", "dump": "backup", "save": "backup", "migrate": "import",
@@ -110,6 +110,10 @@ package struct CommandHints {
         "snapshot": "backup", "snapshot restore": "restore", "snapshot status": "backup --verify",
         "snapshot inspect": "backup --verify", "endpoint": "status", "endpoint health": "health",
         "move-leader": "transfer-leader", "user": "token", "role": "token", "auth": "token", "acl": "token",
+    ]
+    /// `rast put` would overwrite the counter that these are meant to change.
+    private static let counterCommands: Set = [
+        "add", "inc", "incr", "incrby", "increment", "decr", "decrement",
     ]
     /// Each row has the names for one action of subcommands.
     private static let subcommandSynonyms = [
@@ -121,6 +125,12 @@ package struct CommandHints {
     static func unknownCommand(in words: [String], among commands: [String]) -> String {
         // Consul and Vault have their commands for keys below `kv`.
         let names = words.dropFirst(words.first == "kv" ? 1 : 0).prefix(2).map { $0.lowercased() }
+        if let name = names.first, counterCommands.contains(name) {
+            return """
+                Unknown command "\(name)". To change a counter, use a transaction: \
+                echo '{"then":[{"add":{"key":"KEY","by":1}}]}' | rast txn -
+                """
+        }
         let likely =
             synonyms[names.joined(separator: " ")]
             ?? names.first.flatMap { synonyms[$0] ?? similarName(to: $0, among: commands) }

@@ -34,6 +34,15 @@ extension CLI {
             try ShellSession().run("rast \(line)", 2, hint)
         }
 
+        @Test("importing an etcd snapshot explains how to migrate it")
+        func etcdSnapshot() throws {
+            try ShellSession().run(
+                #"""
+                { head -c 16 /dev/zero; printf '\xed\xda\x0c\xed'; head -c 4076 /dev/zero; } >snapshot.db
+                rast import snapshot.db --endpoints 127.0.0.1:\#(try Ports.free(1)[0])
+                """#, 1, "`rast import --from-etcd URL`")
+        }
+
         @Test("the suggested commands can be pasted")
         func pasted() throws {
             let shell = try ShellSession()
@@ -50,6 +59,9 @@ extension CLI {
 
             try shell.run(paste("delete --recurse 'my shop/'"))
             #expect(try shell.run("rast list --keys") == "prod/host\n")
+
+            try shell.run("rast put KEY 41 && " + paste("add n 1"))
+            #expect(try shell.run("rast get KEY") == "42")
 
             try shell.run("rast token create root --admin --to root")
             try shell.run("rast token create team --grant prod/:r --to team --token-file root")

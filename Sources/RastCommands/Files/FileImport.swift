@@ -178,7 +178,8 @@ struct FileImport: ParsableArguments {
         }
         if hidden != nil { throw UsageError("--hidden requires a folder, and \(name) is not one.") }
         let file = try SourceFile(source, named: name)
-        if format == .backup || format == nil && document == nil && file.isCompressed {
+        // The backup decoder's error explains how to migrate an etcd snapshot.
+        if format == .backup || file.isEtcdSnapshot || format == nil && document == nil && file.isCompressed {
             return SourceContents(try file.backupEntries(below: selected), hasWholeKeys: true)
         }
         let mayBeDump = [nil, .jsonl, .consul, .etcd].contains(format) && document == nil

@@ -26,6 +26,17 @@ final class SourceFile {
 
     var isCompressed: Bool { chunk.starts(with: [0x1F, 0x8B]) }
 
+    var isEtcdSnapshot: Bool {
+        var decoder = BackupDecoder(keepsRecords: false)
+        let start = Array(chunk.prefix(512))
+        do throws(BackupError) {
+            try decoder.feed(start.span)
+            return false
+        } catch {
+            return error.problem == .etcdSnapshot
+        }
+    }
+
     private func readChunk() throws(StartFailure) {
         func failure() -> StartFailure {
             StartFailure("Cannot read \(name): \(String(cString: strerror(errno))).")

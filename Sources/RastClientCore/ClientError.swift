@@ -144,8 +144,8 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
         case .interrupted(let failure):
             return "incomplete response: \(failure.endpoint): \(sentence(failure.reason)) Try again."
         case .mixedClusters(let text):
-            return "\(text): specify the nodes of one cluster with --endpoints or RAST_ENDPOINTS. `rast "
-                + "status` shows each cluster."
+            return
+                "\(text). Check with `rast status` that --endpoints or RAST_ENDPOINTS lists only one cluster."
         }
     }
 }

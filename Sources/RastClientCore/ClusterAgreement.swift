@@ -78,8 +78,9 @@ package struct ClusterAgreement: Sendable {
         guard let cluster else { return conflict.map { .ambiguous($0) } }
         switch reports[endpoint] {
         case .member(let id) where id != cluster:
-            let text = "\(endpoint) belongs to cluster \(Self.text(id)), not to \(Self.text(cluster))"
-            return .otherCluster(conflict ?? text)
+            return .otherCluster(
+                "\(endpoint) belongs to cluster \(Self.text(id)), but this client is still using cluster "
+                    + "\(Self.text(cluster)). If the cluster was restored or recovered, restart this client")
         case .undecided: return .undecided
         case .member, .hidden, nil: return nil
         }

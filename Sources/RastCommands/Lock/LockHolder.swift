@@ -301,6 +301,9 @@ struct LockHolder {
                 keepAliveError = LockError(
                     reason: "\(LockError.noAnswer) \(answer.endpoint) says: \(answer.reason)")
             }
+            if case .mixedClusters = error {
+                keepAliveError = LockError(reason: "the lock is lost: \(error)")
+            }
             // Retry while there is time.
             if bootNanoseconds() < end { return }
             throw error

@@ -85,6 +85,7 @@ struct RecoverCommand: ParsableCommand {
 
             Node \(survivor.node) is the only member of the new cluster \(cluster), at revision \(revision).
             A copy of the old data is in \(survivor.copyPath).
+            \(RestoreInstructions.clientAdvice)
             Empty the directories of the other nodes, and start all with the same --peers as before.
             """)
         if let installed = InstalledNode(data: data) { return try writeLine("  \(installed.startCommand)") }

@@ -99,6 +99,7 @@ struct RestoreCommand: ParsableCommand {
             let instructions = RestoreInstructions(
                 node: node, data: data, protection: protection, hasTokens: hasTokens)
             try writeLine(installed.map(instructions.text(for:)) ?? instructions.text)
+            try writeLine(RestoreInstructions.clientAdvice)
         }
         if let installed, installed.id != "\(node)" {
             printError(

@@ -12,6 +12,12 @@ struct RestoreInstructions {
     let protection: Protection
     let hasTokens: Bool
 
+    /// A client adopts the new cluster id only once all its endpoints report it.
+    static let clientAdvice = """
+        If a host will not return, restart the clients that list it as an endpoint (`rast register`,
+        `watch`, `exec`, `lock` and Swift applications). Otherwise they keep waiting for the old cluster.
+        """
+
     var text: String {
         let others = (1...3).map { NodeID($0) }.filter { $0 != node }.prefix(2)
         let nodes = (others + [node]).sorted()

@@ -18,7 +18,8 @@ struct ClientOptions: ParsableArguments {
     var endpoints: String?
     @Option(
         name: .customLong("timeout"),
-        help: .time("The timeout, including retries. (default: \(Self.timeoutDefault))"))
+        help: .time(
+            "The total time allowed for a request, including retries. (default: \(Self.timeoutDefault))"))
     var givenTimeout: String?
     @OptionGroup var credentials: CredentialOptions
 
@@ -99,7 +100,7 @@ enum ConsistencyOption: String, ExpressibleByArgument, CaseIterable {
 
 /// The options of the commands that read keys.
 struct ReadOptions: ParsableArguments {
-    @Option(help: "local: accept the state of any node, which may be stale. It needs no leader.")
+    @Option(help: "Use local to read from any node, even without a leader. The data may be stale.")
     var consistency = ConsistencyOption.linearizable
 }
 

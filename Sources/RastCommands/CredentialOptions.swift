@@ -10,21 +10,21 @@ internal import Synchronization
 struct CredentialOptions: ParsableArguments {
     @Option(
         name: .customLong("context"),
-        help: .value("name", "The context to use (default: RAST_CONTEXT, or else the current context)."))
+        help: .value("name", "The context to use (default: RAST_CONTEXT, or the current context)."))
     var contextName: String?
     @Option(
-        help: .file("A file with the token (default: the token in RAST_TOKEN, or else RAST_TOKEN_FILE)."),
+        help: .file("A file containing the token (default: the token in RAST_TOKEN, then RAST_TOKEN_FILE)."),
         completion: .file())
     var tokenFile: String?
     @Option(
-        help: .file("The CA certificates for HTTPS (default: RAST_CACERT, or else the system's)."),
+        help: .file("The CA certificates for HTTPS (default: RAST_CACERT, or the system trust store)."),
         completion: .file())
     var cacert: String?
     @Option(help: .file("The client certificate (default: RAST_CERT)."), completion: .file())
     var cert: String?
     @Option(
         help: .file(
-            "The certificate's private key (alias: --key; default: RAST_KEY, or else the --cert file)."),
+            "The certificate's private key (alias: --key; default: RAST_KEY, or the --cert file)."),
         completion: .file())
     var certKey: String?
 

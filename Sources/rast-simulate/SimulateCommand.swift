@@ -9,13 +9,11 @@ struct SimulateCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "simulate",
         _superCommandName: "rast",
-        abstract: "Test simulated clusters under faults.",
+        abstract: "Test simulated clusters with fault injection.",
         discussion: """
-            Runs a cluster in one thread, with the production code for members, logs and messages. A run \
-            takes 60 simulated seconds, with 20 client requests per second. Messages are lost, duplicated, \
-            delayed and corrupted. Disks fail and lose unsynced data. Nodes crash, pause and have wrong \
-            clocks. The seed determines everything. If a run violates a guarantee, the command prints the \
-            last events and how to repeat the run.
+            Runs the production code in a deterministic simulation with network, disk and clock faults, \
+            crashes and pauses. By default, each run simulates 60 seconds at 20 requests per second. If a \
+            guarantee is violated, the command prints the last events and how to reproduce the run.
 
             EXAMPLES:
               rast simulate --seeds 1000                 run seeds 1 to 1000

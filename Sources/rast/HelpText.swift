@@ -1,9 +1,9 @@
-// Rearranges the parser's help: a command's own options first, and tuning options only in the long help.
+// Rearranges the parser's help: usage and examples first, and tuning options only in the long help.
 
 enum HelpText {
     /// The option for the long help.
     static let longOption = "--help-all"
-    private static let columnsMax = 80
+    private static let summaryLabel = "OVERVIEW: "
 
     /// The words with `--help` in place of the option for the long help, which the parser does not know.
     static func replacingLongOption(in words: [String]) -> [String] {
@@ -13,36 +13,38 @@ enum HelpText {
 
     /// The parser's text for these words, rearranged. Any text other than help stays as it is.
     static func arranged(_ text: String, for words: [String]) -> String {
-        var sections = text.split(separator: "\n\n")
-        guard text.hasPrefix("OVERVIEW: "),
-            let usage = sections.firstIndex(where: { $0.hasPrefix("USAGE: ") }),
-            let own = sections.firstIndex(where: { $0.hasPrefix("OPTIONS:\n") })
-        else { return text }
-        sections[usage] = wrapped(usage: sections[usage])
-        let options = sections.remove(at: own).split(separator: "\n").joined(separator: "\n")[...]
-        let hasArguments = sections.dropFirst(usage + 1).first?.hasPrefix("ARGUMENTS:") == true
-        sections.insert(options, at: usage + (hasArguments ? 2 : 1))
+        guard text.hasPrefix(summaryLabel) else { return text }
+        var sections = text.dropFirst(summaryLabel.count).split(separator: "\n\n")
+            .map { $0.split(separator: "\n").joined(separator: "\n") }
+        let summary = sections.removeFirst().replacing("\n", with: " ")
+        let descriptionCount = sections.firstIndex { $0.hasPrefix("USAGE: ") } ?? 0
+        var description = Array(sections.prefix(descriptionCount))
+        sections.removeFirst(descriptionCount)
+
+        let usage = take(["USAGE"], from: &sections).map(shortened(usage:))
+        let examples = take(["EXAMPLES"], from: &description)
+        let appendix = take(["SHELL COMPLETIONS", "EXIT STATUS"], from: &description)
+        let ownOptions = take(["ARGUMENTS", "OPTIONS"], from: &sections)
         if !words.contains(longOption), !words.contains("--help-hidden"),
             let tuning = sections.firstIndex(where: { $0.hasPrefix("TUNING:\n") })
         {
             sections[tuning] =
                 "TUNING: \(longOption) also shows the options for timeouts, snapshots and limits."
         }
-        return sections.joined(separator: "\n\n")
+        let parts: [[String]] = [[summary], usage, examples, description, ownOptions, sections, appendix]
+        return parts.joined().joined(separator: "\n\n")
     }
 
-    /// Breaks the line before an option or an argument.
-    private static func wrapped(usage: Substring) -> Substring {
-        var lines: [String] = []
-        for line in usage.split(separator: "\n") {
-            let parts = String(line).replacing(" [", with: "\n[").replacing("] ", with: "]\n")
-                .split(separator: "\n")
-            lines.append(String(parts.first ?? ""))
-            for part in parts.dropFirst() {
-                if lines[lines.count - 1].count + 1 + part.count >= columnsMax { lines.append("        ") }
-                lines[lines.count - 1] += " \(part)"
-            }
+    /// Removes and returns the sections with these titles.
+    private static func take(_ titles: [String], from sections: inout [String]) -> [String] {
+        titles.compactMap { title in
+            sections.firstIndex { $0.hasPrefix("\(title):") }.map { sections.remove(at: $0) }
         }
-        return lines.joined(separator: "\n")[...]
+    }
+
+    /// Replaces the optional flags with one placeholder. The parser does that only for long lists.
+    private static func shortened(usage: String) -> String {
+        let option = #/ \[-[^\]\s]*\w[^\]]*\]/#
+        return usage.replacing(option, with: " [<options>]", maxReplacements: 1).replacing(option, with: "")
     }
 }

@@ -8,7 +8,7 @@ internal import RastProgramSupport
 struct Rast: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "rast",
-        abstract: "A replicated key-value store that speaks plain HTTP.",
+        abstract: "A distributed key-value store with a plain HTTP API.",
         discussion: """
             EXAMPLES:
               rast dev                       run three nodes on this machine
@@ -20,7 +20,8 @@ struct Rast: ParsableCommand {
               rast status --watch            show the leader and all members
               rast backup FILE               back up the store
 
-            Options that select a cluster, and -o json, may also come before the command.
+            Connection options and -o json can appear before or after the command. Requests are retried \
+            automatically until --timeout.
 
             SHELL COMPLETIONS:
               rast --generate-completion-script bash \\
@@ -29,7 +30,8 @@ struct Rast: ParsableCommand {
               rast --generate-completion-script fish \\
                 > ~/.config/fish/completions/rast.fish
 
-            EXIT STATUS: 0 done, 1 the operation failed, 2 usage, 3 no leader or unreachable.
+            EXIT STATUS: 0 success, 1 the operation failed, 2 invalid usage, 3 cluster unavailable or \
+            outcome unknown (the write may still take effect).
             """,
         version: "\(version) (commit \(buildCommit))",
         groupedSubcommands: [

@@ -7,7 +7,7 @@ internal import RastSystem
 /// The entry in the list of commands. The options and their help belong to the other program.
 struct SimulatorLauncher: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "simulate", abstract: "Test simulated clusters under faults.")
+        commandName: "simulate", abstract: "Test simulated clusters with fault injection.")
 
     /// Replaces this process with the simulator, if the words ask for it or for its help.
     static func launchIfNamed(in words: [String]) throws(StartFailure) {

@@ -19,17 +19,36 @@ extension CLI {
             return [(path, command["discussion"] as? String ?? "")] + children
         }
 
-        @Test("help with examples fits 80 columns, and no example is wrapped")
-        func width() throws {
+        @Test("every help starts with a summary, usage and valid examples on a screen of 80 by 24")
+        func firstScreen() throws {
             let dump = try JSONSerialization.jsonObject(with: Data(help(["--experimental-dump-help"]).utf8))
             let all = commands(try #require((dump as? [String: Any])?["command"] as? [String: Any]))
             #expect(all.count > 30)
-            for (path, discussion) in all where !discussion.isEmpty {
-                let lines = try help(path + ["--help-all"]).split(separator: "\n")
+            // `help` is the parser's own command, which prints the help of the others.
+            for (path, discussion) in all where path != ["help"] {
+                let lines = try help(path + ["--help-all"]).components(separatedBy: "\n")
                 #expect(lines.filter { $0.count > 80 } == [], "\(path)")
-                let examples = discussion.split(separator: "\n").filter { $0.hasPrefix("  ") }
-                #expect(examples.filter { !lines.contains($0) } == [], "\(path)")
+                let indented = discussion.components(separatedBy: "\n").filter { $0.hasPrefix("  ") }
+                #expect(indented.filter { !lines.contains($0) } == [], "\(path)")
+
+                let command = (["rast"] + path).joined(separator: " ")
+                #expect(lines.firstIndex(of: "") == 1, "\(command) needs a one-line summary")
+                #expect(lines.prefix(24).contains { $0.hasPrefix("USAGE: \(command)") }, "\(command)")
+                let examples = lines.drop { $0 != "EXAMPLES:" }.dropFirst().prefix { !$0.isEmpty }
+                #expect(!examples.isEmpty, "\(command) needs examples")
+                #expect(examples.endIndex <= 24, "\(command)")
+                let script = examples.map { $0.drop { $0 == " " }.components(separatedBy: "  ")[0] }
+                let quoted = try QuotedCommand.all(inPage: "```\n\(script.joined(separator: "\n"))\n```")
+                #expect(quoted.compactMap(\.problem) == [], "\(command)")
             }
+        }
+
+        @Test("the usage line keeps required options and arguments, and summarizes the other options")
+        func usage() throws {
+            #expect(
+                try help(["restore", "-h"]).contains(
+                    "\nUSAGE: rast restore <file> --data <dir> [<options>]\n"))
+            #expect(try help(["help", "watch"]).contains(" [<options>] [<prefix>] [-- <command> ...]\n"))
         }
 
         @Test("a command's own options come first, and tuning options only in the long help")

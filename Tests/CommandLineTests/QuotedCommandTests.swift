@@ -4,7 +4,7 @@ import Testing
 import rast
 
 /// A command line within a text.
-private struct QuotedCommand: Hashable {
+struct QuotedCommand: Hashable {
     /// The words after `rast`. Each placeholder and variable is `1`.
     var words: [String]
     /// A sentence may mention a command without its arguments.

@@ -8,23 +8,23 @@ internal import RastProgramSupport
 struct HealthCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "health",
-        abstract: "Check whether a node is running, or with --ready whether it can serve.",
+        abstract: "Check whether a node is alive, or ready to serve requests.",
         discussion: """
-            Sends one request, without retries. Without --ready the check does not depend on a quorum, \
-            because a node must not be restarted when its cluster loses the quorum.
+            Sends a single request without retrying. The default check passes even if the cluster has no \
+            quorum, so it is safe to use as a liveness probe. Use --ready for a readiness probe.
 
             EXAMPLES:
               rast health
               rast health http://10.0.0.1:8001 --ready
               HEALTHCHECK CMD ["rast", "health"]        in a Dockerfile
 
-            EXIT STATUS: 0 healthy, 1 unhealthy or unreachable, 2 usage.
+            EXIT STATUS: 0 healthy, 1 unhealthy or unreachable, 2 invalid usage.
             """)
 
     @Argument(
         help: .value(
             "url",
-            "The node (default: the first of RAST_ENDPOINTS, or else \(endpointDefault))."))
+            "The node to check (default: the first URL in RAST_ENDPOINTS, or \(endpointDefault))."))
     var url: String?
     @Option(help: .value("url,url", "Node URLs, as for other commands. Only the first is checked."))
     var endpoints: String?
@@ -32,7 +32,7 @@ struct HealthCommand: ParsableCommand {
     var ready = false
     @Option(help: .time("How long to wait for the response."))
     var timeout = "2s"
-    @Option(help: "text: a sentence; json: an object, also for a node that fails the check.")
+    @Option(help: "text: a one-line result; json: an object, even if the check fails.")
     var output = OutputFormat.text
     @OptionGroup(title: "Security") var credentials: CredentialOptions
 

@@ -10,10 +10,10 @@ internal import RastSystem
 struct MembersCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "members",
-        abstract: "List or change the members of the cluster.",
+        abstract: "List or change the cluster's members.",
         discussion: """
-            The leader refuses a change that would lose the quorum, and suggests a safe alternative. \
-            Repeating a command is harmless. With tokens, all of them need an admin token.
+            The leader rejects any change that would break the quorum and suggests a safe alternative. All \
+            subcommands are safe to retry, and require an admin token if authentication is enabled.
 
             EXAMPLES:
               rast members
@@ -21,7 +21,8 @@ struct MembersCommand: ParsableCommand {
               rast members replace 3 --url http://10.0.0.5:8001
               rast members remove 4
 
-            EXIT STATUS: 0 done, 1 refused, 2 usage, 3 no leader, unreachable or outcome unknown.
+            EXIT STATUS: 0 success, 1 request rejected, 2 invalid usage, 3 cluster unavailable or outcome \
+            unknown.
             """,
         subcommands: [
             MembersListCommand.self, MembersAddCommand.self, MembersRemoveCommand.self,
@@ -31,7 +32,12 @@ struct MembersCommand: ParsableCommand {
 
 struct MembersListCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "List the members as the leader sees them.")
+        commandName: "list", abstract: "List the members as the leader sees them.",
+        discussion: """
+            EXAMPLES:
+              rast members list
+              rast members list -o json
+            """)
 
     @OptionGroup var options: MembersOptions
 
@@ -47,14 +53,19 @@ struct MembersListCommand: ParsableCommand {
 
 struct MembersAddCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add", abstract: "Add a member. It does not vote before it has caught up.")
+        commandName: "add", abstract: "Add a member. It cannot vote until it has caught up.",
+        discussion: """
+            EXAMPLES:
+              rast members add --url http://10.0.0.4:8001 --role voter
+              rast members add --url http://10.0.0.5:8001 --role learner
+            """)
 
     enum NewRole: String, ExpressibleByArgument, CaseIterable { case learner, voter }
 
     @Argument(help: .value("id-or-url", "Short for --id and --url."))
     var words: [String] = []
     @OptionGroup var member: NewMemberOptions
-    @Option(help: "learner: it serves reads and does not vote; voter: it votes once it has caught up.")
+    @Option(help: "A learner serves reads but does not vote. A voter starts voting once it has caught up.")
     var role = NewRole.learner
     @OptionGroup var options: MembersOptions
 
@@ -81,7 +92,7 @@ struct MembersAddCommand: ParsableCommand {
 struct MemberChangeOptions: ParsableArguments {
     @Argument(help: "The member's id.")
     var id: String
-    @Flag(help: "Skip the check that the quorum survives. The cluster may stop working.")
+    @Flag(help: "Skip the quorum safety check. The cluster may become unavailable.")
     var force = false
     @OptionGroup var options: MembersOptions
 
@@ -95,7 +106,11 @@ struct MemberChangeOptions: ParsableArguments {
 
 struct MembersPromoteCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "promote", abstract: "Promote a learner that has caught up to a voter.")
+        commandName: "promote", abstract: "Promote an up-to-date learner to a voter.",
+        discussion: """
+            EXAMPLES:
+              rast members promote 4
+            """)
 
     @OptionGroup var change: MemberChangeOptions
 
@@ -104,7 +119,11 @@ struct MembersPromoteCommand: ParsableCommand {
 
 struct MembersDemoteCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "demote", abstract: "Demote a voter to a learner.")
+        commandName: "demote", abstract: "Demote a voter to a learner.",
+        discussion: """
+            EXAMPLES:
+              rast members demote 4
+            """)
 
     @OptionGroup var change: MemberChangeOptions
 
@@ -112,7 +131,12 @@ struct MembersDemoteCommand: ParsableCommand {
 }
 
 struct MembersRemoveCommand: ParsableCommand {
-    static let configuration = CommandConfiguration(commandName: "remove", abstract: "Remove a member.")
+    static let configuration = CommandConfiguration(
+        commandName: "remove", abstract: "Remove a member from the cluster.",
+        discussion: """
+            EXAMPLES:
+              rast members remove 4
+            """)
 
     @OptionGroup var change: MemberChangeOptions
 
@@ -127,15 +151,18 @@ struct MembersRemoveCommand: ParsableCommand {
 
 struct MembersReplaceCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "replace", abstract: "Replace a voter, without ever having fewer healthy voters.",
+        commandName: "replace", abstract: "Replace a voter without reducing fault tolerance.",
         discussion: """
-            Adds the new member as a learner. When it has caught up, the leader swaps both in one change, \
-            even if this command has ended. Start the new node before or afterwards. To cancel, remove the \
-            new member.
+            The new member joins as a learner. Once it has caught up, the leader swaps the two members \
+            atomically, even if this command has already exited. You can start the new node before or after \
+            running the command. To cancel the replacement, remove the new member.
+
+            EXAMPLES:
+              rast members replace 3 --url http://10.0.0.5:8001
             """)
 
     @OptionGroup var member: NewMemberOptions
-    @Option(help: .time("How long to wait for the swap; 0 only requests it."))
+    @Option(help: .time("How long to wait for the replacement to finish; 0 returns immediately."))
     var wait = "10m"
     @OptionGroup var change: MemberChangeOptions
 

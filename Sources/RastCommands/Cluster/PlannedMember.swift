@@ -8,9 +8,9 @@ internal import RastProgramSupport
 struct NewMemberOptions: ParsableArguments {
     @Option(help: "The URL of the new member (required).")
     var url: String?
-    @Option(help: .value("url", "Its URL for peers, if that differs."))
+    @Option(help: .value("url", "The new member's peer URL, if different from --url."))
     var peerUrl: String?
-    @Option(name: .customLong("id"), help: .value("id", "Its id (default: the next free one)."))
+    @Option(name: .customLong("id"), help: .value("id", "The new member's id (default: the next unused id)."))
     var newID: String?
 
     /// `words`: an id and a URL that were given without their options.

@@ -9,17 +9,18 @@ internal import RastProgramSupport
 struct QuotaCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "quota",
-        abstract: "Limit the memory that the keys of a folder may use.",
+        abstract: "Limit the memory used by a key prefix.",
         discussion: """
-            A quota limits the MEMORY that `rast usage` shows. A write that would exceed it changes nothing. \
-            Deleting and shrinking always work. Nested quotas all apply. Only admins change quotas.
+            A quota limits the MEMORY column of `rast usage`. Writes that would exceed it are rejected, but \
+            you can always delete keys or make values smaller. If quotas are nested, a write must satisfy \
+            all of them. Changing a quota requires an admin token.
 
             EXAMPLES:
               rast quota set data/ 100MiB
               rast quota list
               rast quota remove data/
 
-            EXIT STATUS: 0 done, 1 the node refuses, 2 usage, 3 no leader or unreachable.
+            EXIT STATUS: 0 success, 1 request rejected, 2 invalid usage, 3 cluster unavailable.
             """,
         subcommands: [SetQuota.self, ListQuotas.self, RemoveQuota.self])
 
@@ -35,9 +36,13 @@ struct QuotaCommand: ParsableCommand {
 
 private struct SetQuota: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "set", abstract: "Set or change the quota of a prefix.")
+        commandName: "set", abstract: "Set or change the quota for a prefix.",
+        discussion: """
+            EXAMPLES:
+              rast quota set data/ 100MiB
+            """)
 
-    @Argument(help: "The prefix of the keys, such as data/.")
+    @Argument(help: "The key prefix, such as data/.")
     var prefix: String
     @Argument(help: "The limit, such as 100MiB.")
     var size: String
@@ -68,10 +73,14 @@ private struct SetQuota: ParsableCommand {
 
 private struct ListQuotas: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "List the quotas that apply to your token, and their usage.")
+        commandName: "list", abstract: "List the quotas that apply to your token, with their usage.",
+        discussion: """
+            EXAMPLES:
+              rast quota list
+            """)
 
     @OptionGroup var read: ReadOptions
-    @Option(help: "text: a table; json: an object for each quota.")
+    @Option(help: "text: a table; json: one object per quota.")
     var output = OutputFormat.text
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
@@ -88,7 +97,11 @@ private struct ListQuotas: ParsableCommand {
 
 private struct RemoveQuota: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Remove the quota of a prefix. Its keys are kept.")
+        commandName: "remove", abstract: "Remove a quota without deleting any keys.",
+        discussion: """
+            EXAMPLES:
+              rast quota remove data/
+            """)
 
     @Argument(help: "The prefix, as `rast quota list` shows it.")
     var prefix: String

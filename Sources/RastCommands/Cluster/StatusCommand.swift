@@ -9,24 +9,21 @@ internal import RastProgramSupport
 struct StatusCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status",
-        abstract: "Show all members of the cluster.",
+        abstract: "Show the leader, member health and any warnings.",
         discussion: """
-            Asks the endpoints, and all members that they list. One reachable node is \
-            enough: it forwards the leader's report. Each node reports its own CONDITION. The leader reports \
-            HEALTHY, LAG (entries behind the leader) and RTT. SYNC is the median time of its recent \
-            syncs. Times are in milliseconds; - means unknown. Warnings follow the table, each with its \
-            next step. Nodes of different clusters get a table for each cluster.
+            Queries the endpoints and every member that they list; one reachable node is enough. LAG is the \
+            number of log entries that a node is behind the leader. RTT is its round-trip time from the \
+            leader, and SYNC its median disk sync time, both in milliseconds. A dash means unknown.
 
-            On a terminal, or with COLUMNS set, the table fits its width: long URLs are shortened, then \
-            columns left out. Colours appear on a terminal only, and not if NO_COLOR is set. Programs should \
-            read --output json.
+            The table adapts to the terminal width, so scripts should use --output json.
 
             EXAMPLES:
               rast status
               rast status --watch --endpoints http://10.0.0.1:8001,http://10.0.0.2:8001
               rast status --output json | jq -r '.status.raft.appliedIndex // empty'
 
-            EXIT STATUS: 0 done, 1 access denied or several clusters, 2 usage, 3 no leader or unreachable.
+            EXIT STATUS: 0 success, 1 access denied or multiple clusters found, 2 invalid usage, 3 cluster \
+            unavailable.
             """)
 
     @Flag(help: "Refresh every second until Ctrl-C.")

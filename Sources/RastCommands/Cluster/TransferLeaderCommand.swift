@@ -12,18 +12,19 @@ struct TransferLeaderCommand: ParsableCommand {
         commandName: "transfer-leader",
         abstract: "Transfer leadership to another member.",
         discussion: """
-            Without ID, any voter that has caught up becomes the leader. "Outcome unknown" (exit status 3) \
-            means that no response arrived: see `rast status`. A voter with a higher --leader-priority takes \
-            leadership back within seconds.
+            Use this before maintenance on the leader's machine. Without ID, any up-to-date voter can take \
+            over. A voter with a higher --leader-priority takes leadership back within seconds. If the \
+            outcome is unknown, check `rast status`.
 
             EXAMPLES:
               rast transfer-leader
               rast transfer-leader 2
 
-            EXIT STATUS: 0 done, 1 refused, 2 usage, 3 no leader, unreachable or outcome unknown.
+            EXIT STATUS: 0 success, 1 request rejected or a node other than ID won the election, 2 invalid \
+            usage, 3 cluster unavailable or outcome unknown.
             """)
 
-    @Argument(help: .value("id", "The new leader."))
+    @Argument(help: .value("id", "The node that should become the leader."))
     var id: String?
     @Option(help: "text: the new leader; json: the node's response.")
     var output = OutputFormat.text

@@ -8,14 +8,14 @@ internal import RastProgramSupport
 struct UsageCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "usage",
-        abstract: "Show the largest folders, or the busiest clients.",
+        abstract: "Show the largest folders or the busiest clients.",
         discussion: """
-            Like du, it sums the keys in each folder directly below the prefix, the largest first. SIZE is \
-            the size of keys and values. MEMORY counts toward --max-store-bytes and quotas. Only keys that \
-            your token may read are counted. A second table shows the quotas, if there are any.
+            Like du, shows a total for each folder directly under the prefix, largest first, followed by any \
+            quotas. SIZE is the size of the keys and values; MEMORY is what counts toward quotas and \
+            --max-store-bytes. Only keys that your token can read are included.
 
-            With --clients, it asks every member for its connections, watches and request rates by token and \
-            address, and counts the leases of each token. That needs an admin token, but no leader.
+            --clients shows connections, watches, request rates and leases per token and address. It \
+            requires an admin token and works without a leader.
 
             EXAMPLES:
               rast usage
@@ -23,7 +23,7 @@ struct UsageCommand: ParsableCommand {
               rast usage --clients
               rast usage --output json | jq -r '.folders[0].prefix'
 
-            EXIT STATUS: 0 done, 1 the node refuses, 2 usage, 3 no leader or unreachable.
+            EXIT STATUS: 0 success, 1 request rejected, 2 invalid usage, 3 cluster unavailable.
             """)
 
     @Argument(help: .value("prefix", "Only keys with this prefix."))
@@ -33,7 +33,7 @@ struct UsageCommand: ParsableCommand {
     @Option(help: .count("The maximum number of rows in a table."))
     var limit = 20
     @OptionGroup var read: ReadOptions
-    @Option(help: "text: tables; json: one object, or with --clients an object for each node.")
+    @Option(help: "text: tables; json: one object, or with --clients one object per node.")
     var output = OutputFormat.text
     @OptionGroup(title: "Cluster") var options: ClientOptions
 

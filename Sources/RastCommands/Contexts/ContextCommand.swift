@@ -9,12 +9,11 @@ internal import RastProgramSupport
 struct ContextCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "context",
-        abstract: "Save connection settings, and switch between clusters.",
+        abstract: "Save connection settings and switch between clusters.",
         discussion: """
-            A context stores a cluster's endpoints, and the paths of its token and certificates. Commands \
-            use the context of --context, or else of RAST_CONTEXT, or else the one in use. Options override \
-            environment variables, which override the context in use. The file is rast/contexts.json in \
-            XDG_CONFIG_HOME, or else in ~/.config.
+            A context stores a cluster's endpoints and the paths to its token and certificates. Commands \
+            select a context from --context, then RAST_CONTEXT, then `rast context use`. Options override \
+            environment variables, which override the current context.
 
             EXAMPLES:
               rast context add prod --endpoints https://kv.example.com:8001 \\
@@ -27,13 +26,18 @@ struct ContextCommand: ParsableCommand {
 
 private struct AddContext: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "add", abstract: "Save a cluster's endpoints and credentials under a name.")
+        commandName: "add", abstract: "Save a cluster's endpoints and credentials under a name.",
+        discussion: """
+            EXAMPLES:
+              rast context add staging --endpoints 10.0.1.1:8001,10.0.1.2:8001
+              rast context add prod --endpoints kv1 --cacert ca.pem --token-file prod.token
+            """)
 
     @Argument(help: "The context's name.")
     var name: String
     @Option(help: .value("url,url", "URLs of one or more nodes."))
     var endpoints: String
-    @Option(help: .file("A file with the token."), completion: .file())
+    @Option(help: .file("A file containing the token."), completion: .file())
     var tokenFile: String?
     @Option(help: .file("The CA certificates for HTTPS."), completion: .file())
     var cacert: String?
@@ -92,7 +96,12 @@ private struct AddContext: ParsableCommand {
 
 private struct UseContext: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "use", abstract: "Make a context the default of all commands, in all terminals.")
+        commandName: "use", abstract: "Set the default context for all terminals.",
+        discussion: """
+            EXAMPLES:
+              rast context use prod
+              rast context use --none
+            """)
 
     @Argument(help: "The context's name.")
     var name: String?
@@ -122,9 +131,13 @@ private struct UseContext: ParsableCommand {
 
 private struct ListContexts: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "List the contexts. * marks the selected one.")
+        commandName: "list", abstract: "List the contexts, marking the current one with *.",
+        discussion: """
+            EXAMPLES:
+              rast context list
+            """)
 
-    @Option(help: "text: a table; json: an object for each context.")
+    @Option(help: "text: a table; json: one object per context.")
     var output = OutputFormat.text
 
     func run() throws {
@@ -151,7 +164,11 @@ private struct ListContexts: ParsableCommand {
 
 private struct RemoveContext: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Remove a context. Its token and certificate files are kept.")
+        commandName: "remove", abstract: "Remove a context, keeping its token and certificate files.",
+        discussion: """
+            EXAMPLES:
+              rast context remove staging
+            """)
 
     @Argument(help: "The context's name.")
     var name: String

@@ -5,9 +5,9 @@ internal import RastImportExport
 internal import RastProgramSupport
 
 struct DifferenceOptions: ParsableArguments {
-    @Flag(help: "Exit with 1 if there is a difference, as after an error.")
+    @Flag(help: "Exit with 1 if there are differences. Errors also exit with 1.")
     var exitCode = false
-    @Flag(help: "Exit with 4 if there is a difference.")
+    @Flag(help: "Exit with 4 if there are differences.")
     var detailedExitCode = false
     @Flag(help: "Hide values that look like secrets.")
     var maskSecrets = false

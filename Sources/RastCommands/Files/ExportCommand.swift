@@ -10,10 +10,9 @@ struct ExportCommand: ParsableCommand {
         commandName: "export",
         abstract: "Export keys as JSON lines, .env, JSON, YAML or files.",
         discussion: """
-            All keys are read at one revision. Nothing is written unless all of them were read and have \
-            valid names. JSON lines contain full key names, content types and TTLs, and `rast import` stores \
-            them again. The other formats strip PREFIX from the names. To save a whole cluster, use `rast \
-            backup`.
+            Reads all keys at a single revision and validates their names before writing any output. The \
+            default format, JSON lines, preserves full key names, content types and TTLs for `rast import`. \
+            The other formats strip PREFIX from the names. To save the whole cluster, use `rast backup`.
 
             EXAMPLES:
               rast export app/ > app.jsonl
@@ -21,7 +20,8 @@ struct ExportCommand: ParsableCommand {
               rast export app/ --format yaml > app.yaml
               rast export app/ --to config
 
-            EXIT STATUS: 0 done, 1 refused or not written, 2 usage, 3 no leader, unreachable or interrupted.
+            EXIT STATUS: 0 success, 1 request rejected or output not written, 2 invalid usage, 3 cluster \
+            unavailable or transfer interrupted.
             """)
 
     enum ExportFormat: String, ExpressibleByArgument, CaseIterable { case jsonl, env, json, yaml }
@@ -30,16 +30,20 @@ struct ExportCommand: ParsableCommand {
     var prefix: String?
     @Option(
         name: [.long, .customLong("output")],
-        help: "jsonl (the default): an object for each key; env: NAME=value; json, yaml: one nested object."
+        help: "jsonl (the default): one object per key; env: NAME=value; json, yaml: one nested object."
     )
     var format: ExportFormat?
     @Flag(help: "With env: convert names such as db/host or db-host to DB_HOST.")
     var upper = false
-    @Option(help: .value("name", "With env: write this variable, although it can control which code runs."))
+    @Option(
+        help: .value(
+            "name", "With env: allow a protected variable, such as PATH, that controls which code runs."))
     var allow: [String] = []
     @Flag(help: "Exit with 1 if no key has the prefix.")
     var failIfEmpty = false
-    @Option(help: .value("dir", "Write a file for each key. Other files are kept."), completion: .directory)
+    @Option(
+        help: .value("dir", "Write one file per key into this directory, keeping any other files."),
+        completion: .directory)
     var to: String?
     @Option(help: PastMoment.help("Export a past state"))
     var at: String?

@@ -33,9 +33,9 @@ struct FileImport: ParsableArguments {
     var select: String?
     @Flag(help: "Delete keys under --prefix (or else --select) that are not in SOURCE.")
     var prune = false
-    @Flag(help: "Also write unchanged keys that lack their type from YAML or JSON.")
+    @Flag(help: "Rewrite unchanged keys too, if their YAML or JSON type is not recorded.")
     var retype = false
-    @Flag(help: "Print the changes, and write nothing.")
+    @Flag(help: "Preview the changes without writing anything.")
     var dryRun = false
     @Flag(help: "With --dry-run: print a unified diff of the values.")
     var diff = false
@@ -46,7 +46,7 @@ struct FileImport: ParsableArguments {
     var format: SourceFormat?
     @Option(help: .value("yes|no", "Whether to import hidden files and editor backups from a folder."))
     var hidden: String?
-    @Option(help: "text: a summary; json: an object with the keys of each kind of change.")
+    @Option(help: "text: a summary; json: an object listing the keys by type of change.")
     var output = OutputFormat.text
 
     var isGiven: Bool {

@@ -9,22 +9,21 @@ internal import RastProgramSupport
 struct DiffCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "diff",
-        abstract: "Show what has changed in a folder or a key, as a unified diff.",
+        abstract: "Show the changes to a key or folder as a unified diff.",
         discussion: """
-            Compares the values at --from with those at --to, by default the current ones. Binary values are \
-            listed, not printed, and control characters are escaped. A time without a zone is local time.
+            Compares the values at --from with the current values, or with those at --to. Binary values are \
+            listed by name only, and control characters are escaped. Times without a time zone are local.
+
+            To compare two folders, run diff on the output of `rast export --format yaml`.
 
             EXAMPLES:
               rast diff config/ --from 1h
-              rast diff config/ --from 41 --to 42       one revision of `rast history`
+              rast diff config/ --from 41 --to 42       the changes made by revision 42
               rast diff --key config/app --from '2027-01-04 09:30'
 
-            To compare two folders, compare their exports:
-              diff -u <(rast export staging/ --format yaml) \\
-                <(rast export prod/ --format yaml)
-
-            EXIT STATUS: 0 done, 1 a state is not known, the node refuses, or with --exit-code the states \
-            differ, 2 usage, 3 no leader or unreachable, 4 they differ, with --detailed-exit-code.
+            EXIT STATUS: 0 success, 1 history unavailable, request rejected or differences found with \
+            --exit-code, 2 invalid usage, 3 cluster unavailable, 4 differences found with \
+            --detailed-exit-code.
             """)
 
     @Argument(help: .value("prefix", "The key prefix; '' compares all keys."))
@@ -37,7 +36,7 @@ struct DiffCommand: ParsableCommand {
     var to: String?
     @OptionGroup var report: DifferenceOptions
     @OptionGroup var read: ReadOptions
-    @Option(help: "text: a unified diff; json: an object for each key, with its old and new value.")
+    @Option(help: "text: a unified diff; json: one object per key, with its old and new value.")
     var output = OutputFormat.text
     @OptionGroup(title: "Cluster") var options: ClientOptions
 

@@ -8,34 +8,30 @@ internal import RastProgramSupport
 struct HistoryCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "history",
-        abstract: "Show the versions of a key, or the recent changes of a folder.",
+        abstract: "Show a key's versions or a folder's recent changes.",
         discussion: """
-            The cluster keeps the last 10 versions of each key without a TTL or lease, even after it is \
-            deleted. The table shows the newest first, with the first 60 characters of each value. Times are \
-            those of the leader's clock, in UTC. BY is the name of the token that made the change.
+            The cluster keeps the last 10 versions of each key, including deleted keys, unless the key has a \
+            TTL or lease. Versions are listed newest first, with times in UTC. BY is the token that made the \
+            change. To reverse a change, pass its revision to `rast undo`.
 
-            With --prefix, each line is a revision that changed keys. `rast undo REVISION` undoes it. \
-            On a terminal, the table leaves out keys with a TTL or lease.
-
-            --purge permanently deletes the old versions, and prints their number. It needs an admin token. \
-            The current value stays, so replace or delete a secret first. Each node then writes a snapshot, \
-            and removes its older files. Backups keep the values.
+            --purge requires an admin token. It does not affect backups or the current value, so replace or \
+            delete a leaked secret first.
 
             EXAMPLES:
               rast history config/app
-              rast get config/app --at 41               one version in full
-              rast history --prefix config/             the changes of a folder
-              rast history db/password --purge
+              rast get config/app --at 41               print one version in full
+              rast history --prefix config/             list recent changes in a folder
+              rast history db/password --purge          permanently delete old versions
 
-            EXIT STATUS: 0 done, 1 no version is known or the node refuses, 2 usage, 3 no leader, \
-            unreachable or outcome unknown.
+            EXIT STATUS: 0 success, 1 no versions found or request rejected, 2 invalid usage, 3 cluster \
+            unavailable or outcome unknown.
             """)
 
     @Argument(help: .value("key", "The key, or a key prefix with --prefix."))
     var name: String?
-    @Flag(help: "Show the changes of all keys that begin with KEY.")
+    @Flag(help: "Show changes to all keys that start with KEY.")
     var prefix = false
-    @Flag(help: "Show the changes of all keys.")
+    @Flag(help: "Show changes to all keys.")
     var all = false
     @Option(help: .count("With --prefix or --all: the maximum number of changes. (default: 100)"))
     var limit: Int?

@@ -7,17 +7,13 @@ internal import RastProgramSupport
 struct RevertCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "revert",
-        abstract: "Roll back a key or folder, and print the new revision.",
+        abstract: "Roll back a key or folder to an earlier state.",
         discussion: """
-            Changed and deleted keys are restored, and keys that were created since are deleted, all at one \
-            new revision. Locks, and keys that have or had a TTL or lease, are skipped. Standard error lists \
-            them, and shows the command that undoes the revert. If the cluster does not know the past state \
-            exactly, nothing changes. A time without a zone is local time. `rast undo` undoes a single \
-            change, and keeps later ones.
+            Atomically restores changed and deleted keys, deletes keys that were created later, and prints \
+            the new revision. Locks and keys that have or had a TTL or lease are skipped. If the history is \
+            incomplete, nothing is changed. Times without a time zone are local.
 
-            The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
-            "Outcome unknown" (exit status 3) means that no response arrived in time: the keys may have been \
-            reverted, or may still be.
+            To reverse a single change and keep later ones, use `rast undo`.
 
             EXAMPLES:
               rast revert config/app                    the value before its last change
@@ -25,19 +21,19 @@ struct RevertCommand: ParsableCommand {
               rast revert --prefix config/ --to 10m --dry-run
               rast revert --prefix config/ --to 2027-01-04T09:30:00Z
 
-            EXIT STATUS: 0 done, 1 the state is not known, the only key is skipped or the node refuses, 2 \
-            usage, 3 no leader, unreachable or outcome unknown.
+            EXIT STATUS: 0 success, 1 history unavailable, the only key was skipped or request rejected, 2 \
+            invalid usage, 3 cluster unavailable or outcome unknown.
             """)
 
     @Argument(help: .value("key", "The key, or a key prefix with --prefix."))
     var name: String?
-    @Flag(help: "Revert all keys that begin with KEY.")
+    @Flag(help: "Revert all keys that start with KEY.")
     var prefix = false
-    @Flag(help: "Revert all keys of the cluster.")
+    @Flag(help: "Revert every key in the cluster.")
     var all = false
     @Option(help: PastMoment.help("The state to restore (default: before a key's last change)"))
     var to: String?
-    @Flag(help: "Print the keys that would be restored or deleted, and change nothing.")
+    @Flag(help: "Preview which keys would be restored or deleted.")
     var dryRun = false
     @OptionGroup var neighbors: NeighborCheck
     @Option(help: "text: the revision, or the keys of a dry run; json: the node's response.")

@@ -8,32 +8,28 @@ internal import RastProgramSupport
 struct UndoCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "undo",
-        abstract: "Undo one change, and print the new revision.",
+        abstract: "Undo a single change, keeping later ones.",
         discussion: """
-            The keys that REVISION changed are restored to their previous values, all at one new revision. \
-            No other key changes. If one of them was written since, nothing changes, and the error shows the \
-            key and its writer. Add that revision to undo both. Locks, and keys that have or had a TTL or \
-            lease, are skipped. A token needs the grants for these keys only.
+            Atomically restores the keys that REVISION changed and prints the new revision. If any of those \
+            keys has been written since, the command fails and shows the conflicting revision; add that \
+            revision to undo both. Locks and keys that have or had a TTL or lease are skipped.
 
-            `rast history` shows the revisions. `rast revert` rolls back a whole folder instead, whatever \
-            has changed since.
-
-            The request has an Idempotency-Key and is retried until --timeout, but takes effect only once.
+            Use `rast history` to find revisions, or `rast revert` to roll back a whole folder.
 
             EXAMPLES:
-              rast undo 41 --dry-run                    print its keys and its writer
+              rast undo 41 --dry-run                    show the keys and who changed them
               rast undo 41
-              rast undo 41-44 47                        several revisions, atomically
+              rast undo 41-44 47                        undo multiple revisions atomically
 
-            EXIT STATUS: 0 done, 1 a key has changed since, the change is not known, all its keys are \
-            skipped or the node refuses, 2 usage, 3 no leader, unreachable or outcome unknown.
+            EXIT STATUS: 0 success, 1 conflict, history unavailable, all keys skipped or request rejected, 2 \
+            invalid usage, 3 cluster unavailable or outcome unknown.
             """)
 
     @Argument(help: .value("revision", "The revision of a change, or a range such as 41-44."))
     var revisions: [String]
-    @Flag(help: "Print the keys that would be restored or deleted, and change nothing.")
+    @Flag(help: "Preview which keys would be restored or deleted.")
     var dryRun = false
-    @Option(help: .value("id", "Refuse unless the cluster has this id, or its first 16 digits."))
+    @Option(help: .value("id", "Fail unless the cluster has this id. The first 16 digits are enough."))
     var cluster: String?
     @Option(help: "text: the revision, or the keys of a dry run; json: the node's response.")
     var output = OutputFormat.text

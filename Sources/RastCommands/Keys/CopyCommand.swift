@@ -7,7 +7,7 @@ internal import RastProgramSupport
 
 struct CopyCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "copy", abstract: "Copy a key or folder, and print the new revision.",
+        commandName: "copy", abstract: "Copy a key or folder.",
         discussion: CopyArguments.discussion(of: .copy), aliases: ["cp"])
 
     @OptionGroup var arguments: CopyArguments
@@ -17,7 +17,7 @@ struct CopyCommand: ParsableCommand {
 
 struct MoveCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "move", abstract: "Move or rename a key or folder, and print the new revision.",
+        commandName: "move", abstract: "Move or rename a key or folder.",
         discussion: CopyArguments.discussion(of: .move), aliases: ["mv"])
 
     @OptionGroup var arguments: CopyArguments
@@ -33,23 +33,24 @@ struct CopyArguments: ParsableArguments {
 
     static func discussion(of verb: Verb) -> String {
         """
-        The \(verb) is one transaction, and keeps values and content types. If another client writes one of \
-        the keys meanwhile, it fails and changes nothing. The undo command is printed to standard error. \
-        Past versions stay under the old names.
+        The \(verb) is atomic, preserves content types, and prints the new revision and an undo command. It \
+        fails if another client modifies one of the keys at the same time. Version history stays with the \
+        old names.
 
-        It refuses overlapping folders, keys with a TTL or lease, and more than \(CopyPlan.keysMax) keys or \
-        4 MiB.
+        The folders must not overlap, and the keys must not have a TTL or lease. The limit is \
+        \(CopyPlan.keysMax) keys or 4 MiB.
 
         EXAMPLES:
           rast \(verb) app/colour app/color
           rast \(verb) app/color theme/                 to theme/color
           rast \(verb) --prefix staging/ prod/          all keys in a folder
 
-        EXIT STATUS: 0 done, 1 refused, 2 usage, 3 no leader, unreachable or outcome unknown.
+        EXIT STATUS: 0 success, 1 request rejected, 2 invalid usage, 3 cluster unavailable or outcome \
+        unknown.
         """
     }
 
-    @Argument(help: "The key, or with --prefix the folder.")
+    @Argument(help: "The source key, or a folder with --prefix.")
     var from: String
     @Argument(help: "The new name.")
     var to: String
@@ -57,7 +58,7 @@ struct CopyArguments: ParsableArguments {
     var prefix = false
     @Flag(help: "Overwrite existing keys. Other keys under TO are kept.")
     var force = false
-    @Flag(help: "Print the old and new names, and change nothing.")
+    @Flag(help: "Preview the old and new names without changing anything.")
     var dryRun = false
     @Option(help: "text: the revision; json: also the number of keys.")
     var output = OutputFormat.text

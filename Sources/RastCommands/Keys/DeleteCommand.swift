@@ -9,39 +9,30 @@ struct DeleteCommand: ParsableCommand {
         commandName: "delete",
         abstract: "Delete a key, or all keys with a prefix.",
         discussion: """
-            Prints the new revision. Deleting an absent key succeeds: it prints a message on standard error \
-            instead of a revision. With --if-revision, an absent key fails the condition.
+            Prints the new revision. Deleting a key that does not exist succeeds with a note on standard \
+            error, unless you specify --if-revision.
 
-            With --prefix, all keys that begin with KEY are deleted, and their number is printed: 0 if there \
-            are none. Up to 10,000 keys disappear at one revision, more of them in several steps. Leases \
-            remain. An empty prefix is refused, because scripts can have unset variables: --all deletes \
-            every key. Standard error shows the command that undoes the deletion, except for locks and keys \
-            with a TTL or lease. If it cannot be undone, --dry-run says so beforehand.
-
-            The prefix tenants/1 also selects tenants/10. A warning names such keys, and a terminal gets a \
-            question.
-
-            The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
-            "Outcome unknown" (exit status 3) means that no response arrived in time: the key may have been \
-            deleted, or may still be.
+            With --prefix, prints the number of deleted keys and an undo command. Up to 10,000 keys are \
+            deleted atomically. Include the trailing slash of a folder, because tenants/1 also matches \
+            tenants/10.
 
             EXAMPLES:
               rast delete greeting
-              rast delete greeting --if-revision 7      only if it has not changed since
-              rast delete --prefix flags/               all keys in a folder
-              rast delete --prefix flags/ --dry-run     only print them
+              rast delete greeting --if-revision 7      only if still at revision 7
+              rast delete --prefix flags/ --dry-run     preview the keys to be deleted
+              rast delete --prefix flags/               delete a whole folder
 
-            EXIT STATUS: 0 done, 1 the condition is false or the node refuses, 2 usage, 3 no leader, \
-            unreachable or outcome unknown.
+            EXIT STATUS: 0 success, 1 condition failed or request rejected, 2 invalid usage, 3 cluster \
+            unavailable or outcome unknown.
             """)
 
     @Argument(help: .value("key", "The key, or a key prefix with --prefix."))
     var name: String?
-    @Flag(help: "Delete all keys that begin with KEY.")
+    @Flag(help: "Delete all keys that start with KEY.")
     var prefix = false
-    @Flag(help: "Delete all keys of the cluster.")
+    @Flag(help: "Delete every key in the cluster.")
     var all = false
-    @Flag(help: "With --prefix or --all: print the keys, and delete nothing.")
+    @Flag(help: "With --prefix or --all: list the keys without deleting them.")
     var dryRun = false
     @OptionGroup var neighbors: NeighborCheck
     @Option(help: .value("revision", "Only if the key has this revision."))

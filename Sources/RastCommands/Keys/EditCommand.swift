@@ -9,20 +9,18 @@ internal import RastSystem
 struct EditCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "edit",
-        abstract: "Edit a value in your editor, and print its revision.",
+        abstract: "Edit a value in your text editor.",
         discussion: """
-            Runs EDITOR, or else VISUAL or vi. The value is stored only if the key has not changed \
-            meanwhile. Otherwise your text is saved in a file, and the error shows its path. An absent key \
-            is created. The key keeps its media type, and its lease or the rest of its TTL.
-
-            Editors end a file with a line feed. It is dropped, unless the value had one. Invalid JSON in \
-            a key of that type gets a warning, and on a terminal the offer to edit it again.
+            Opens the value in $EDITOR, $VISUAL or vi, stores the result and prints the new revision. The \
+            key is created if necessary, and keeps its content type and its lease or remaining TTL. If \
+            someone else changes the key while you are editing, the command fails and saves your text to a \
+            file.
 
             EXAMPLES:
               rast edit config/app.json
               EDITOR='code --wait' rast edit app/motd
 
-            EXIT STATUS: 0 done or unchanged, 1 not stored, 2 usage, 3 no leader, unreachable or \
+            EXIT STATUS: 0 success or unchanged, 1 not stored, 2 invalid usage, 3 cluster unavailable or \
             outcome unknown.
             """)
 

@@ -9,23 +9,22 @@ internal import RastProgramSupport
 struct ExpireCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "expire",
-        abstract: "Change or remove the TTL of a key, and print its revision.",
+        abstract: "Set or remove a key's TTL.",
         discussion: """
-            The key keeps its value and media type, and leaves its lease if it has one. This is an ordinary \
-            write: the key gets a new revision, and watchers get an event. `rast undo` skips keys that \
-            expire, so take a TTL back with `rast expire KEY none`.
+            Changes the expiry without changing the value or content type, and prints the new revision. \
+            Watchers see this as a normal write. `rast undo` skips expiring keys, so use \
+            `rast expire KEY none` to remove a TTL.
 
-            The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
-            "Outcome unknown" (exit status 3) means that no response arrived in time: the TTL may have been \
-            changed, or may still be.
+            A key with a lease is detached from that lease, with a warning. Do not use this command to \
+            extend a lock: the holder would lose it.
 
             EXAMPLES:
               rast expire session/7 30m                 expires in half an hour
               rast expire session/7 none                never expires
-              rast expire session/7 1h --if-revision 7  only if it has not changed since
+              rast expire session/7 1h --if-revision 7  only if still at revision 7
 
-            EXIT STATUS: 0 done, 1 the key is absent, the condition is false or the node refuses, 2 usage, 3 \
-            no leader, unreachable or outcome unknown.
+            EXIT STATUS: 0 success, 1 key not found, condition failed or request rejected, 2 invalid usage, \
+            3 cluster unavailable or outcome unknown.
             """)
 
     @Argument(help: .value("key", "The key."))

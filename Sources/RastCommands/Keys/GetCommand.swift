@@ -11,9 +11,8 @@ struct GetCommand: ParsableCommand {
         commandName: "get",
         abstract: "Print the value of a key.",
         discussion: """
-            Writes the exact bytes, and adds a newline only on a terminal. An absent key exits with 1. The \
-            error says whether other keys begin with KEY, as in a folder. With --default, an absent key is \
-            no error, so exit status 1 always means a refusal.
+            Prints the value exactly as stored, adding a newline only on a terminal. A missing key is an \
+            error unless you specify --default.
 
             EXAMPLES:
               rast get greeting
@@ -22,19 +21,21 @@ struct GetCommand: ParsableCommand {
               rast get greeting --output json | jq .revision
               rast get greeting --consistency local     from any node; may be stale
               rast get greeting --wait 30s              wait for a change for up to 30 s
-              rast get greeting --at 10m                the value of ten minutes ago
+              rast get greeting --at 10m                the value 10 minutes ago
 
-            EXIT STATUS: 0 done, 1 the key is absent or the node refuses, 2 usage, 3 no leader or unreachable.
+            EXIT STATUS: 0 success, 1 key not found or request rejected, 2 invalid usage, 3 cluster \
+            unavailable.
             """)
 
     @Argument(help: .value("key", "The key."))
     var name: String
-    @Option(name: .customLong("default"), help: .value("value", "Print this if the key is absent."))
+    @Option(
+        name: .customLong("default"), help: .value("value", "Print this value if the key does not exist."))
     var fallback: String?
     @OptionGroup var read: ReadOptions
     @Option(
         help: .time(
-            "Wait for the next change of the key, at most this long (up to 10m), then print the value."))
+            "Wait up to this long (at most 10m) for the key to change, then print its value."))
     var wait: String?
     @Option(
         help: .value(

@@ -11,8 +11,8 @@ struct LeaseCommand: ParsableCommand {
         commandName: "lease",
         abstract: "List and revoke leases.",
         discussion: """
-            A lease records the token that created it, and outlives that token. Listing leases needs an \
-            admin token, and so do --by and --unowned.
+            Each lease records the token that created it, and stays valid if that token is revoked. Listing \
+            leases, --by and --unowned require an admin token.
 
             EXAMPLES:
               rast lease list
@@ -20,8 +20,8 @@ struct LeaseCommand: ParsableCommand {
               rast lease revoke 12 15
               rast lease revoke --by ci
 
-            EXIT STATUS: 0 done, 1 the node refuses, or a named lease does not exist, 2 usage, 3 no leader \
-            or unreachable.
+            EXIT STATUS: 0 success, 1 lease not found or request rejected, 2 invalid usage, 3 cluster \
+            unavailable.
             """,
         subcommands: [ListLeases.self, RevokeLeases.self])
 }
@@ -63,9 +63,14 @@ private struct LeaseOptions: ParsableArguments {
 
 private struct ListLeases: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "List leases, with their times in seconds and their creators.")
+        commandName: "list", abstract: "List leases with their owners and TTLs in seconds.",
+        discussion: """
+            EXAMPLES:
+              rast lease list
+              rast lease list --by ci
+            """)
 
-    @Option(help: "text: a table; json: an object for each lease.")
+    @Option(help: "text: a table; json: one object per lease.")
     var output = OutputFormat.text
     @OptionGroup var options: LeaseOptions
 
@@ -85,7 +90,12 @@ private struct ListLeases: ParsableCommand {
 
 private struct RevokeLeases: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "revoke", abstract: "Revoke leases, and delete their keys. This cannot be undone.")
+        commandName: "revoke", abstract: "Revoke leases and delete their keys. This cannot be undone.",
+        discussion: """
+            EXAMPLES:
+              rast lease revoke 12 15
+              rast lease revoke --by ci
+            """)
 
     @Argument(help: .value("id", "The lease ids. --by and --unowned filter them."))
     var ids: [String] = []

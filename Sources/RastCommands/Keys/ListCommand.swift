@@ -7,21 +7,19 @@ internal import RastProgramSupport
 struct ListCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "list",
-        abstract: "List keys and values, in byte order.",
+        abstract: "List keys and values, sorted by key.",
         discussion: """
-            Each line has a key, its revision and its value (60 characters on a terminal), separated by \
-            tabs. \
-            Control characters, backslashes and invalid UTF-8 are escaped as in C. Long lists are read in \
-            pages. Each page is consistent, but later pages may include later changes. With --at, all pages \
-            show the same state.
+            Prints one tab-separated line per key: the name, revision and value. Special characters are \
+            escaped as in C, and values are truncated to 60 characters on a terminal. Long lists are fetched \
+            in pages, so later pages may include newer writes unless you specify --at.
 
             EXAMPLES:
               rast list
               rast list config/ --keys
-              rast list config/ --at 2d                 the keys of two days ago
+              rast list config/ --at 2d                 the keys as of 2 days ago
               rast list --limit 10 --output json | jq -r .key
 
-            EXIT STATUS: 0 done, 1 the node refuses, 2 usage, 3 no leader or unreachable.
+            EXIT STATUS: 0 success, 1 request rejected, 2 invalid usage, 3 cluster unavailable.
             """)
 
     @Argument(help: .value("prefix", "Only keys with this prefix."))
@@ -33,7 +31,7 @@ struct ListCommand: ParsableCommand {
     @Option(help: PastMoment.help("Read a past state"))
     var at: String?
     @OptionGroup var read: ReadOptions
-    @Option(help: "text: a line for each key; json: an object for each key.")
+    @Option(help: "text: one line per key; json: one object per key.")
     var output = OutputFormat.text
     @OptionGroup(title: "Cluster") var options: ClientOptions
 

@@ -15,7 +15,7 @@ func endsWithinName(_ prefix: [UInt8]) -> Bool {
 /// of `tenants/1` include `tenants/10/` and `tenants/1-old`, but not `tenants/1/a`. Scripts may select such
 /// keys on purpose, so only a user at a terminal can stop the command.
 struct NeighborCheck: ParsableArguments {
-    @Flag(help: "Do not ask or warn if a prefix such as tenants/1 also selects tenants/10.")
+    @Flag(help: "Skip the confirmation and warning if a prefix such as tenants/1 also matches tenants/10.")
     var yes = false
 
     /// The keys that a command affects.

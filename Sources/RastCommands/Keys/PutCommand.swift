@@ -7,37 +7,28 @@ internal import RastProgramSupport
 struct PutCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "put",
-        abstract: "Store a value, and print its revision.",
+        abstract: "Store a value and print its revision.",
         discussion: """
-            With - as VALUE, the value is read from standard input. If a condition is false, nothing \
-            changes, and the exit status is 1. The key keeps its media type, unless --content-type is \
-            given, or the name of --file says otherwise. A token that may not read the key cannot preserve \
-            its type.
+            Creates or overwrites the key. If VALUE is -, the value is read from standard input. An existing \
+            key keeps its content type unless --content-type or the extension of --file specifies another.
 
-            Without --ttl, --keep-ttl or --lease, the key becomes permanent. If it had an expiry, there is a \
-            warning, which --ttl none silences.
-
-            Without VALUE, as in `rast put KEY $UNSET`, standard input is read too, with a note on standard \
-            error. To protect the key, an empty input is then an error with exit status 2. rast put KEY '' \
-            stores an empty value.
-
-            The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
-            "Outcome unknown" (exit status 3) means that no response arrived in time: the value may have \
-            been stored, or may still be.
+            Without --ttl, --keep-ttl or --lease, the key becomes permanent, with a warning if it had an \
+            expiry. --keep-ttl also creates a permanent key, with a warning, if the key does not exist or \
+            has already expired.
 
             EXAMPLES:
               rast put greeting hello
-              rast put config/app --file app.json       with the type application/json
+              rast put config/app --file app.json       store as application/json
               date | rast put started - --content-type text/plain
               rast put owner/reports "$(hostname)" --if-absent
-              rast put session/7 alice --ttl 30m        expires after half an hour
-              rast put session/7 bob --keep-ttl         keeps the key's expiry
-              rast put greeting hi --if-revision 7      only if it has not changed since
+              rast put session/7 alice --ttl 30m        expire after 30 minutes
+              rast put session/7 bob --keep-ttl         keep the expiry, if the key exists
+              rast put greeting hi --if-revision 7      only if still at revision 7
               rast put temperature -5
-              rast put -- -dashed -value                arguments that begin with a dash
+              rast put -- -dashed -value                arguments that start with a dash
 
-            EXIT STATUS: 0 done, 1 the condition is false or the node refuses, 2 usage, 3 no leader, \
-            unreachable or outcome unknown.
+            EXIT STATUS: 0 success, 1 condition failed or request rejected, 2 invalid usage, 3 cluster \
+            unavailable or outcome unknown.
             """)
 
     @Argument(help: .value("key", "The key."))
@@ -49,17 +40,17 @@ struct PutCommand: ParsableCommand {
     var file: String?
     @Option(
         help: .value(
-            "type", "The media type, stored with the value (default: that of the file, or else of the key)."))
+            "type", "The content type to store (default: inferred from --file, or the key's current type)."))
     var contentType: String?
-    @Flag(help: "Only if the key is absent.")
+    @Flag(help: "Only if the key does not exist.")
     var ifAbsent = false
     @Option(help: .value("revision", "Only if the key has this revision."))
     var ifRevision: UInt64?
     @Option(help: .time("Expire the key after this time, 1s to ten years, or none."))
     var ttl: String?
-    @Flag(help: "Keep the key's TTL or lease.")
+    @Flag(help: "Keep the existing key's TTL or lease.")
     var keepTtl = false
-    @Option(help: .value("id", "Delete the key when this lease ends."))
+    @Option(help: .value("id", "Delete the key when this lease expires or is revoked."))
     var lease: UInt64?
     @Option(help: "text: the revision; json: the node's response.")
     var output = OutputFormat.text

@@ -7,23 +7,19 @@ internal import RastProgramSupport
 struct TxnCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "txn",
-        abstract: "Run a transaction, and print its revision.",
+        abstract: "Run a transaction and print its revision.",
         discussion: """
-            FILE contains the JSON for POST /txn: {"if":[...],"then":[...],"else":[...]}. If a condition is \
-            false, the operations in "else" run, and the exit status is 1. Errors show the line and the \
-            column in FILE. If it changes several keys, standard error shows the command that undoes that.
-
-            The request has an Idempotency-Key and is retried until --timeout, but takes effect only once. \
-            If the response would exceed 64 KiB, it is sent without such a key, and not retried. "Outcome \
-            unknown" (exit status 3) means that no response arrived in time: the transaction may have been \
-            applied, or may still be.
+            FILE contains the same JSON as a POST /txn request: {"if":[...],"then":[...],"else":[...]}. If \
+            any condition fails, the "else" operations run and the command exits with 1. A transaction that \
+            changes multiple keys also prints an undo command.
 
             EXAMPLES:
               rast txn move.json
-              rast txn - --output json < move.json      with the values that were read
+              rast txn - --output json < move.json      also print the results of reads
+              echo '{"then":[{"add":{"key":"visits","by":1}}]}' | rast txn -
 
-            EXIT STATUS: 0 done, 1 a condition is false or the node refuses, 2 usage, 3 no leader, \
-            unreachable or outcome unknown.
+            EXIT STATUS: 0 success, 1 condition failed or request rejected, 2 invalid usage, 3 cluster \
+            unavailable or outcome unknown.
             """)
 
     @Argument(help: .file("The transaction, or - for standard input."))

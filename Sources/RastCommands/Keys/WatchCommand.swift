@@ -8,23 +8,18 @@ internal import RastProgramSupport
 struct WatchCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "watch",
-        abstract: "Watch keys, and print changes or run a command.",
+        abstract: "Print changes to keys, or run a command on each change.",
         usage: "rast watch [<options>] [<prefix>] [-- <command> ...]",
         discussion: """
-            Each line has an event's id, its kind (put, delete or expire), the key, and for a put the value, \
-            separated by tabs. A terminal shows 60 characters of the value. If a connection is lost, the \
-            watch resumes at any member of the cluster that answers within --timeout. No event is lost or \
-            repeated. Ctrl-C exits.
+            Prints one tab-separated line per event: the id, type (put, delete or expire), key and value. If \
+            the connection drops, the watch resumes automatically on any member without losing or repeating \
+            events.
 
-            With --initial, the current keys come first, as put events with the id 0. If the nodes turn out \
-            to be another cluster, such as a restored or a new one, a message on standard error says so, and \
-            the watch starts again: with --initial with the current keys, and a delete event for each key \
-            that has disappeared; otherwise with the first event that the cluster still has.
+            COMMAND runs once at startup and again after changes, never concurrently. It receives all \
+            matching keys and values as a JSON object on standard input. Failed runs are retried \
+            automatically.
 
-            With a COMMAND, it runs that at the start and after changes, never twice at a time. Its standard \
-            input is one JSON object with all the keys and values, at one revision. The watch survives \
-            outages. It retries a failed run after 1 s, and doubles that delay up to 60 s. Signals are \
-            forwarded to the command.
+            Manual: docs/guide/programs.md
 
             EXAMPLES:
               rast watch config/
@@ -34,27 +29,32 @@ struct WatchCommand: ParsableCommand {
               rast watch --since 41                  the changes after revision 41
               rast watch --output json | jq -r .key
 
-            EXIT STATUS: 0 done (--count), 1 the events after --since or the last one are gone, 2 usage, \
-            3 unreachable (with a command: at the start), 126 or 127 the command cannot run. With --count \
-            and a command, that of its last run.
+            EXIT STATUS: 0 --count reached, 1 events no longer available, 2 invalid usage, 3 cluster \
+            unreachable (with COMMAND, only at startup), 126 or 127 COMMAND could not be run. With both \
+            --count and COMMAND, the status of the last run.
             """)
 
     @Argument(help: .value("prefix", "Only keys with this prefix (default: all keys)."))
     var prefix: String?
     @OptionGroup var program: CommandArguments
-    @Option(help: .value("key", "Only this key. With --cert, a file's path means --cert-key."))
+    @Option(
+        help: .value("key", "Watch a single key. Together with --cert, a file path is treated as --cert-key.")
+    )
     var key: String?
-    @Option(help: .value("id", "Start after this revision or event id (default: with new events)."))
+    @Option(help: .value("id", "Start after this revision or event id (default: only new events)."))
     var since: String?
     @Flag(help: "Print the current keys first.")
     var initial = false
-    @Option(help: .count("Exit after this number of events, or of runs of the command."))
+    @Option(help: .count("Exit after this many events or command runs."))
     var count: Int?
-    @Option(help: .time("Run the command after this long without further changes. (default: 0s)"))
+    @Option(
+        help: .time(
+            "Wait until the keys have been unchanged for this long before running the command. (default: 0s)")
+    )
     var settle: String?
     @Flag(help: "Run the command even if all keys with the prefix were deleted.")
     var allowEmpty = false
-    @Option(help: "text: a line for each event; json: an object for each event.")
+    @Option(help: "text: one line per event; json: one object per event.")
     var output = OutputFormat.text
     @OptionGroup var read: ReadOptions
     @OptionGroup(title: "Cluster") var options: ClientOptions

@@ -10,49 +10,39 @@ internal import RastSystem
 struct LockCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "lock",
-        abstract: "Run a command while holding a lock.",
+        abstract: "Run a command while holding a distributed lock.",
         usage: "rast lock [<options>] <name> -- <command> ...",
         discussion: """
-            Creates the key lock/NAME with a lease, runs COMMAND, and releases the lock when the command \
-            ends. Waiting clients name the holder on standard error, and get the lock in order. The command \
-            finds a fencing token in RAST_LOCK_REVISION, which grows with each holder. Pass it to the \
-            protected resource, which should refuse a smaller token than it has seen, because requests of an \
-            earlier holder can arrive late.
+            Acquires the key lock/NAME, runs COMMAND, and releases the lock once the command and its child \
+            processes have exited. If the lock is taken, prints the current holder and waits. Waiters \
+            acquire the lock in arrival order.
 
-            Signals are forwarded to the command. When it has ended, its descendants get SIGTERM, and \
-            SIGKILL after --stop-timeout. The lock is held until they are gone, even if `rast lock` is \
-            killed.
+            If the lock is lost, the command is terminated. RAST_LOCK_REVISION contains a fencing token, \
+            which lets the protected resource reject late requests from an earlier holder.
 
-            If someone deletes the key, all these processes get SIGTERM at once. If no node answers, they \
-            get it when a quarter of --ttl is left (at most 10 s), and SIGKILL before the lease can end. The \
-            lease also runs while this machine is suspended. A waiting client survives outages.
-
-            With --hold, the lock is held for at least that time after it was taken, even if the command or \
-            the machine has ended. So a cron job runs on only one of several machines. A command that cannot \
-            run (status 126 or 127) releases the lock at once. --quiet-if-held still warns of a lock that is \
-            older than --hold. Choose a short duration: the timer pauses while the cluster is down.
+            Manual: docs/guide/cli.md#locks
 
             EXAMPLES:
               rast lock nightly -- ./report.sh --all
-              rast lock leader --ttl 5s -- ./serve       a successor starts in about 5 s
-              rast lock deploy --wait 0s -- make deploy  fail at once if the lock is held
-              rast lock daily --hold 10m -- ./job        skip it if it ran in the last 10m
+              rast lock leader --ttl 5s -- ./serve       fail over in about 5 seconds
+              rast lock deploy --wait 0s -- make deploy  fail if the lock is taken
+              rast lock daily --hold 10m -- ./job        skip if it ran in the last 10m
 
-            EXIT STATUS: that of the command (128 plus the signal number if a signal ended it), 1 the lock \
-            was held for longer than --wait, 2 usage, 3 unreachable or lock lost, 126 or 127 the command \
-            cannot run.
+            EXIT STATUS: COMMAND's status (128 + N if killed by signal N), or 1 --wait timed out, 2 invalid \
+            usage, 3 cluster unreachable or lock lost, 126 or 127 COMMAND could not be run.
             """)
 
     @Argument(help: .value("name", "The lock's name."))
     var name: String
     @OptionGroup var program: CommandArguments
-    @Option(help: .time("How long the lock survives a holder that disappeared, 2s to 1h."))
+    @Option(help: .time("How soon the lock expires if its holder stops responding, 2s to 1h."))
     var ttl = "10s"
     @Option(help: .time("How long to wait for the lock (default: forever, or 0s with --hold)."))
     var wait: String?
-    @Option(help: .time("Keep the lock at least this long, 1s to 365d."))
+    @Option(
+        help: .time("Keep the lock for at least this long, even if the command exits earlier, 1s to 365d."))
     var hold: String?
-    @Flag(help: "Exit with 0 and print nothing if the lock is held. Without --wait, do not wait.")
+    @Flag(help: "Exit silently with 0 if the lock is taken. Does not wait unless you specify --wait.")
     var quietIfHeld = false
     @OptionGroup(title: "Cluster") var options: ClientOptions
 

@@ -12,22 +12,15 @@ struct ExecCommand: ParsableCommand {
         abstract: "Run a command with keys as environment variables.",
         usage: "rast exec [<options>] <prefix> ... -- <command> ...",
         discussion: """
-            Each key with a prefix becomes an environment variable, named without the prefix. It replaces an \
-            inherited one, and one from an earlier prefix. No shell reads the values. A key is skipped with \
-            a warning if it cannot be a variable, or if its name is one that selects code, such as PATH or \
-            LD_PRELOAD. Signals are forwarded to the command.
+            Each key under PREFIX becomes an environment variable, with the prefix removed from its name. \
+            Keys override inherited variables, and values are never interpreted by a shell. Invalid \
+            variables and protected names such as PATH or LD_PRELOAD are skipped with a warning. Signals are \
+            forwarded to the command.
 
-            With --restart, the command gets SIGTERM after a change. It starts with the new values when all \
-            its processes have ended. It keeps running while no node answers, if all keys of a prefix \
-            vanish, and if another cluster answers.
+            With --restart, the command is restarted when its values change, and keeps running during \
+            cluster outages. Add --one-at-a-time for a rolling restart that stops if an instance fails.
 
-            With --fallback, the command starts with its last values if no node or no leader answers, or if \
-            a prefix has lost all its keys. Authentication errors never use the fallback. With --restart, \
-            the command follows the cluster once that is back.
-
-            With --one-at-a-time, the instances restart in turn. If one fails with new values, however late, \
-            it waits for the next change, and the rollout stops. For the prefix app/, a token also needs the \
-            grant --lock restart/app.
+            Manual: docs/guide/programs.md
 
             EXAMPLES:
               rast exec app/ -- printenv PORT         the value of the key app/PORT
@@ -37,20 +30,20 @@ struct ExecCommand: ParsableCommand {
               rast exec app/ --fallback /var/lib/app/values -- ./server
               rast exec app/ --allow NODE_OPTIONS -- node server.js
 
-            EXIT STATUS: that of the command (128 plus the signal number if a signal ended it), 1 the node \
-            refuses or two keys get one name, 2 usage, 3 no leader or unreachable, 126 or 127 the command \
-            cannot run.
+            EXIT STATUS: COMMAND's status (128 + N if killed by signal N), or 1 request rejected or \
+            conflicting variable names, 2 invalid usage, 3 cluster unavailable, 126 or 127 COMMAND could not \
+            be run.
             """)
 
     /// The prefixes, and then the command: the parser allows only one list of arguments.
     @Argument(
         help: .value(
-            "prefix", "The prefixes of the keys, such as app/. Later prefixes override earlier ones."))
+            "prefix", "One or more key prefixes, such as app/. Later prefixes override earlier ones."))
     var words: [String]
     @OptionGroup var stop: StopOptions
     @Flag(help: "Convert names such as db/host, db-host or db.host to DB_HOST.")
     var upper = false
-    @Flag(help: "Remove line feeds from the end of each value.")
+    @Flag(help: "Remove trailing newlines from each value.")
     var trimNewline = false
     @Option(help: .value("name", "Let a key set this protected variable. May be repeated."))
     var allow: [String] = []
@@ -58,9 +51,10 @@ struct ExecCommand: ParsableCommand {
     var keepToken = false
     @Flag(help: "Restart the command when its variables change.")
     var restart = false
-    @Option(help: .time("Restart after this long without further changes. (default: 1s)"))
+    @Option(
+        help: .time("Wait until the keys have been unchanged for this long before restarting. (default: 1s)"))
     var settle: String?
-    @Flag(help: "With --restart or --fallback: accept a prefix that has lost all its keys.")
+    @Flag(help: "With --restart or --fallback: accept a prefix whose keys have all been deleted.")
     var allowEmpty = false
     @Flag(help: "Do a rolling restart of the instances that share the first prefix.")
     var oneAtATime = false

@@ -15,7 +15,11 @@ struct StopOptions: ParsableArguments {
     @Option(help: .value("name", "The signal that stops the command, such as QUIT. (default: TERM)"))
     var stopSignal: String?
     @Option(
-        help: .time("The grace period before SIGKILL. (default: 10s, plus a nested drain)"))
+        help: .time(
+            """
+            The grace period before SIGKILL. (default: 10s; if the command runs `rast register`, its \
+            --drain time is added)
+            """))
     var stopTimeout: String?
 }
 

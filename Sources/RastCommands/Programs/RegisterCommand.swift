@@ -12,34 +12,38 @@ struct RegisterCommand: ParsableCommand {
         abstract: "Register a service while a command runs.",
         usage: "rast register [<options>] <key> <value> -- <command> ...",
         discussion: """
-            Stores the key with a lease, runs COMMAND, and deletes the key when the command ends. If the \
-            machine fails, the key expires after --ttl. The command keeps running while no node answers. A \
-            key that has expired or was deleted is stored again. A value that another client writes later is \
-            left alone. Signals are forwarded to the command.
+            Stores the key with a lease, runs COMMAND, and deletes the key when the command exits. If the \
+            machine fails, the key expires after --ttl. Signals are forwarded to the command.
 
-            With --wait-for, the key is stored only once the command's port accepts a connection. \
-            With --drain, clients get time to see that the key is gone before the command gets SIGTERM, \
-            SIGINT or SIGQUIT. A second such signal is passed on at once.
+            The command keeps running during cluster outages. If the key expires or is deleted, it is \
+            registered again automatically, but a value written by another client is not overwritten.
+
+            Manual: docs/guide/programs.md
 
             EXAMPLES:
               rast register services/web/$HOSTNAME http://$HOSTNAME:8080 -- ./server
               rast register services/web/a 10.0.0.1:8080 --wait-for 8080 -- ./server
               rast list services/web/                 the running instances
 
-            EXIT STATUS: that of the command (128 plus the signal number if a signal ended it), 1 the node \
-            refuses, 2 usage, 3 no leader or unreachable at the start, 126 or 127 the command cannot run.
+            EXIT STATUS: COMMAND's status (128 + N if killed by signal N), or 1 request rejected, 2 invalid \
+            usage, 3 cluster unavailable at startup, 126 or 127 COMMAND could not be run.
             """)
 
-    @Argument(help: .value("key", "The key of this instance."))
+    @Argument(help: .value("key", "The key that identifies this instance."))
     var key: String
-    @Argument(help: .value("value", "Its value, such as an address."))
+    @Argument(help: .value("value", "The value to store, such as the instance's address."))
     var value: String
     @OptionGroup var program: CommandArguments
-    @Option(help: .time("How long the key survives a machine that disappeared, 2s to 1h."))
+    @Option(help: .time("How soon the key expires if this machine stops responding, 2s to 1h."))
     var ttl = "10s"
     @Option(help: .value("[host:]port", "Store the key only once this TCP port is open."))
     var waitFor: String?
-    @Option(help: .time("On shutdown, delete the key, and wait this long before forwarding the signal."))
+    @Option(
+        help: .time(
+            """
+            On SIGTERM, SIGINT or SIGQUIT, delete the key and wait this long before forwarding the \
+            signal. A second signal is forwarded immediately.
+            """))
     var drain: String?
     @OptionGroup(title: "Cluster") var options: ClientOptions
 

@@ -11,8 +11,9 @@ struct CertCommand: ParsableCommand {
         commandName: "cert",
         abstract: "Create, renew and list certificates.",
         discussion: """
-            The files are DIR/NAME.pem and DIR/NAME-key.pem; the CA's name is "ca". Keys are ECDSA P-256, \
-            and only their owner can read them. No file is replaced without --force.
+            Certificates are written to DIR/NAME.pem and private keys to DIR/NAME-key.pem, where the CA is \
+            named "ca". Private keys use ECDSA P-256 and are readable only by their owner. Existing files \
+            are never overwritten without --force.
 
             EXAMPLES:
               rast cert create-ca certs
@@ -21,7 +22,7 @@ struct CertCommand: ParsableCommand {
               rast cert create-node certs --name n1 --force       renew it (same hosts)
               rast cert list certs
 
-            EXIT STATUS: 0 done, 1 a file exists or cannot be used, 2 usage.
+            EXIT STATUS: 0 success, 1 a file exists or cannot be used, 2 invalid usage.
             """,
         subcommands: [
             CreateCACommand.self, CreateNodeCommand.self, CreateClientCommand.self, CreateSecretCommand.self,
@@ -31,13 +32,18 @@ struct CertCommand: ParsableCommand {
 
 struct CreateCACommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create-ca", abstract: "Create a certificate authority in a folder.")
+        commandName: "create-ca", abstract: "Create a certificate authority (CA).",
+        discussion: """
+            EXAMPLES:
+              rast cert create-ca certs
+              rast cert create-ca certs --force       renew the CA
+            """)
 
-    @Argument(help: "The folder. It is created if needed.", completion: .directory)
+    @Argument(help: "The output directory, which is created if necessary.", completion: .directory)
     var dir: String
-    @Option(help: .count("How long it is valid."))
+    @Option(help: .count("The validity period in days."))
     var days = CertificateFolder.authorityDays
-    @Flag(help: "Renew an existing CA. It keeps its key, so its certificates stay valid.")
+    @Flag(help: "Renew an existing CA. The private key is reused, so issued certificates stay valid.")
     var force = false
 
     func run() throws {
@@ -59,11 +65,11 @@ struct CreateCACommand: ParsableCommand {
 
 /// The arguments of the commands that issue a certificate.
 struct IssueOptions: ParsableArguments {
-    @Argument(help: "The folder of the CA.", completion: .directory)
+    @Argument(help: "The directory containing the CA.", completion: .directory)
     var dir: String
-    @Option(help: .count("How long it is valid, at most as long as the CA."))
+    @Option(help: .count("The validity period in days, limited by the CA's expiry date."))
     var days = CertificateFolder.certificateDays
-    @Flag(help: "Renew an existing certificate. It keeps its key, so one file changes, atomically.")
+    @Flag(help: "Renew an existing certificate atomically, reusing its private key.")
     var force = false
     @Flag(help: "With --force: replace the key too.")
     var newKey = false
@@ -107,12 +113,17 @@ struct IssueOptions: ParsableArguments {
 
 struct CreateNodeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create-node", abstract: "Create a node's certificate, for its clients and its peers.")
+        commandName: "create-node", abstract: "Create a node certificate for client and peer connections.",
+        discussion: """
+            EXAMPLES:
+              rast cert create-node certs --host n1 --host 10.0.0.1
+              rast cert create-node certs --name n1 --force       renew for the same hosts
+            """)
 
     @OptionGroup var options: IssueOptions
-    @Option(help: "A name or IP address by which clients or peers reach the node. Repeat it for each.")
+    @Option(help: "A host name or IP address that clients or peers use to reach the node. May be repeated.")
     var host: [String] = []
-    @Option(help: "The name of the files (default: the first host).")
+    @Option(help: "The base name for the files (default: the first host).")
     var name: String?
 
     func run() throws {
@@ -150,10 +161,14 @@ struct CreateNodeCommand: ParsableCommand {
 struct CreateClientCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "create-client",
-        abstract: "Create a client's certificate, for nodes with --tls-client-ca.")
+        abstract: "Create a client certificate for nodes that use --tls-client-ca.",
+        discussion: """
+            EXAMPLES:
+              rast cert create-client certs alice
+            """)
 
     @OptionGroup var options: IssueOptions
-    @Argument(help: "The name of the client and of its files.")
+    @Argument(help: "The client's name, also used for the file names.")
     var name: String
 
     func run() throws {
@@ -168,7 +183,11 @@ struct CreateClientCommand: ParsableCommand {
 
 struct CreateSecretCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create-secret", abstract: "Create a secret for peers that have no certificates.")
+        commandName: "create-secret", abstract: "Create a shared secret to authenticate peers without TLS.",
+        discussion: """
+            EXAMPLES:
+              rast cert create-secret peer.secret
+            """)
 
     @Argument(help: "The new file.", completion: .file())
     var file: String

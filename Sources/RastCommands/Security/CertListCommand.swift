@@ -7,11 +7,15 @@ internal import RastTLS
 
 struct CertListCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "List the certificates in a folder, with their expiry dates.")
+        commandName: "list", abstract: "List the certificates in a directory with their expiry dates.",
+        discussion: """
+            EXAMPLES:
+              rast cert list certs
+            """)
 
-    @Argument(help: "The folder with the .pem and .crt files.", completion: .directory)
+    @Argument(help: "The directory containing the .pem and .crt files.", completion: .directory)
     var dir: String
-    @Option(help: "text: a table; json: an object for each certificate.")
+    @Option(help: "text: a table; json: one object per certificate.")
     var output = OutputFormat.text
 
     func run() throws {

@@ -17,7 +17,7 @@ struct GrantOptions: ParsableArguments {
             "name",
             "Allow `rast lock` with this name; \"shop/\" allows all locks in that folder. May be repeated."))
     var lock: [String] = []
-    @Option(help: .time("When it expires: 12h, 90d, 2027-01-01, 2027-01-01T00:00:00Z or never."))
+    @Option(help: .time("When the token expires: 12h, 90d, 2027-01-01, 2027-01-01T00:00:00Z or never."))
     var expires: String?
 
     func grants() throws(UsageError) -> [Grant] { try Self.grants(grant, locks: lock, optionPrefix: "--") }

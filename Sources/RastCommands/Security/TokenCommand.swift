@@ -12,12 +12,13 @@ internal import RastSystem
 struct TokenCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "token",
-        abstract: "Create, update, list, remove and import access tokens.",
+        abstract: "Manage access tokens.",
         discussion: """
-            The cluster stores only hashes. Its first token must be an admin. From then on, every node \
-            requires a token, and these commands need an admin token.
+            Creating the first token, which must be an admin token, enables authentication on every node. \
+            After that, these commands require an admin token. The cluster stores only a hash of each secret.
 
-            With --file, they change a file for `rast serve --tokens FILE` instead. Each node needs a copy.
+            With --file, the commands edit a tokens file for `rast serve --tokens FILE` instead. Copy that \
+            file to every node.
 
             EXAMPLES:
               rast token create root --admin --to root.token
@@ -41,14 +42,20 @@ struct TokenOptions: ParsableArguments {
 
 private struct CreateToken: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "create", abstract: "Create a token, and print its secret once.")
+        commandName: "create", abstract: "Create a token and print its secret, which is shown only once.",
+        discussion: """
+            EXAMPLES:
+              rast token create root --admin --to root.token
+              rast token create ci --grant app/:rw --lock app/ --expires 90d
+              rast token create api --certificate api.example.com --grant app/:r
+            """)
 
-    @Argument(help: "The token's name in errors and in the audit log.")
+    @Argument(help: "The token's name, as shown in errors and the audit log.")
     var name: String
     @OptionGroup var rights: GrantOptions
     @Flag(help: "Allow backups, which contain all keys.")
     var backup = false
-    @Flag(help: "Allow all keys, and the administration of the cluster.")
+    @Flag(help: "Allow access to all keys and to cluster administration.")
     var admin = false
     @Option(
         help: .value(
@@ -110,9 +117,14 @@ private struct CreateToken: ParsableCommand {
 
 private struct ListTokens: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "list", abstract: "List all tokens that the nodes accept, also those of their files.")
+        commandName: "list", abstract: "List all tokens, including those in the nodes' tokens files.",
+        discussion: """
+            EXAMPLES:
+              rast token list
+              rast token list --file tokens.json
+            """)
 
-    @Option(help: "text: a table; json: an object for each token.")
+    @Option(help: "text: a table; json: one object per token.")
     var output = OutputFormat.text
     @OptionGroup var options: TokenOptions
 
@@ -173,10 +185,18 @@ extension AccessToken {
 
 private struct RemoveToken: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Revoke a token, and close its streams and waiting requests.",
+        commandName: "remove", abstract: "Revoke a token and close its streams and pending requests.",
         discussion: """
-            It ends every token of this name, also one in the nodes' tokens file, and backups keep that. If \
-            a member still accepts such a token, the command fails, and names the step that remains.
+            Revokes and lists every token with this name, including one in the nodes' tokens file. Later \
+            backups record the revocation. If any member still accepts the token, the command fails and \
+            explains what to do.
+
+            To replace a leaked secret in a tokens file, first revoke the token in the cluster, and then \
+            edit the file. In the opposite order, you would revoke the replacement.
+
+            EXAMPLES:
+              rast token revoke ci                        revoke it in the cluster
+              rast token revoke ci --file tokens.json     then remove it from the file
             """,
         aliases: ["revoke"])
 
@@ -249,13 +269,16 @@ private struct RemoveToken: ParsableCommand {
 private struct ImportTokens: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "import",
-        abstract: "Import the tokens of a file into the cluster. Their secrets stay the same.",
+        abstract: "Import a tokens file into the cluster, keeping the secrets valid.",
         discussion: """
-            It is safe to repeat. Afterwards, the cluster's copy takes precedence over the files: \
-            `rast token update` can change it, and backups contain it.
+            Imported tokens take precedence over the file, are included in backups, and can be changed with \
+            `rast token update`. The import is safe to repeat.
+
+            EXAMPLES:
+              rast token import tokens.json
             """)
 
-    @Argument(help: .file("The file of `rast serve --tokens`."), completion: .file())
+    @Argument(help: .file("The file passed to `rast serve --tokens`."), completion: .file())
     var file: String
     @OptionGroup(title: "Cluster") var cluster: ClientOptions
 

@@ -8,13 +8,13 @@ internal import RastProgramSupport
 struct UpdateTokenCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "update",
-        abstract: "Change the grants or the expiry of a token. Its secret stays the same.",
+        abstract: "Change a token's grants or expiry without changing its secret.",
         discussion: """
-            The options --add-… and --remove-… change single grants, and keep the others. Removals come \
-            first. --grant and --lock together replace all grants and locks of the token, and remove its \
-            admin rights. Other settings are unchanged unless you specify them.
+            The --add and --remove options change individual grants, with removals applied first. In \
+            contrast, --grant and --lock replace all existing grants and locks, and remove admin rights. \
+            Settings that you do not specify are unchanged.
 
-            Standard error shows the removed rights, and the command that restores them. Streams that lose \
+            The command prints any permissions that it removed and how to restore them. Streams that lose \
             access are closed.
 
             EXAMPLES:
@@ -25,18 +25,18 @@ struct UpdateTokenCommand: ParsableCommand {
 
     @Argument(help: "The token's name.")
     var name: String
-    @Option(help: .value("prefix:r|w|rw", "Add a grant, and keep the others. May be repeated."))
+    @Option(help: .value("prefix:r|w|rw", "Add a grant, keeping the others. May be repeated."))
     var addGrant: [String] = []
     @Option(help: .value("prefix", "Remove the grant for this prefix. May be repeated."))
     var removeGrant: [String] = []
-    @Option(help: .value("name", "Add a lock, and keep the other grants. May be repeated."))
+    @Option(help: .value("name", "Add a lock, keeping the other grants. May be repeated."))
     var addLock: [String] = []
     @Option(help: .value("name", "Remove a lock. May be repeated."))
     var removeLock: [String] = []
     @OptionGroup var rights: GrantOptions
     @Flag(inversion: .prefixedNo, help: "Allow backups, which contain all keys.")
     var backup: Bool?
-    @Flag(inversion: .prefixedNo, help: "Allow all keys, and the administration of the cluster.")
+    @Flag(inversion: .prefixedNo, help: "Allow access to all keys and to cluster administration.")
     var admin: Bool?
     @Option(help: .value("name", "Fail unless the token belongs to certificates with this common name."))
     var certificate: String?

@@ -9,16 +9,16 @@ internal import RastProgramSupport
 struct WhoamiCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "whoami",
-        abstract: "Show the cluster, and the name and grants of your token.",
+        abstract: "Show the current cluster and your token's permissions.",
         discussion: """
             EXAMPLES:
               rast whoami
               rast whoami --context prod -o json | jq .token.grants
 
-            EXIT STATUS: 0 done, 1 the token is missing or refused, 2 usage, 3 unreachable.
+            EXIT STATUS: 0 success, 1 token missing or rejected, 2 invalid usage, 3 cluster unreachable.
             """)
 
-    @Option(help: "text: a line for each fact; json: one object.")
+    @Option(help: "text: one field per line; json: one object.")
     var output = OutputFormat.text
     @OptionGroup(title: "Cluster") var options: ClientOptions
 

@@ -12,33 +12,35 @@ struct BackupCommand: ParsableCommand {
         commandName: "backup",
         abstract: "Back up the whole store to a file, or verify a backup.",
         discussion: """
-            The backup is a consistent snapshot. Writes continue meanwhile. The format is gzip-compressed \
-            NDJSON: a header, a line for each key, and a last line with a checksum. The data is verified as \
-            it arrives. The file replaces an older one only when it is complete and on disk. `rast restore` \
-            creates a new cluster from it. The transfer may pause for --timeout, or by default \
-            \(pauseSeconds) s.
+            Saves a consistent snapshot as gzip-compressed JSON lines without blocking writes. Older backups \
+            are replaced or removed only after the new file has been verified and synced to disk. The \
+            command fails if the transfer stalls for \(pauseSeconds) seconds, or for --timeout if specified.
 
-            In a folder, each backup gets a name with its time and its cluster. Once the new file is \
-            complete and on disk, --keep removes the oldest files of this cluster that have such a name.
+            If FILE is a directory, the backup is named after the time and the cluster. Use `rast restore` \
+            to create a new cluster from a backup.
 
             EXAMPLES:
               rast backup /srv/backups --keep 14
-              rast backup --verify backup.gz                needs no cluster
+              rast backup --verify backup.gz                works offline
               rast backup backup.gz --endpoints http://10.0.0.1:8001,http://10.0.0.2:8001
               rast backup backup.gz --consistency local     from any node; may be stale
-              rast backup - | ssh backups 'cat > rast.gz'   status 0 only if it is complete
+              rast backup - | ssh backups 'cat > rast.gz'   fails if incomplete
               zcat backup.gz | jq -r 'select(.key) | .key'
 
-            EXIT STATUS: 0 done, 1 refused or incomplete, 2 usage, 3 no leader, unreachable or interrupted.
+            EXIT STATUS: 0 success, 1 request rejected or backup incomplete, 2 invalid usage, 3 cluster \
+            unavailable or transfer interrupted.
             """)
 
-    @Argument(help: .file("The backup file, a folder, or - for standard output."), completion: .file())
+    @Argument(help: .file("The backup file, a directory, or - for standard output."), completion: .file())
     var file: String
-    @Option(help: .count("Write into the folder FILE, and keep only this many of the cluster's backups."))
+    @Option(
+        help: .count(
+            "Treat FILE as a directory, and keep only this many of the cluster's automatically named backups."
+        ))
     var keep: Int?
     @Flag(help: "Verify the existing backup FILE, and print its time and cluster.")
     var verify = false
-    @Option(help: "local: accept the state of any node, which may be stale.")
+    @Option(help: "Use local to back up any node, even without a leader. The data may be stale.")
     var consistency = ConsistencyOption.linearizable
     @Option(help: "text: a summary; json: the same as an object.")
     var output = OutputFormat.text

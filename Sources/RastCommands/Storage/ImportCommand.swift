@@ -10,16 +10,18 @@ internal import RastProgramSupport
 struct ImportCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "import",
-        abstract: "Import keys from a file, a folder, a backup or a running etcd.",
+        abstract: "Import keys from a file, a directory, a backup or a running etcd.",
         discussion: """
-            SOURCE is a folder, a backup, the output of `rast export`, a saved list of rast, etcd or Consul, \
-            or a file in YAML, JSON, .env or Java's .properties. All of it is checked before the first \
-            write. Unchanged keys are not written. Up to 1,000 changes with 4 MiB are atomic. A larger \
-            import can be repeated after an interruption. Keys with a lease are skipped.
+            SOURCE can be a YAML, JSON, .env or .properties file, a directory, a backup, or a key dump from \
+            rast, etcd or Consul. It is validated before anything is written. Unchanged keys and keys with a \
+            lease are skipped. Imports of up to 1,000 changes and 4 MiB are atomic; if a larger import is \
+            interrupted, run it again.
 
-            With --from-etcd, it only reads from etcd. It can be stopped at any time, and the same command \
-            resumes. To switch over, stop etcd's clients, run it with --finish, and start the clients with \
-            rast's URLs. Leases keep their ids, keys keep their revisions, and later revisions are higher.
+            --from-etcd copies a running etcd cluster without modifying it, preserving revisions and lease \
+            ids. You can stop and resume it at any time. To switch over, stop the etcd clients, run the \
+            import with --finish, and point the clients at rast.
+
+            Manual: docs/guide/files.md and docs/guide/etcd-api.md
 
             EXAMPLES:
               rast import .env --prefix app/env/
@@ -30,11 +32,11 @@ struct ImportCommand: ParsableCommand {
               rast import --from-etcd http://10.0.0.9:2379
               rast import --from-etcd http://10.0.0.9:2379 --finish
 
-            EXIT STATUS: 0 done, 1 invalid source, refused, or changes with --exit-code, 2 usage, \
-            3 no leader or unreachable, 4 changes with --detailed-exit-code.
+            EXIT STATUS: 0 success, 1 invalid source, request rejected or changes found with --exit-code, 2 \
+            invalid usage, 3 cluster unavailable, 4 changes found with --detailed-exit-code.
             """)
 
-    @Argument(help: .value("source", "A file, a folder, or - for standard input."), completion: .file())
+    @Argument(help: .value("source", "A file, a directory, or - for standard input."), completion: .file())
     var file: String?
     @OptionGroup(title: "From files") var files: FileImport
     @OptionGroup(title: "From etcd") var source: ImportSourceOptions
@@ -91,11 +93,11 @@ struct ImportCommand: ParsableCommand {
 
 /// The source has credentials of its own, so that neither cluster receives those of the other.
 struct ImportSourceOptions: ParsableArguments {
-    @Option(help: .value("url,url", "Client URLs of one or more members of etcd."))
+    @Option(help: .value("url,url", "The client URLs of one or more etcd members."))
     var fromEtcd: String?
-    @Flag(help: "Catch up once and end the import, instead of following changes.")
+    @Flag(help: "Copy the remaining changes and complete the import, instead of following etcd.")
     var finish = false
-    @Flag(help: "Accept a cluster that is not empty, and delete all keys and leases that etcd does not have.")
+    @Flag(help: "Import into a non-empty cluster, deleting all keys and leases that are not in etcd.")
     var replace = false
     @Flag(help: "Report and skip keys that exceed rast's size limits, instead of stopping.")
     var skipOversized = false
@@ -103,11 +105,14 @@ struct ImportSourceOptions: ParsableArguments {
     var etcdUser: String?
     @Option(help: .file("A file with the user's password (default: ETCDCTL_PASSWORD)."), completion: .file())
     var etcdPasswordFile: String?
-    @Option(help: .file("The CA certificates for etcd (default: the system's)."), completion: .file())
+    @Option(
+        help: .file("The CA certificates for etcd (default: the system trust store)."), completion: .file())
     var etcdCacert: String?
     @Option(help: .file("The client certificate for etcd."), completion: .file())
     var etcdCert: String?
-    @Option(help: .file("The key of --etcd-cert (default: in its file)."), completion: .file())
+    @Option(
+        help: .file("The private key for --etcd-cert (default: read from the certificate file)."),
+        completion: .file())
     var etcdKey: String?
 
     var isGiven: Bool {

@@ -14,15 +14,15 @@ extension KeyDistribution: ExpressibleByArgument {}
 struct BenchCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "bench",
-        abstract: "Measure the throughput and latency of a cluster.",
+        abstract: "Measure a cluster's throughput and latency.",
         discussion: """
-            Writes its own keys, reads and writes them for a while, reports throughput and latency, and \
-            deletes the keys. Writes go to the leader, and follow it if it changes. If this client cannot \
-            reach the leader, another node forwards them, and the report says so. By default, each \
-            connection sends its next request as soon as it has a response. With --rate, requests start at \
-            fixed times, and latencies count from these times, so that a stall shows in the results. \
-            A response that takes longer than --timeout counts as an error. Ctrl-C ends the run early, with \
-            the results so far.
+            Creates test keys, runs a mix of reads and writes, prints the results and deletes the keys. \
+            Press Ctrl-C to stop early and see the results so far. Responses slower than --timeout count as \
+            errors.
+
+            By default, each connection sends its next request as soon as it receives a response. With \
+            --rate, requests follow a fixed schedule and latency is measured from the scheduled time, so \
+            that stalls show up in the results.
 
             EXAMPLES:
               rast bench                                half reads, half writes, for 10 s
@@ -34,8 +34,8 @@ struct BenchCommand: ParsableCommand {
               rast bench --prefix b/ --keep             keep the keys for the next run
               rast bench --prefix b/ --no-preload       use them again
 
-            EXIT STATUS: 0 done, even with some errors; 1 no request succeeded, or the nodes refuse; \
-            2 usage; 3 no leader or unreachable.
+            EXIT STATUS: 0 at least one request succeeded, 1 all requests failed or were rejected, 2 invalid \
+            usage, 3 cluster unavailable.
             """)
 
     @Option(help: .count("The number of clients, each with its own connection."))
@@ -44,13 +44,13 @@ struct BenchCommand: ParsableCommand {
     var pipeline = 1
     @Option(help: .count("Requests per second over all connections (default: as many as possible)."))
     var rate: Int?
-    @Option(help: .time("The length of the measurement."))
+    @Option(help: .time("How long to measure."))
     var duration = "10s"
     @Option(help: .time("The warm-up time before the measurement."))
     var warmUp = "1s"
     @Option(help: .value("share", "The fraction of reads, 0 to 1."))
     var reads = 0.5
-    @Option(help: "local: accept the state of any node, which may be stale.")
+    @Option(help: "Use local to allow stale reads from any node.")
     var consistency = ConsistencyOption.linearizable
     @Option(
         help: .value(

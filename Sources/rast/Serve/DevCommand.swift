@@ -11,11 +11,11 @@ internal import RastSystem
 struct DevCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "dev",
-        abstract: "Run a cluster on this machine, for development.",
+        abstract: "Run a local cluster for development.",
         discussion: """
-            Starts a `rast serve` process for each node, waits until the cluster is ready, and prints \
-            commands to try. Ctrl-C stops it, and removes its data unless --data is given. If the other \
-            commands of `rast` would not find the nodes by themselves, it prints the line to paste first.
+            Starts one `rast serve` process per node, waits until the cluster is ready, and prints example \
+            commands and any environment variables that you need. Press Ctrl-C to stop the cluster. Its data \
+            is deleted unless you specify --data.
 
             EXAMPLES:
               rast dev
@@ -25,13 +25,13 @@ struct DevCommand: ParsableCommand {
 
     @Option(help: .count("The number of nodes, 1 to 9."))
     var nodes = 3
-    @Option(help: .value("port", "The port of the first node. The others get the next ones."))
+    @Option(help: .value("port", "The first node's port. The other nodes use the following ports."))
     var port: UInt16 = 8001
     @Option(help: .value("dir", "Keep the data in this directory (default: temporary)."))
     var data: String?
     @Option(help: .value("level", "The log level of the nodes."))
     var logLevel = "warning"
-    @Flag(help: "Use TLS, an admin token and peers with certificates. All files are created.")
+    @Flag(help: "Enable TLS and authentication, generating the certificates and an admin token.")
     var secure = false
 
     func run() throws {

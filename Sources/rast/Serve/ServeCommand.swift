@@ -13,18 +13,19 @@ internal import RastSystem
 struct ServeCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "serve",
-        abstract: "Run one node.",
+        abstract: "Run a node.",
         discussion: """
-            Without --peers and --join, a new node is a cluster of one. On SIGTERM it transfers leadership, \
-            serves requests for --drain-time, finishes the last ones for at most 5 s, and exits with 0. A \
-            further SIGTERM, at least 1 s later, skips the rest. On SIGHUP it reloads the options, and \
-            applies those that can change while it runs.
+            Without --peers or --join, a new node forms a single-node cluster. SIGTERM shuts the node down \
+            gracefully, and SIGHUP reloads the options that can change at run time.
 
-            Options can also be set in the environment (--election-timeout as RAST_ELECTION_TIMEOUT) and in \
-            --config FILE, a JSON object ({"election-timeout":"500ms"}). The command line overrides the \
+            You can also set options as environment variables, such as RAST_ELECTION_TIMEOUT, or in a JSON \
+            file passed to --config, such as {"election-timeout":"500ms"}. The command line overrides the \
             environment, which overrides the file.
 
+            Manual: docs/operations/configuration.md
+
             EXAMPLES:
+              rast serve --data data
               rast serve --id 1 --listen 127.0.0.1:8001 --data data/1 \\
                 --peers 1=http://127.0.0.1:8001,2=http://127.0.0.1:8002
               rast serve --join http://127.0.0.1:8001 --role voter \\
@@ -39,12 +40,16 @@ struct ServeCommand: ParsableCommand {
     var id: String?
     @Option(
         help: .value(
-            "host:port", "The listen address: all addresses of a name, or of this machine with \"*:8001\"."))
+            "host:port",
+            """
+            The address to listen on. A host name binds all of its addresses, and \"*:8001\" binds all \
+            interfaces.
+            """))
     var listen = "127.0.0.1:8001"
     @Option(
         help: .value(
             "url",
-            "The node's URL for clients. Default: the node's URL in --peers, or else the listen address."))
+            "The node's URL for clients. Default: the node's URL in --peers, or the listen address."))
     var advertise: String?
     @Option(help: .value("list", "All members with their URLs, including this node: 1=http://…,2=http://…"))
     var peers: ListArgument?
@@ -57,8 +62,10 @@ struct ServeCommand: ParsableCommand {
     var maxValueSize = ByteCount(NodeConfiguration.Defaults.valueBytesMax)
     @Option(
         help: .bytes(
-            "The memory for old versions of keys. Set it on a majority of voters. Default: 64 MiB, or a "
-                + "32nd of the memory."))
+            """
+            The memory limit for old key versions. Set it on a majority of voters. Default: 64 MiB, or \
+            1/32 of the memory.
+            """))
     var versionsBytes: ByteCount?
     @Option(
         help: .bytes(
@@ -70,7 +77,11 @@ struct ServeCommand: ParsableCommand {
     var allowOrigin: ListArgument?
     @Option(
         help: .value(
-            "list", "Names to accept as Host. Default: any. Addresses and localhost are always accepted."))
+            "list",
+            """
+            Accepted names in the Host header. Default: any. IP addresses and localhost are always \
+            accepted.
+            """))
     var allowHost: ListArgument?
     @Option(
         help: .value(
@@ -82,12 +93,13 @@ struct ServeCommand: ParsableCommand {
             "yes|prefer|no", "Whether clients may use HTTP/2. With prefer, TLS selects it if it is offered."))
     var http2 = "yes"
     @Option(
-        help: .time("How long to serve requests after SIGTERM, while /readyz sends load balancers elsewhere.")
+        help: .time(
+            "How long to keep serving after SIGTERM while /readyz fails, so that load balancers can react.")
     )
     var drainTime = Self.text(ProcessSettings().drainTime)
     @Option(
         help: .time(
-            "The maximum wait after SIGTERM for the other members to have a quorum without this node."
+            "How long to delay shutdown until the other members have a quorum without this node."
         ))
     var waitForQuorum = Self.text(ProcessSettings().quorumWait)
     @OptionGroup(title: "Members") var members: ServeMemberOptions
@@ -100,7 +112,7 @@ struct ServeCommand: ParsableCommand {
     var logFormat = "text"
     @Option(help: .file("A JSON file with options."))
     var config: String?
-    @Flag(help: "Check the options, certificates, secrets and tokens, warn of likely mistakes, and exit.")
+    @Flag(help: "Validate the options, certificates, secrets and tokens, print any warnings, and exit.")
     var check = false
     @Option(help: .hidden)
     var parent: Int32?

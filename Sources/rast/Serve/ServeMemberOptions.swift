@@ -19,7 +19,7 @@ struct ServeMemberOptions: ParsableArguments {
     var autoJoin = false
     @Option(
         help: .value(
-            "url", "The node's URL for peers. Default: its URL in --peers, or else that for clients."))
+            "url", "The node's URL for peers. Default: its URL in --peers, or its client URL."))
     var advertisePeer: String?
     @Option(
         help: .value("number", "Do not activate a newer data format, so that a downgrade stays possible."))

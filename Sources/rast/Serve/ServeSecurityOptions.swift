@@ -9,13 +9,16 @@ internal import RastSystem
 struct ServeSecurityOptions: ParsableArguments {
     @Option(
         help: .value(
-            "dir", "Enable TLS for clients and peers, with the files that `rast cert` created in this folder."
+            "dir",
+            """
+            Enable TLS for clients and peers, using the files that `rast cert` created in this directory.
+            """
         ),
         completion: .directory)
     var certs: String?
-    @Option(help: .file("The certificate for clients, followed by its chain, in PEM. Turns on HTTPS."))
+    @Option(help: .file("The PEM server certificate and its chain. Enables HTTPS for clients."))
     var tlsCert: String?
-    @Option(help: .file("The key of --tls-cert."))
+    @Option(help: .file("The private key for --tls-cert."))
     var tlsKey: String?
     @Option(help: .file("Require a client certificate from these CAs, except for probes."))
     var tlsClientCa: String?
@@ -29,9 +32,9 @@ struct ServeSecurityOptions: ParsableArguments {
     var auditLog: NewPathArgument?
     @Option(help: .file("The certificate for peers. It must be valid for this node's host in --peers."))
     var peerTlsCert: String?
-    @Option(help: .file("The key of --peer-tls-cert."))
+    @Option(help: .file("The private key for --peer-tls-cert."))
     var peerTlsKey: String?
-    @Option(help: .file("The CAs that sign the certificates of peers."))
+    @Option(help: .file("The CAs that sign peer certificates."))
     var peerTlsCa: String?
     @Option(
         help: .value(

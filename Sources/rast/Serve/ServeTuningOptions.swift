@@ -28,16 +28,20 @@ struct ServeTuningOptions: ParsableArguments {
     var logTail = ByteCount(NodeConfiguration.Defaults.logTailBytes)
     @Option(
         help: .bytes(
-            "Free disk space to reserve for deletes and the next snapshot; more if that one is large."))
+            """
+            Disk space to reserve for deletes and the next snapshot. Grows automatically for large \
+            snapshots.
+            """))
     var diskReserve = ByteCount(NodeConfiguration.Defaults.diskReserveBytes)
     @Option(
-        help: .time("How often to reread snapshot and log, and to replace bad files; off or 0 for never."))
+        help: .time(
+            "How often to verify the snapshot and log and replace corrupted files; off or 0 disables this."))
     var scrubInterval = "\(NodeConfiguration.Defaults.scrubInterval.milliseconds / 3_600_000)h"
     @Option(help: .count("The number of events to retain for watches. Set it on a majority of voters."))
     var historyEvents = Store.HistoryLimits.standard.historyEvents
     @Option(help: .bytes("The total size of retained events. Set it on a majority of voters."))
     var historyBytes = ByteCount(Store.HistoryLimits.standard.historyBytes)
-    @Option(help: .count("The maximum number of client connections. A small node lowers the default."))
+    @Option(help: .count("The maximum number of client connections. The default is lower on small machines."))
     var maxConnections = NodeConfiguration.Defaults.connectionsMax
     @Option(help: .bytes("The memory limit for the request and response bodies of all connections."))
     var maxConnectionMemory = ByteCount(NodeConfiguration.Defaults.connectionBytesMax)
@@ -49,7 +53,8 @@ struct ServeTuningOptions: ParsableArguments {
     var slowRequest = Self.text(NodeConfiguration.Defaults.slowRequest)
     @Option(
         help: .value(
-            "n|auto", "The number of threads that serve clients; auto: two fewer than cores, at most 8."))
+            "n|auto",
+            "The number of threads that serve clients. auto uses the number of cores minus 2, up to 8."))
     var ioThreads = "auto"
 
     func apply(to configuration: inout RastServer.NodeConfiguration) throws(UsageError) {

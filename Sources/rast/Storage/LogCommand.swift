@@ -15,9 +15,9 @@ struct LogCommand: ParsableCommand {
         commandName: "log",
         abstract: "Print and verify the replicated log in a data directory.",
         discussion: """
-            Prints each entry as it is on disk: one JSON object for each line. Corruption is reported on \
-            standard error with its position, the valid entries after it are printed too, and the exit \
-            status is 1. The command changes nothing, and the node may be running.
+            Prints the log entries as stored on disk, one JSON object per line. The command is read-only and \
+            safe to use on a running node. If the log is corrupted, it reports the position on standard \
+            error, prints the remaining valid entries and exits with 1.
 
             EXAMPLES:
               rast log data/1 | jq -c '.command'

@@ -13,31 +13,32 @@ internal import RastWire
 struct RecoverCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "recover",
-        abstract: "Create a new cluster from a surviving node, or from corrupted files.",
+        abstract: "Create a new cluster from a surviving node or corrupted files.",
         discussion: """
-            Without --yes, it reports what the stopped node holds and what may be missing, and changes \
-            nothing. Run it on all survivors, and choose the one whose last entry has the highest term, and \
-            then the highest index.
+            Without --yes, only reports what the stopped node contains and what may be lost. Run it on every \
+            surviving node and choose the one whose last entry has the highest term, using the index to \
+            break ties.
 
-            With --yes, the node becomes the only member of a cluster with a new id, so that the old members \
-            cannot return. The old data is kept in DIR/before-recovery-N. After an interruption no node \
-            starts there, and the same command completes the recovery.
+            With --yes, that node becomes the only member of a new cluster, which rejects the old members. \
+            The old data is saved in DIR/before-recovery-N. If the recovery is interrupted, run it again; \
+            the node cannot start until then.
 
-            In corrupted files it reports each gap, and the valid entries and keys after it. --yes keeps the \
-            data before the first gap, and with --keep-after-gaps all valid data.
+            If files are corrupted, only the data before the first gap is kept by default.
+
+            Manual: docs/operations/recovery.md
 
             EXAMPLES:
               rast recover --data data/1
               rast recover --data data/1 --yes
               rast recover --data data/1 --yes --keep-after-gaps
 
-            EXIT STATUS: 0 done, 1 not done, 2 usage.
+            EXIT STATUS: 0 recovered, 1 not recovered, 2 invalid usage.
             """)
 
-    @Option(help: .value("dir", "The survivor's data directory."), completion: .directory)
+    @Option(help: .value("dir", "The surviving node's data directory."), completion: .directory)
     var data: String
 
-    @Flag(help: "Accept the possible loss, and change the directory.")
+    @Flag(help: "Accept the possible data loss and perform the recovery.")
     var yes = false
 
     @Flag(help: "Also keep the valid data after gaps. The result may be a state that never existed.")

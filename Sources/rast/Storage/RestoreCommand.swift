@@ -17,17 +17,14 @@ struct RestoreCommand: ParsableCommand {
         commandName: "restore",
         abstract: "Create a new cluster from a backup.",
         discussion: """
-            Verifies the whole backup before it writes anything, and reports the position of an error. DIR \
-            must be absent or empty. After an interruption no node starts there, and the same command \
-            starts over.
+            Verifies the backup, writes it to an empty or new data directory, and prints the commands to \
+            start the cluster. If the restore is interrupted, run it again; the node cannot start until then.
 
-            The new cluster has its own id. Its revision is higher than that of any earlier cluster with \
-            this data, including an earlier restore, so that clients never mistake one state for another. \
-            With --bump, it is exactly that of the backup plus COUNT.
+            Restore on one node only, because every restore creates a separate cluster with a new id and a \
+            higher revision. Start the other nodes with empty directories and the same --peers, and they \
+            copy the data automatically.
 
-            Restore the backup on one node only. Start the other nodes with empty directories and the same \
-            --peers: they copy all data from the first. Two restored nodes are two clusters, and can never \
-            join. The output lists the commands to run.
+            Manual: docs/operations/recovery.md
 
             EXAMPLES:
               rast restore backup.gz --data data/1
@@ -36,7 +33,7 @@ struct RestoreCommand: ParsableCommand {
                 --peers 1=URL,2=URL,3=URL
               ssh backups cat rast.gz | rast restore - --data data/1
 
-            EXIT STATUS: 0 done, 1 invalid backup or directory, 2 usage.
+            EXIT STATUS: 0 success, 1 invalid backup or directory, 2 invalid usage.
             """)
 
     @Argument(help: .file("The backup, or - for standard input."), completion: .file())
@@ -45,7 +42,8 @@ struct RestoreCommand: ParsableCommand {
     var data: String
     @Option(
         help: .value(
-            "id", "The id of the new node (default: that of the `rast init` node with this DIR, or else 1)."))
+            "id", "The new node's id (default: the id that `rast init` configured for this directory, or 1).")
+    )
     var id: String?
     @Option(
         help: ArgumentHelp(

@@ -18,12 +18,11 @@ extension CLI {
                     try shell.run("await grep -E 'started|waiting for the lock' \(name).log")
                 }
                 cluster.kill(cluster.ids)
-                for name in commands.keys { try shell.run("await grep 'rast keeps' \(name).log") }
+                for name in commands.keys { try shell.run("await grep trying \(name).log") }
 
                 try shell.run("rast restore saved.gz --data restored", 0, "restart the clients")
                 try shell.run("rast recover --data \(cluster[1].data) --yes", 0, "restart the clients")
-                try cluster.start(
-                    1, only: ["--data", cluster[1].data, "--listen", "127.0.0.1:\(cluster[1].port)"])
+                try cluster.start(1, only: [])
                 let advice = "'still using cluster .* restart this client'"
                 for name in commands.keys { try shell.run("await grep \(advice) \(name).log") }
                 #expect(try shell.run("cat *.log | grep -c \(advice)") == "4\n")

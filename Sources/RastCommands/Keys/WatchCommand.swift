@@ -100,7 +100,7 @@ struct WatchCommand: ParsableCommand {
         var outage = OutageReport()
         watch.onOutage = { error in
             guard let error else { return outage.succeeded("the watch has resumed.") }
-            outage.failed("the watch lost its connection, and is trying other members: \(error)")
+            outage.failed("the watch lost its connection; trying other members", because: error)
         }
         var errorText: (any Error)?
         let refusal = try watch.run { event in
@@ -125,16 +125,17 @@ struct WatchCommand: ParsableCommand {
             name.last == slash
                 || (try? options.client(read)).flatMap({ FolderHint(at: name + [slash], $0) }) != nil
         else { return }
-        printError("warning: --key ignores the keys in the folder \(quoted(name)). --prefix watches them.")
+        printError(
+            "warning: --key ignores the keys in the folder \(quoted(name)). Use --prefix to watch them.")
     }
 
     private static func explanation(of restart: WatchRestart, initial: Bool) -> String {
-        let start = initial ? "the current keys" : "the first event that it still has"
+        let start = initial ? "the current keys" : "the oldest available event"
         return switch restart {
         case .otherCluster:
-            "the nodes now belong to a different or restored cluster: the watch starts again with \(start)."
+            "the nodes now belong to a different or restored cluster. Restarting the watch from \(start)."
         case .eventsGone:
-            "the nodes no longer have the events after the last one: the watch starts again with \(start)."
+            "the missed events are no longer available. Restarting the watch from \(start)."
         }
     }
 

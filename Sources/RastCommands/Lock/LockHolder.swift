@@ -90,7 +90,7 @@ struct LockHolder {
                     outlastedOutages == .all || outlastedOutages == .afterFirstAnswer && leaseValidUntil > 0
                 guard isOutlasted, bootNanoseconds() < deadline else { throw error }
                 if reportsOutages {
-                    outage.failed("the cluster is unavailable, and rast keeps waiting: \(error)")
+                    outage.failed("the cluster is unavailable; retrying", because: error)
                 }
                 usleep(100_000)
             }
@@ -160,11 +160,12 @@ struct LockHolder {
         guard Int(now) > (written.seconds + 1) * 1_000 + Int(expected / 1_000_000) else { return nil }
         guard hasLease else {
             return
-                "the command is skipped, although the lock \(quoted(key)) of \(time) is older than --hold. "
-                + "Its timer pauses while the cluster is down. Deleting that key frees it."
+                "the command is skipped, although the lock \(quoted(key)), acquired at \(time), is "
+                + "older than --hold. TTLs are paused while the cluster is down. Delete the key to "
+                + "release the lock."
         }
-        return "the command is skipped, because \(describeHolder() ?? "another client") has held the lock "
-            + "\(quoted(key)) for longer than --hold. Its job may hang."
+        return "the command is skipped, because \(describeHolder() ?? "another client") has held the "
+            + "lock \(quoted(key)) for longer than --hold. That job may be stuck."
     }
 
     /// Lets another machine run the job, which this one could not.
@@ -339,6 +340,6 @@ struct LockHolder {
         if isLost { client.timeoutNanoseconds = min(client.timeoutNanoseconds, 1_000_000_000) }
         if held?.shorten(lease: lease, by: &client) == false { return }
         guard (try? client.send(request)) == nil, held != nil, !isLost else { return }
-        printError("the lock \(quoted(key)) cannot be released: it expires with its lease.")
+        printError("could not release the lock \(quoted(key)). It will expire with its lease.")
     }
 }

@@ -104,8 +104,7 @@ final class KeyFollower: Sendable {
                 usleep(Self.pauseMicroseconds)
             } catch {
                 own = [readers[index]]
-                let text = "the keys cannot be read, and rast keeps trying: \(error)"
-                state.withLock { $0.outage.failed(text) }
+                state.withLock { $0.outage.failed("the keys cannot be read; retrying", because: error) }
                 usleep(Self.retryMicroseconds)
             }
         }

@@ -7,5 +7,10 @@ struct OutageReport {
 
     mutating func failed(_ text: String) { if latch.begin() { printError(text) } }
 
+    /// Reports again if the kind of error changes, because the new one may need the operator.
+    mutating func failed(_ text: String, because error: any Error) {
+        if latch.begin(OutageKind(error)) { printError("\(text): \(error)") }
+    }
+
     mutating func succeeded(_ text: String) { if latch.end() { printError(text) } }
 }

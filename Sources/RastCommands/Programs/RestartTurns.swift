@@ -188,7 +188,7 @@ final class RestartTurns {
             outage.succeeded("\(runner.name) has its turn.")
         } catch {
             if !(error is TurnCancelled) {
-                outage.failed("\(runner.name) cannot take its turn, and rast keeps trying: \(error)")
+                outage.failed("\(runner.name) cannot start its rolling restart; retrying", because: error)
                 findEndpoints(by: service.follower)
             }
             holder.release()
@@ -228,8 +228,8 @@ final class RestartTurns {
         }
         if refused?.hasKeys(of: own) != true {
             printError(
-                "\(service.runner.name) keeps its old values: \(obstacle.instance) has not stayed up with "
-                    + "the new ones.")
+                "\(service.runner.name) keeps its old values, because \(obstacle.instance) failed "
+                    + "with the new values.")
         }
         refused = obstacle
         throw TurnCancelled()

@@ -29,7 +29,7 @@ final class HTTPExchange {
     private(set) var addressCount = 1
     /// The deadline for the current address.
     private var addressDeadline: MonotonicTime
-    private var lastError = "its name cannot be resolved"
+    private var lastError = "cannot resolve the host name"
 
     private var out: [UInt8]
     private var sent = 0
@@ -42,7 +42,7 @@ final class HTTPExchange {
 
     /// The response, or why there is none so far.
     var outcome: Result<ClientResponse, NodeFailure> {
-        result ?? .failure(NodeFailure(endpoint, .timedOut, "it did not answer in time"))
+        result ?? .failure(NodeFailure(endpoint, .timedOut, "the request timed out"))
     }
     /// Whether any byte of the request may have been sent. If so, the outcome of a failed write is unknown.
     var wasSent: Bool { sent > 0 }
@@ -159,7 +159,7 @@ final class HTTPExchange {
                 addressCount = found.count
                 connectNext()
             } else if now >= connectBy {
-                fail(.unreachable, "its name was not resolved in time")
+                fail(.unreachable, "the host name lookup timed out")
             }
         case .connecting:
             if readiness != 0 {
@@ -174,7 +174,7 @@ final class HTTPExchange {
             if readiness & Int16(POLLIN | POLLHUP | POLLERR) != 0 { receive() }
             guard result == nil else { return }
             if let until = continueDeadline, now >= until { sendDeferredBody() }
-            if now >= deadline { fail(.timedOut, "it did not answer in time") }
+            if now >= deadline { fail(.timedOut, "the request timed out") }
         }
     }
 
@@ -227,7 +227,7 @@ final class HTTPExchange {
         case .failed(let reason):
             lastError = reason
             connectNext()
-        case _ where MonotonicTime.now >= connectBy: fail(.unreachable, "no answer to the TLS handshake")
+        case _ where MonotonicTime.now >= connectBy: fail(.unreachable, "the TLS handshake timed out")
         case .wantsRead: state = .handshaking(session, events: POLLIN)
         case .wantsWrite: state = .handshaking(session, events: POLLOUT)
         }

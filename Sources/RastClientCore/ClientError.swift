@@ -121,26 +121,27 @@ public enum ClientError: Error, Sendable, CustomStringConvertible {
         case .unreachable(let failures):
             let reasons = failures.map { "\($0.endpoint): \($0.reason)" }.joined(separator: "; ")
             if failures.contains(where: { $0.cause != .unreachable }) {
-                return "no usable answer (\(reasons)): see the node's log, and check --endpoints or "
+                return "no valid response (\(reasons)). Check the node's log, and --endpoints or "
                     + "RAST_ENDPOINTS."
             }
-            return "no node answers (\(reasons.isEmpty ? "no endpoint is given" : reasons)): start one, or "
-                + "specify others with --endpoints or RAST_ENDPOINTS."
+            return "cannot connect to any node "
+                + "(\(reasons.isEmpty ? "no endpoints specified" : reasons)). Check that the cluster "
+                + "is running, and that --endpoints or RAST_ENDPOINTS is correct."
         case .rejected(let failure): return "\(failure.endpoint): \(sentence(failure.reason))"
         case .timedOut(let failure, let isWrite, let timeout):
-            let advice = "ry again, or wait longer with --timeout."
-            return "no answer within \(seconds(timeout)): \(failure.endpoint): \(sentence(failure.reason)) "
+            let advice = "ry again, or increase --timeout."
+            return "no response within \(seconds(timeout)): \(failure.endpoint): \(sentence(failure.reason)) "
                 + (isWrite ? "Nothing was changed: t\(advice)" : "T\(advice)")
         case .noLeader(let failure, let isWrite, let timeout):
             return "no leader within \(seconds(timeout))\(isWrite ? ", so nothing was changed" : ""): "
-                + "\(failure.statement), or wait longer with --timeout."
+                + "\(failure.statement), or increase --timeout."
         case .refused(let failure, let isWrite):
             let end = isWrite ? "Nothing was changed: try again later." : "Try again later."
             return "\(failure.endpoint) is temporarily unavailable: \(sentence(failure.reason)) \(end)"
         case .outcomeUnknown(let failure):
             return
-                "outcome unknown: \(failure.endpoint): \(sentence(failure.reason)) The change may have been "
-                + "made, or may still be: check before you try again."
+                "outcome unknown: \(failure.endpoint): \(sentence(failure.reason)) The change may "
+                + "already have been applied, or may be applied later. Check before retrying."
         case .interrupted(let failure):
             return "incomplete response: \(failure.endpoint): \(sentence(failure.reason)) Try again."
         case .mixedClusters(let text):

@@ -43,7 +43,7 @@ package struct CommandHints {
         }
         let program = isPlain ? words[start...].map(shellWord).joined(separator: " ") : "COMMAND"
         let arguments = (isPlain ? words[1..<start].map(shellWord) : names).joined(separator: " ")
-        return "Write -- before the command: rast \(command) \(arguments) -- \(program)"
+        return "Put -- before the command: rast \(command) \(arguments) -- \(program)"
     }
 
     private func wrongOption(of command: String, _ error: String) -> String? {
@@ -63,10 +63,12 @@ package struct CommandHints {
         if isUnknown("--key") {
             let certificate = "--key is the private key of a client certificate, and needs --cert"
             return Self.keyCommands.contains(command)
-                ? "A key needs no option: rast \(command) KEY. \(certificate)."
+                ? "Pass the key as an argument: rast \(command) KEY. \(certificate)."
                 : "\(certificate); see `rast \(command) --help`."
         }
-        if command == "put", isUnknown("--value") { return "The value needs no option: rast put KEY VALUE" }
+        if command == "put", isUnknown("--value") {
+            return "Pass the value as an argument: rast put KEY VALUE"
+        }
         return nil
     }
 
@@ -89,7 +91,7 @@ package struct CommandHints {
         }
         if command == "diff", arguments.count == 2 {
             let exports = arguments.map { "<(\(Self.line(["export", $0, "--format", "yaml"] + cluster)))" }
-            return "`rast diff` compares one folder at two times. For two folders: diff -u "
+            return "`rast diff` compares two versions of one folder. To compare two folders: diff -u "
                 + exports.joined(separator: " ")
         }
         return nil

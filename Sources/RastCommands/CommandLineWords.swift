@@ -125,7 +125,7 @@ package enum CommandLineWords {
             !error.contains("'--"), let command = words.first, textCommands.contains(command)
         else { return error }
         let text = error.hasSuffix(".") ? String(error.dropLast()) : error
-        return "\(text). Before arguments that begin with a dash, write -- as in `rast \(command) -- …`."
+        return "\(text). If an argument starts with a dash, put -- before it, as in `rast \(command) -- …`."
     }
 
     /// No option of `rast` begins with a digit.

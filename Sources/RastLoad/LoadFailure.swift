@@ -32,8 +32,8 @@ public enum LoadFailure: Error, Sendable, CustomStringConvertible {
     public var description: String {
         switch self {
         case .unreachable(let reasons):
-            return "no node answers (\(reasons.joined(separator: "; "))): start one, or specify others with "
-                + "--endpoints or RAST_ENDPOINTS."
+            return "cannot connect to any node (\(reasons.joined(separator: "; "))). Check that the cluster "
+                + "is running, and that --endpoints or RAST_ENDPOINTS is correct."
         case .denied(let denial): return denial.text
         case .notPreloaded(_, _, .some(.refused(403, "forbidden"))):
             return "the token may not write these keys (403 forbidden): use a --prefix within its grants."

@@ -112,7 +112,7 @@ struct ClusterClientTests {
             #expect(
                 failure.description
                     == "no leader within 5 s, so nothing was changed: \(server.url) says: "
-                    + "This is no_leader. Start the missing members (2, 3), or wait longer with --timeout.")
+                    + "This is no_leader. Start the missing members (2, 3), or increase --timeout.")
             // Retries back off.
             let count = server.requests.count
             #expect(count >= 3 && Double(count) <= 10 * seconds)
@@ -254,7 +254,7 @@ struct ClusterClientTests {
         try withServer(refusal) { server in
             let failure = try #require(errorAfterRetries(write("x"), in: try client(server.url, seconds: 5)))
             #expect(failure.exitStatus == 3)
-            #expect(failure.description.hasPrefix("no answer within 5 s: \(server.url): This is timeout."))
+            #expect(failure.description.hasPrefix("no response within 5 s: \(server.url): This is timeout."))
             #expect(failure.description.contains("Nothing was changed"))
         }
     }
@@ -366,7 +366,7 @@ struct ClusterClientTests {
         try withServer(.silence) { server in
             let start = secondsNow()
             let timedOut = try #require(errorSending(read, in: try client(server.url, seconds: 1.5)))
-            #expect(timedOut.description.hasPrefix("no answer within 1500 ms: "))
+            #expect(timedOut.description.hasPrefix("no response within 1500 ms: "))
             let unknown = try #require(errorSending(write("x"), in: try client(server.url, seconds: 1.5)))
             #expect(unknown.description.hasPrefix("outcome unknown: "))
             #expect((3.0..<10).contains(secondsNow() - start))

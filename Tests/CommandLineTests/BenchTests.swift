@@ -229,7 +229,7 @@ extension CLI {
             let nobody = try ProgramRun(
                 TestCluster.program,
                 ["bench", "--endpoints", "http://127.0.0.1:\(port)", "--timeout", "500ms"])
-            #expect(nobody.end == 3 && nobody.output.contains("no node answers"), "\(nobody)")
+            #expect(nobody.end == 3 && nobody.output.contains("cannot connect to any node"), "\(nobody)")
             for (arguments, word) in [
                 (["--connections", "0"], "--connections"), (["--reads", "2"], "--reads"),
                 (["--connections", "10000", "--pipeline", "1000"], "--pipeline"),

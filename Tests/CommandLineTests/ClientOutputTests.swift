@@ -38,7 +38,7 @@ extension CLI {
             try withCluster { cluster in
                 let rast = Rast(cluster)
                 try expect(rast("txn", file), 0, "2\n")
-                let otherwise = "rast: a condition is false: the \"else\" operations were applied.\n"
+                let otherwise = "rast: a condition failed, so the \"else\" operations were applied.\n"
                 try expect(rast("txn", file), 1, "3\n" + otherwise)
                 try expect(rast("get", "late"), 0, "y")
                 try expect(

@@ -44,7 +44,7 @@ extension CLI {
             try shell.run(
                 "rast token create team --grant pay/:rw; rast quota set pay/ 1MiB; rast put pay/a 1")
             try shell.run(
-                "rast move --prefix pay/ new/", 0, #"stay at "pay/". See `rast quota"#, #"of "team""#)
+                "rast move --prefix pay/ new/", 0, #"still apply to "pay/". See `rast quota"#, #"for "team""#)
             #expect(try !shell.run("rast move --prefix new/ pay/").contains("warning"))
         }
 
@@ -60,7 +60,7 @@ extension CLI {
                 ("--prefix a/ a/b/", 2, "overlap"), ("--prefix a/b/ a/", 2, "overlap"),
                 ("--prefix a/ ''", 2, "empty"), ("--prefix a/ c", 2, #""c/""#), ("a c", 1, "add --prefix"),
                 ("marked/ c/", 2, "add --prefix"), ("--prefix a c++", 2, #""a/" and "c++/""#),
-                ("--prefix no/ c/", 1, "no key begins"), ("--prefix leased/ c/", 1, "leased/x"),
+                ("--prefix no/ c/", 1, "no keys found"), ("--prefix leased/ c/", 1, "leased/x"),
                 ("ttl/x c", 1, "TTL"), ("--prefix a/ ttl/ --force", 1, "ttl/x"),
                 ("--prefix tf/ c/", 1, "tf/prod.lock"), ("a/x $(printf %01025d 1)", 1, "1025 bytes"),
                 ("--prefix a/ b/ --force --dry-run", 0, "a/x\tb/x\toverwrites\na/y\tb/y\n"),
@@ -95,7 +95,7 @@ extension CLI {
                 defer { proxy.end() }
                 try shell.run(
                     "rast move --prefix a/ b/ --force --timeout 1m --endpoints 127.0.0.1:\(proxy.port)", 1,
-                    "meanwhile")
+                    "concurrently")
                 try shell.run("rast export | cmp - written")
             }
         }

@@ -39,7 +39,7 @@ extension CLI {
         func lostExpiry() throws {
             let shell = try session()
             try shell.run(#"curl -s $RAST_ENDPOINTS/leases -d '{"id":"7","ttl":"1h"}'"#)
-            try shell.run("rast put k 1 --ttl 1h; rast put k 2", 0, #""k" had a TTL, and is now permanent"#)
+            try shell.run("rast put k 1 --ttl 1h; rast put k 2", 0, #""k" had a TTL and is now permanent"#)
             try shell.run("holds '.ttl == null'")
             try shell.run("rast put k 1 --lease 7; rast put k 2 --content-type a/b", 0, "had a lease")
             let quiet = try shell.run("rast put k 3; rast put k 1 --ttl 1h; rast put k 2 --ttl none")

@@ -117,12 +117,13 @@ extension CLI {
                 "rast import e --prefix a/ --prune --dry-run", 0,
                 "change\ta/x\nadd\ta/z\ndelete\ta/y\nDry run")
             let cases: [(String, Int32, String)] = [
-                ("import e --prune", 2, "not empty"), ("import e --prune --prefix ''", 2, "not empty"),
+                ("import e --prune", 2, "non-empty"), ("import e --prune --prefix ''", 2, "non-empty"),
                 ("import e --prune --prefix a", 2, "separator"),
                 ("import no --prefix a/ --prune", 1, "no keys"),
                 ("import - --prefix a/ --prune </dev/null", 1, "no keys"),
                 ("import before --prefix a/ --prune", 1, "--select a/ instead"),
-                ("import before --select c/", 1, "no key that begins"), ("import missing", 1, "Cannot read"),
+                ("import before --select c/", 1, "no keys with the prefix"),
+                ("import missing", 1, "Cannot read"),
                 ("import e --replace", 2, "need --from-etcd"), ("import", 2, "is missing"),
                 ("import --from-etcd \(node.url) --dry-run", 2, "need SOURCE"),
                 ("import \(node.url)", 2, "cannot be a URL"), ("import e --format consul", 1, "e, line 1"),
@@ -292,7 +293,7 @@ extension CLI {
         func review() throws {
             try shell.run("rast put a/dbPass old; printf 'dbPass=new\\nurl=pg://u:hidden@h\\nport=80' >e")
             let review = "rast import e --prefix a/ --dry-run --diff --detailed-exit-code"
-            try shell.run(review, 4, #"--mask-secrets hides: "a/dbPass", "a/url""#, "+new")
+            try shell.run(review, 4, #"--mask-secrets to hide them): "a/dbPass", "a/url""#, "+new")
             for output in ["text", "json"] {
                 let text = try shell.run("\(review) --mask-secrets -o \(output)", 4, "80", "<new secret>")
                 #expect(!text.contains("hidden"))
@@ -314,8 +315,8 @@ extension CLI {
         @Test("probable mistakes get a warning")
         func traps() throws {
             try shell.run("echo PORT=1 | rast import - --prefix shop", 0, "\"shopPORT\"", "\"shop/\"")
-            try shell.run("rast export shpo/ --format env", 0, "no key begins", "--fail-if-empty")
-            try shell.run("rast export shpo/ --format env --fail-if-empty", 1, "no key begins")
+            try shell.run("rast export shpo/ --format env", 0, "no keys found", "--fail-if-empty")
+            try shell.run("rast export shpo/ --format env --fail-if-empty", 1, "no keys found")
             try shell.run("rast put e/LD_SDK_KEY 1; rast export e/ --format env", 1, "--allow LD_SDK_KEY")
             try shell.run("rast put u/db/host 1; rast export u/ --format env", 1, "--upper")
             #expect(try shell.run("rast export u/ --format env --upper") == "DB_HOST=1\n")

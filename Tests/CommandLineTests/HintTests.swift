@@ -25,7 +25,7 @@ extension CLI {
                 ("cp -r a/ b/", "For a folder: rast cp --prefix a/ b/\n"),
                 ("list --recursive shop/", "always included: rast list shop/\n"),
                 ("get -recurse shop/", "For a folder: rast list PREFIX"),
-                ("history --key a", "A key needs no option: rast history KEY."),
+                ("history --key a", "Pass the key as an argument: rast history KEY."),
                 ("undo", "`rast history --all` show the revisions"),
                 ("diff staging/", "Missing expected argument '--from"),
                 ("-o json --context c diff a/ b/", " <(rast export b/ --format yaml --context c)\n"),

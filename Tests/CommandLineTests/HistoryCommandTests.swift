@@ -44,7 +44,7 @@ extension CLI {
             let table = try shell.run("SHELL=/bin/sh script -qec 'rast history --all' /dev/null </dev/null")
             #expect(table.contains("app/color"))
             #expect(!table.contains("app/web-1"))
-            #expect(table.contains("keys with a TTL or lease are left out"))
+            #expect(table.contains("keys with a TTL or lease are hidden"))
             #expect(try shell.run("rast history --all").contains("app/web-1"))
         }
 
@@ -144,7 +144,7 @@ extension CLI {
         @Test(
             "a delete that no revert can undo says so, also beforehand",
             arguments: [
-                ("--versions-bytes 1000 --history-bytes 1000", "do not fit"),
+                ("--versions-bytes 1000 --history-bytes 1000", "exceed the version history limit"),
                 ("--hold-format 3", "needs format"),
             ])
         func noUndo(flags: String, cause: String) throws {

@@ -75,7 +75,7 @@ extension CLI {
             }
             try run("members demote 1", 1, "upgrade all nodes", (404, #"{"code":"not_found"}"#))
             try run("members", 0, "may be out of date", (200, members()))
-            try run("members", 1, "did not answer with members", (200, "<html>"))
+            try run("members", 1, "did not return a member list", (200, "<html>"))
         }
 
         @Test("the status has the format and the warnings, complete on a narrow terminal")

@@ -66,7 +66,7 @@ extension CLI {
                     "--allow LD_PRELOAD", "NUL byte", "140000 bytes")
                 try shell.run(
                     "RAST_TOKEN=secret rast exec none/ --keep-token -- printenv RAST_TOKEN", 0, "secret")
-                try shell.run("rast exec e -- true; test ! -e hacked", 0, "end PREFIX with one")
+                try shell.run("rast exec e -- true; test ! -e hacked", 0, "Add a trailing slash")
                 try shell.run("rast exec e/", 2, "COMMAND")
             }
         }
@@ -86,7 +86,7 @@ extension CLI {
                 try shell.run(
                     "put a/db-host 6; rast exec a/ --upper -- true", 1, #""a/db-host" and "a/db/host""#)
                 try shell.run("rast exec app -- printenv le", 0, "5", #"did you mean "app/"?"#)
-                try shell.run(#"rast exec n/ -- sh -c 'echo "[$P]"'"#, 0, "[x\r\n\n]", "line feed")
+                try shell.run(#"rast exec n/ -- sh -c 'echo "[$P]"'"#, 0, "[x\r\n\n]", "ends with a newline")
                 #expect(try shell.run(#"rast exec n/ --trim-newline -- sh -c 'echo "[$P]"'"#) == "[x]\n")
                 for (words, message) in [
                     ("a/ b/ env", "rast exec a/ b/ -- env"), ("a/ --settle 1s -- env", "needs --restart"),
@@ -139,7 +139,7 @@ extension CLI {
                 let port = try Ports.free(1)[0]
                 let register = "rast register s/a up --ttl 2s --wait-for \(port)"
                 try shell.run("put s/a old; \(register) -- true; rast get s/a", 0, "old")
-                try shell.start("\(register) -- sleep 99", until: "accepts no connection")
+                try shell.start("\(register) -- sleep 99", until: "is not accepting connections")
                 #expect(try shell.run("rast get s/a") == "old")
                 let listener = try Sockets.listen(port)
                 defer { close(listener) }
@@ -183,9 +183,10 @@ extension CLI {
                 }
                 cluster.kill(1)
                 let start = Clock.now
-                try shell.run("rast lock b --wait 2s --timeout 500ms -- true", 3, "no node answers")
+                try shell.run(
+                    "rast lock b --wait 2s --timeout 500ms -- true", 3, "cannot connect to any node")
                 #expect(Clock.now - start >= 2)
-                try shell.run("await grep 'keeps waiting' output-0; await grep 'keeps waiting' output-1")
+                try shell.run("await grep retrying output-0; await grep retrying output-1")
                 try cluster.start(1)
                 let order = try shell.run(
                     "await rast delete lock/a; await eval '[ $(wc -l <order) = 2 ]'; cat order")
@@ -234,7 +235,8 @@ extension CLI {
                 try shell.run("put e/A 1")
                 try shell.start("sh -c 'rast watch e/ --initial --timeout 2s; echo status $?'", until: "e/A")
                 cluster.kill(1)
-                try shell.run("await grep status output-0; cat output-0", 0, "no node answers", "status 3")
+                try shell.run(
+                    "await grep status output-0; cat output-0", 0, "cannot connect to any node", "status 3")
             }
         }
 
@@ -249,7 +251,7 @@ extension CLI {
                     """
                     rast delete e/a >/dev/null; rast delete s/a >/dev/null
                     for watch in 1 2 3; do await grep -F '{}' output-$watch; done
-                    await grep 'no key with the prefix is left' output-0
+                    await grep 'all keys with the prefix are gone' output-0
                     put e/b 2; await grep e/b output-0; grep -F '{' output-0
                     """)
                 #expect(runs == #"{"e/a":"1"}"# + "\n" + #"{"e/b":"2"}"# + "\n")

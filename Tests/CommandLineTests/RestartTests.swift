@@ -40,7 +40,7 @@ extension CLI {
                     #"""
                     echo '{"then":[{"put":{"key":"e/A","value":"x"}},{"put":{"key":"f/B","value":"y"}}]}' |
                         rast txn - &>/dev/null
-                    await grep xy starts; await grep xy output-1; grep -c restarted output-1
+                    await grep xy starts; await grep xy output-1; grep -c restarting output-1
                     for value in {1..10}; do
                         curl -s -X PUT $RAST_ENDPOINTS/kv/e/A -d $value >/dev/null; sleep 0.06
                     done
@@ -62,9 +62,9 @@ extension CLI {
                 try shell.run(
                     #"""
                     rast delete g/a; await grep 12 starts
-                    rast delete --prefix f/; await grep 'no key with the prefix "f/"' output-0
+                    rast delete --prefix f/; await grep 'all keys with the prefix "f/"' output-0
                     await grep -F '[]' output-1
-                    put f/b 2; await grep 'follows the keys again' output-0
+                    put f/b 2; await grep 'receiving updates again' output-0
                     put e/A 4; await grep 'both become' output-0
                     """#)
                 cluster.kill(1)
@@ -72,9 +72,9 @@ extension CLI {
                 try cluster.start(1)
                 let starts = try shell.run(
                     #"""
-                    await grep 'different cluster' output-0; await grep 'none of the keys' output-2
+                    await grep 'different cluster' output-0; await grep 'no matching keys' output-2
                     put e/a other; await grep '"other"' output-2; test $(grep -cF '{}' output-2) = 0
-                    put f/b 2; put e/a 1; await eval '[ $(grep -c "follows the keys" output-0) = 2 ]'
+                    put f/b 2; put e/a 1; await eval '[ $(grep -c "receiving updates" output-0) = 2 ]'
                     put e/a 5; await grep 52 starts; cat starts
                     """#)
                 #expect(starts == "32\n12\n52\n")
@@ -358,7 +358,7 @@ extension CLI {
                 try shell.start(
                     "rast exec e/ --restart --settle 0s --stop-timeout 1s \(inner)", until: "ready")
                 try shell.run("put e/A 2; await grep 'ready 2' output-0; grep -x TERM output-0")
-                try shell.run("cat output-1", 0, "Raise --stop-timeout", "sending SIGKILL")
+                try shell.run("cat output-1", 0, "Increase or omit --stop-timeout", "sending SIGKILL")
             }
         }
 

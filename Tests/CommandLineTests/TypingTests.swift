@@ -30,13 +30,13 @@ extension CLI {
         @Test(
             "a frequent mistake gets the right command line",
             arguments: [
-                ("lock nightly echo hi", "Write -- before the command: rast lock nightly -- echo hi"),
-                ("lock nightly ls -l", "Write -- before the command: rast lock nightly -- ls -l"),
-                ("register k v ls -l", "Write -- before the command: rast register k v -- ls -l"),
+                ("lock nightly echo hi", "Put -- before the command: rast lock nightly -- echo hi"),
+                ("lock nightly ls -l", "Put -- before the command: rast lock nightly -- ls -l"),
+                ("register k v ls -l", "Put -- before the command: rast register k v -- ls -l"),
                 ("get --prefix a", "`rast get` reads one key. For a folder: rast list PREFIX"),
                 ("watch --key a --prefix", "Specify either --prefix or --key."),
                 ("--timeout 1s quota set a/ x", "SIZE expects a size such as 100MiB, not \"x\"."),
-                ("put k --value y", "The value needs no option: rast put KEY VALUE"),
+                ("put k --value y", "Pass the value as an argument: rast put KEY VALUE"),
                 ("put k y --tll 5s", "Unknown option '--tll'. Did you mean '--ttl'? See `rast put --help`."),
             ])
         func corrections(line: String, correction: String) throws {
@@ -64,7 +64,7 @@ extension CLI {
                     let run = try shell(
                         "rast put k value >/dev/null; \(script); echo $?; rast get k", cluster)
                     let isRefused =
-                        run.output.contains("VALUE is not given") && run.output.hasSuffix("2\nvalue")
+                        run.output.contains("no VALUE specified") && run.output.hasSuffix("2\nvalue")
                     let isEmpty = run.output.hasSuffix("0\n")
                     #expect(isRefused != isEmpty, "\(script): \(run)")
                     return isEmpty
@@ -87,8 +87,10 @@ extension CLI {
         func implicitInput() throws {
             try withCluster(of: 1) { cluster in
                 let loop = #"printf 'PROXY\nAPI_KEY s3cret\n' | while read k v; do rast put $k $v; done"#
-                let note = #"VALUE is not given, so "PROXY" takes 15 bytes from standard input."#
-                expect(try shell(loop, cluster), 0, "rast: \(note) - as VALUE silences this.\n2\n")
+                let note = #"no VALUE specified; read 15 bytes from standard input for "PROXY"."#
+                expect(
+                    try shell(loop, cluster), 0,
+                    "rast: \(note) Pass - as VALUE to suppress this message.\n2\n")
                 expect(try shell("echo 1 | rast put k -; rast get k", cluster), 0, "3\n1\n")
             }
         }

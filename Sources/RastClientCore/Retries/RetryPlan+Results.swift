@@ -73,7 +73,7 @@ extension RetryPlan {
             return record(NodeFailure(node.endpoint, .noLeader, reason), of: attempt)
         }
         guard now < min(deadline, repeatsUntil) else {
-            return record(NodeFailure(node.endpoint, .timedOut, "it did not answer in time"), of: attempt)
+            return record(NodeFailure(node.endpoint, .timedOut, "the request timed out"), of: attempt)
         }
         // Nodes do not know the path prefix of a proxy, so their redirects lack it.
         guard let location, !location.endpoint.isDowngrade, node.endpoint.pathPrefix.isEmpty else {

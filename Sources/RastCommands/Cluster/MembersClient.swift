@@ -60,7 +60,7 @@ struct MembersClient {
         let response = try client.send(request)
         if response.isSuccess {
             guard let document = JSONValue(response.body), document["members"] ?? document["id"] != nil else {
-                throw StartFailure("\(response.endpoint) did not answer with members: check --endpoints.")
+                throw StartFailure("\(response.endpoint) did not return a member list. Check --endpoints.")
             }
             learnEndpoints(from: response)
             return response

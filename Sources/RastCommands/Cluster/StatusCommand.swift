@@ -81,7 +81,9 @@ struct StatusCommand: ParsableCommand {
         }
         guard view.leaderID == nil else { return }
         if view.rows.allSatisfy({ $0.status == nil }) {
-            printError("no member answers: start one, or specify others with --endpoints or RAST_ENDPOINTS.")
+            printError(
+                "no member is reachable. Check that the cluster is running, and that --endpoints or "
+                    + "RAST_ENDPOINTS is correct.")
         } else if view.warnings.contains(where: { $0.code == "majority_lost" }) {
             printError("no leader, because a majority has lost its data.")
         } else {

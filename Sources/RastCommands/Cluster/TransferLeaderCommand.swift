@@ -58,7 +58,8 @@ struct TransferLeaderCommand: ParsableCommand {
             best.leaderPriority > own.leaderPriority
         else { return }
         printError(
-            "this is temporary: node \(best.id) has a higher --leader-priority, and leads when it is healthy"
+            "this is temporary: node \(best.id) has a higher --leader-priority and will take "
+                + "leadership back while it is healthy."
         )
     }
 

@@ -66,7 +66,7 @@ package struct ContextFile {
     /// Changes the file atomically.
     static func change(_ edit: (inout ContextFile) throws -> Void) throws {
         guard let folder, let path else {
-            throw StartFailure("Contexts need a folder: set HOME or XDG_CONFIG_HOME.")
+            throw StartFailure("Cannot locate the configuration directory. Set HOME or XDG_CONFIG_HOME.")
         }
         try createFolders(folder, mode: 0o700)
         // The draft is locked before the file is read, so that no concurrent change is lost.

@@ -22,7 +22,7 @@ struct DifferenceOptions: ParsableArguments {
     func warn(of differences: [ValueDifference]) {
         guard !maskSecrets, case let keys = differences.filter(\.looksSecret).map(\.key), !keys.isEmpty
         else { return }
-        printError("warning: the diff shows secrets, which --mask-secrets hides: \(keyNames(keys))")
+        printError("warning: the diff shows secrets (use --mask-secrets to hide them): \(keyNames(keys))")
     }
 
     func shown(_ difference: ValueDifference) -> ValueDifference {

@@ -63,9 +63,9 @@ struct ExportCommand: ParsableCommand {
         var store = EntryStore(client)
         let entries = try store.entries(below: prefix, at: moment?.parameter)
         if entries.isEmpty {
-            let problem = "no key begins with \(quoted(prefix))."
+            let problem = "no keys found with the prefix \(quoted(prefix))."
             if failIfEmpty { throw EntryError(problem) }
-            printError("\(problem) --fail-if-empty makes that an error.")
+            printError("\(problem) Use --fail-if-empty to treat this as an error.")
         }
         if to != nil || format ?? .jsonl != .jsonl, let first = entries.first?.key {
             let name = quoted(Array(first.dropFirst(prefix.count)))

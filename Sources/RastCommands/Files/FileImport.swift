@@ -124,7 +124,7 @@ struct FileImport: ParsableArguments {
     /// A script can have an unset variable, and `app` also begins the keys of `apple/`.
     private func checkPruning(below target: [UInt8]) throws(UsageError) {
         guard !target.isEmpty else {
-            throw UsageError("--prune needs a --prefix or --select that is not empty, such as app/.")
+            throw UsageError("--prune requires a non-empty --prefix or --select, such as app/.")
         }
         guard endsWithinName(target) else { return }
         throw UsageError(
@@ -137,7 +137,7 @@ struct FileImport: ParsableArguments {
     ) throws {
         let entries = contents.entries
         if entries.isEmpty, let select {
-            throw EntryError("\(name) has no key that begins with \(quoted(Array(select.utf8))).")
+            throw EntryError("\(name) contains no keys with the prefix \(quoted(Array(select.utf8))).")
         }
         let folder = shellWord(String(decoding: target, as: UTF8.self))
         if entries.isEmpty, prune {

@@ -61,7 +61,7 @@ struct HistoryCommand: ParsableCommand {
                 ", but \($0.text): rast history --prefix \($0.prefix)"
             }
             if hint == nil { try keys.refuseFolder(for: "history", options.words, with: &client) }
-            throw failed("no version of \(keys.text) is known\(hint ?? ".")")
+            throw failed("no versions found for \(keys.text)\(hint ?? ".")")
         }
         guard response.isSuccess else { throw refused(response) }
         if purge, JSONValue(response.body)?["deleted"]?.number == 0 {
@@ -73,14 +73,14 @@ struct HistoryCommand: ParsableCommand {
             try writeLine("\(count)")
             printError(
                 count == 0
-                    ? "no past version of \(keys.text) is known: check the name."
+                    ? "no past versions found for \(keys.text). Check the name."
                     : "current values are kept. The nodes are now removing the old versions from their disks."
             )
         } else if let versions = document?["versions"]?.elements {
             try writeTable(
                 [["REVISION", "TIME", "BY", "EVENT", "VALUE"]] + versions.map(Self.row(ofVersion:)))
         } else if let changes = document?["changes"]?.elements {
-            if changes.isEmpty { return printError("no change of \(keys.text) is known.") }
+            if changes.isEmpty { return printError("no changes found for \(keys.text).") }
             try writeTable(
                 [["REVISION", "TIME", "BY", "PUT", "DELETED", "KEYS"]] + changes.map(Self.row(ofChange:)))
             if let earliest = document?["earliest"]?["revert"], let revision = earliest["revision"]?.number,
@@ -103,7 +103,9 @@ struct HistoryCommand: ParsableCommand {
         let response = try client.send(filtered)
         // A node of 0.6.0 or earlier does not know the parameter.
         if response.problem?.code == "unknown_parameter" { return try client.send(request) }
-        if response.isSuccess { printError("keys with a TTL or lease are left out. --output json has them.") }
+        if response.isSuccess {
+            printError("keys with a TTL or lease are hidden. Use --output json to include them.")
+        }
         return response
     }
 

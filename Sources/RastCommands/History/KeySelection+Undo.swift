@@ -56,7 +56,7 @@ extension KeySelection {
             let response = try client.send(revertRequest(to: nil, isDryRun: true))
             switch response.problem?.code {
             case "compacted":
-                return .tooLarge("the old values do not fit into the kept versions (--versions-bytes).")
+                return .tooLarge("the old values exceed the version history limit (--versions-bytes).")
             case "too_many_keys": return .unknown("one undo changes at most 100,000 keys.")
             default: guard response.isSuccess else { return .unknown(response.errorText) }
             }

@@ -82,7 +82,7 @@ struct RevertCommand: ParsableCommand {
             try key.refuseFolder(
                 for: "revert", ["--to", "REVISION"] + (dryRun ? ["--dry-run"] : []) + options.words,
                 with: &client)
-            throw failed("no version of \(key.text) is known.")
+            throw failed("no versions found for \(key.text).")
         }
         guard response.isSuccess else { throw refused(response) }
         let versions = JSONValue(response.body)?.list("versions") ?? []

@@ -87,7 +87,7 @@ struct UndoLine {
                     if response.isSuccess {
                         .works(try RevertResult(response))
                     } else if response.status == 410 {
-                        .impossible("the old values do not fit into the kept versions (--versions-bytes).")
+                        .impossible("the old values exceed the version history limit (--versions-bytes).")
                     } else {
                         isTooLarge ? .impossible(response.errorText) : .unknown(response.errorText)
                     }

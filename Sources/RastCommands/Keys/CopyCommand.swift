@@ -78,7 +78,9 @@ struct CopyArguments: ParsableArguments {
             throw failed(error.description)
         }
         if plan.keys.isEmpty {
-            if prefix { throw failed("no key begins with \(quoted(source)). Nothing was changed.") }
+            if prefix {
+                throw failed("no keys found with the prefix \(quoted(source)). Nothing was changed.")
+            }
             let hint = FolderHint(at: source, client).map { " \($0.text): add --prefix to \(verb) a folder." }
             throw failed("there is no key \(quoted(source)).\(hint ?? "")")
         }
@@ -122,8 +124,8 @@ struct CopyArguments: ParsableArguments {
         }
         if source.starts(with: destination) || destination.starts(with: source) {
             throw UsageError(
-                "The folders \(quoted(source)) and \(quoted(destination)) overlap. Use two steps, through a "
-                    + "folder outside both.")
+                "The folders \(quoted(source)) and \(quoted(destination)) overlap. Use a temporary "
+                    + "folder outside both as an intermediate step.")
         }
         return (source, destination)
     }
@@ -148,7 +150,7 @@ struct CopyArguments: ParsableArguments {
             throw failed("\(response.endpoint): its response has no revision.")
         }
         guard result["succeeded"]?.boolean == true else {
-            throw failed("another client changed these keys meanwhile. Nothing was changed: try again.")
+            throw failed("another client modified these keys concurrently. Nothing was changed; try again.")
         }
         return revision
     }

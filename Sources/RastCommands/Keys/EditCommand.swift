@@ -62,7 +62,8 @@ struct EditCommand: ParsableCommand {
             let stored = try client.send(write(new, to: key, replacing: entry, after: elapsed))
             if stored.status == 412 {
                 throw failed(
-                    "nothing was stored, because the key has changed meanwhile: \(present(key, stored)).")
+                    "nothing was stored, because the key changed while you were editing: "
+                        + "\(present(key, stored)).")
             }
             guard stored.isSuccess else { throw refused(stored) }
             draft.remove()

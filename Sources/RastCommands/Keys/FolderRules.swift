@@ -14,7 +14,7 @@ enum FolderRules {
             .compactMap { $0["prefix"]?.bytes }.filter { $0.starts(with: folder) }
         if !prefixes.isEmpty {
             let names = prefixes.map { quoted($0) }.joined(separator: ", ")
-            printError("warning: quotas do not move, and stay at \(names). See `rast quota set`.")
+            printError("warning: quotas are not moved and still apply to \(names). See `rast quota set`.")
         }
         // Another token's request would appear as denied in the audit log.
         let own = try? client.send(ClientRequest(.get, path: "/token"), within: timeoutNanoseconds)
@@ -28,7 +28,7 @@ enum FolderRules {
         if holders.isEmpty { return }
         let names = holders.map { quoted(Array($0.name.utf8)) }.joined(separator: ", ")
         printError(
-            "warning: grants do not move, and those of \(names) stay at \(quoted(folder)). See `rast token "
-                + "update --add-grant`.")
+            "warning: grants are not moved, so the grants for \(names) still refer to "
+                + "\(quoted(folder)). See `rast token update --add-grant`.")
     }
 }

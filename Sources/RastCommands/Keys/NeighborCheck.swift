@@ -37,7 +37,7 @@ struct NeighborCheck: ParsableArguments {
         let finding = neighbors.map { "also selects \(keyNames($0))" } ?? "can also select longer names"
         printError(
             "warning: the prefix \(quoted(prefix)) \(finding). For one folder, use the prefix "
-                + "\(quoted(folder)). --yes silences this.")
+                + "\(quoted(folder)). Add --yes to skip this check.")
         guard !isDryRun, TerminalQuestion.isPossible else { return }
         guard TerminalQuestion.ask("Continue with all of them?", default: false) else {
             throw failed("nothing was changed.")

@@ -32,19 +32,19 @@ struct PutInput {
         }
         let isTerminal = isatty(STDIN_FILENO) == 1
         if isTerminal {
-            printError("VALUE is not given: reading it from the terminal. Press Ctrl-D to finish.")
+            printError("no VALUE specified; reading it from the terminal. Press Ctrl-D to finish.")
         }
         let isOpen = fcntl(STDIN_FILENO, F_GETFD) >= 0
         bytes = isOpen ? try fileContents("-", limit: Self.limit) : []
         guard !bytes.isEmpty else {
             throw UsageError(
-                "VALUE is not given, and standard input is empty: nothing was stored. For an empty value, "
-                    + "write rast put \(shellWord(printable(key))) '', or - as VALUE.")
+                "no VALUE specified and standard input is empty, so nothing was stored. To store an "
+                    + "empty value, run rast put \(shellWord(printable(key))) '', or pass - as VALUE.")
         }
         if isTerminal { return }
         let size = bytes.count == 1 ? "1 byte" : "\(bytes.count) bytes"
         printError(
-            "VALUE is not given, so \(quoted(key)) takes \(size) from standard input. - as VALUE silences "
-                + "this.")
+            "no VALUE specified; read \(size) from standard input for \(quoted(key)). Pass - as "
+                + "VALUE to suppress this message.")
     }
 }

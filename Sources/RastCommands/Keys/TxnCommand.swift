@@ -44,7 +44,7 @@ struct TxnCommand: ParsableCommand {
             $0["delete"]?["deleted"]?.number ?? ($0["put"] ?? $0["add"] ?? $0["expire"]).map { _ in 1 } ?? 0
         }
         if changes.reduce(0, +) > 1 { UndoLine.print(for: [revision], options, with: &client) }
-        if isElse { throw failed("a condition is false: the \"else\" operations were applied.") }
+        if isElse { throw failed("a condition failed, so the \"else\" operations were applied.") }
     }
 }
 

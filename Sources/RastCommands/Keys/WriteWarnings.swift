@@ -6,8 +6,8 @@ internal import RastClientCore
 func warnOfFolder(_ key: [UInt8]) {
     guard key.last == UInt8(ascii: "/") else { return }
     printError(
-        "warning: \(quoted(key)) ends with a slash. It becomes a key of its own, not a folder, and an export "
-            + "of that folder as YAML or JSON refuses it. To change a folder, use `rast export` and "
+        "warning: \(quoted(key)) ends with a slash, but is stored as a key, not a folder. This "
+            + "prevents exporting the folder as YAML or JSON. To edit a folder, use `rast export` and "
             + "`rast import`."
     )
 }
@@ -16,8 +16,8 @@ func warnOfFolder(_ key: [UInt8]) {
 func warnOfLostExpiry(of key: [UInt8], _ replaced: JSONValue) {
     guard replaced["ttl"] != nil || replaced["lease"] != nil else { return }
     printError(
-        "warning: \(quoted(key)) had a \(replaced["ttl"] != nil ? "TTL" : "lease"), and is now permanent. "
-            + "--keep-ttl keeps the expiry, and --ttl none silences this.")
+        "warning: \(quoted(key)) had a \(replaced["ttl"] != nil ? "TTL" : "lease") and is now "
+            + "permanent. Use --keep-ttl to preserve the expiry, or --ttl none to suppress this warning.")
 }
 
 /// Warns that `--keep-ttl` has created the key, which may be a session that had just expired.

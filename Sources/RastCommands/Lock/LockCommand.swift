@@ -105,6 +105,6 @@ struct LockError: CommandFailure {
             exitStatus: response.isDenied ? 1 : 3)
     }
 
-    static let leaseEnded = LockError(reason: "the lease has ended: the lock is lost.")
+    static let leaseEnded = LockError(reason: "the lock is lost: its lease expired or was revoked.")
     static let noAnswer = LockError(reason: "the lock is lost: no node renewed its lease in time.")
 }

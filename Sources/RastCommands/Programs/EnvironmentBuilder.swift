@@ -110,7 +110,8 @@ struct EnvironmentBuilder {
     {
         var warnings: [String] = []
         if value.last == 0x0A {
-            warnings.append("the value of \(quoted(key)) ends with a line feed: --trim-newline removes it.")
+            warnings.append(
+                "the value of \(quoted(key)) ends with a newline. Use --trim-newline to remove it.")
         }
         if let last = prefix.last.map({ Character(Unicode.Scalar($0)) }),
             !last.isASCII || last.isLetter || last.isNumber
@@ -124,19 +125,22 @@ struct EnvironmentBuilder {
 
     /// Why this cannot be a variable; nil if it can.
     private func problem(of name: String, _ value: [UInt8]) -> String? {
-        if name.hasPrefix("/") { return "its name would begin with a slash, so end PREFIX with one" }
+        if name.hasPrefix("/") {
+            return "the variable name would start with a slash. Add a trailing slash to PREFIX"
+        }
         guard let first = name.first, !first.isNumber,
             name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") })
         else {
             let hint = name.dropLast().contains { "/-.".contains($0) } ? ". --upper turns / - . into _" : ""
-            return "\(quoted(Array(name.utf8))) is not a valid variable name: use letters, digits and _, and "
-                + "no digit first\(hint)"
+            return "\(quoted(Array(name.utf8))) is not a valid variable name: use letters, digits and "
+                + "_, and do not start with a digit\(hint)"
         }
         let isProtected = Self.protectedNames.contains {
             $0.hasSuffix("*") ? name.hasPrefix($0.dropLast()) : name == $0
         }
         if isProtected, !allowed.contains(name) {
-            return "\(name) controls which code runs or whom it trusts. To set it, add --allow \(name)"
+            return "\(name) is protected because it controls which code runs or what is trusted. To set "
+                + "it, add --allow \(name)"
         }
         if memchr(value, 0, value.count) != nil {
             return "its value has a NUL byte, which a variable cannot hold"

@@ -115,7 +115,8 @@ struct ExecCommand: ParsableCommand {
                 isFallback = true
             }
             for (prefix, range) in zip(prefixes, keys.ranges) where range.isEmpty {
-                printError("no key begins with \(quoted(prefix)): the command gets no values from it.")
+                printError(
+                    "no keys found with the prefix \(quoted(prefix)), so it adds no environment variables.")
             }
             if !isFallback { try turns?.begin(mayLackLeader: file != nil || read.consistency == .local) }
             // With turns, values must prove themselves before they replace others.
@@ -137,7 +138,7 @@ struct ExecCommand: ParsableCommand {
             let words = prefixes.map(shellWord)
             let command = count < words.count ? Array(words[count...]) : ["COMMAND"]
             let line = (words.prefix(count) + ["--"] + command).joined(separator: " ")
-            throw UsageError("Write -- before the command: rast exec \(line)")
+            throw UsageError("Put -- before the command: rast exec \(line)")
         }
         if fallback == "" || fallback == "-" { throw UsageError("--fallback expects the name of a file.") }
         let needs = [

@@ -50,7 +50,7 @@ struct FallbackFile {
                 throw error
             }
         } catch {
-            printError("warning: the values are not kept for --fallback: \(error)")
+            printError("warning: could not save the --fallback file: \(error)")
         }
     }
 
@@ -59,7 +59,9 @@ struct FallbackFile {
         let copy = "\(path).revision-\(revision)"
         try AtomicFile.replace(
             copy, with: String(decoding: try fileContents(path), as: UTF8.self), mode: 0o600)
-        printError("warning: a new or restored cluster has other values. The previous ones are in \(copy).")
+        printError(
+            "warning: a new or restored cluster has different values. The previous values are saved "
+                + "in \(copy).")
     }
 
     /// The saved keys and their variables, if a prefix has lost all its keys in `current`.
@@ -71,7 +73,8 @@ struct FallbackFile {
             let index = current.emptiedPrefix(since: variables)
         else { return nil }
         printError(
-            "no key with the prefix \(quoted(prefixes[index])) is left. --allow-empty accepts that.")
+            "all keys with the prefix \(quoted(prefixes[index])) are gone. Use --allow-empty if this "
+                + "is intended.")
         announce(keys)
         return (keys, variables)
     }

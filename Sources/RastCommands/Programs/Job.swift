@@ -149,8 +149,8 @@ struct Job: Sendable {
         let timeout = options.stopTimeout + (options.isStopTimeoutGiven ? 0 : drain)
         if drain >= timeout, drain > 0 {
             printError(
-                "warning: `rast register --drain` holds the stop signal back for \(drain / 1_000_000) ms, so "
-                    + "its command gets SIGKILL without it. Raise --stop-timeout, or leave that out.")
+                "warning: `rast register --drain` delays the stop signal by \(drain / 1_000_000) ms, "
+                    + "so its command will be killed before receiving it. Increase or omit --stop-timeout.")
         }
         timeoutAt = bootNanoseconds() + timeout
         ending = JobEnding(scope, killAt: timeoutAt)

@@ -89,7 +89,8 @@ struct RegisterCommand: ParsableCommand {
         var delay = OutageReport()
         while !port.isOpen() {
             if bootNanoseconds() >= overdueAt {
-                delay.failed("\(quoted(key)) is not registered yet, because \(port) accepts no connection.")
+                delay.failed(
+                    "\(quoted(key)) is not registered yet, because \(port) is not accepting connections.")
             }
             usleep(probeMicroseconds)
         }

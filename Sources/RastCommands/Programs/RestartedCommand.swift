@@ -45,7 +45,7 @@ final class RestartedCommand {
         if let keys = settled {
             do throws(CommandError) {
                 wanted = (keys, try accept(keys))
-                if refusal.take() != nil { printError("\(runner.name) follows the keys again.") }
+                if refusal.take() != nil { printError("\(runner.name) is receiving updates again.") }
             } catch {
                 if refusal != error.description {
                     printError("\(runner.name) is not restarted: \(error.description)")
@@ -77,8 +77,8 @@ final class RestartedCommand {
         if !allowsEmpty, let index = variables.emptiedPrefix(since: applied) {
             let prefix = builder.prefixes[index]
             throw CommandError(
-                description: "no key with the prefix \(quoted(prefix)) is left for it. `rast revert` brings "
-                    + "keys back, and --allow-empty permits such a restart.",
+                description: "all keys with the prefix \(quoted(prefix)) are gone. Use `rast revert` to "
+                    + "restore them, or --allow-empty to restart without them.",
                 exitStatus: 1)
         }
         if variables.environment == applied.environment { (applied, appliedKeys) = (variables, keys) }
@@ -88,7 +88,7 @@ final class RestartedCommand {
     /// Asks the command to end for a restart. Returns false if it has ended by itself.
     func stop() -> Bool {
         guard runner.stop() else { return false }
-        printError("the keys have changed: \(runner.name) is restarted.")
+        printError("the keys have changed; restarting \(runner.name).")
         return true
     }
 

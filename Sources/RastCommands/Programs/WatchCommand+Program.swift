@@ -77,16 +77,16 @@ extension WatchCommand {
                 let mayBeEmpty = allowEmpty || key != nil || last.ranges[0].allSatisfy(\.expires)
                 if mayBeEmpty || !state.ranges[0].isEmpty { return state }
                 printError(
-                    "no key with the prefix is left: \(runner.name) runs when there are some again. "
-                        + "`rast revert` brings keys back, and --allow-empty permits a run without any.")
+                    "all keys with the prefix are gone, so \(runner.name) will not run until a key "
+                        + "exists. Use `rast revert` to restore them, or --allow-empty to run without them.")
                 continue
             }
             let text = "the nodes now belong to a different or restored cluster"
             guard state.ranges[0].isEmpty else {
-                printError("\(text): \(runner.name) gets its keys from now on.")
+                printError("\(text). \(runner.name) will receive that cluster's keys from now on.")
                 return state
             }
-            printError("\(text), and have none of the keys: \(runner.name) runs when they have some.")
+            printError("\(text), which has no matching keys. \(runner.name) will not run until a key exists.")
         }
     }
 }

@@ -80,6 +80,6 @@ struct GrantOptions: ParsableArguments {
 /// The end of a warning about a prefix without a final slash.
 func folderAdvice(for prefix: [UInt8]) -> String {
     let (neighbor, folder) = (prefix + Array("-old/".utf8), prefix + Array("/".utf8))
-    return "covers every key that begins with \(quoted(prefix)), also \(quoted(neighbor)). "
-        + "For the folder alone, use \(quoted(folder))."
+    return "covers every key that begins with \(quoted(prefix)), including \(quoted(neighbor)). To "
+        + "cover only the folder, use \(quoted(folder))."
 }

@@ -103,7 +103,7 @@ private struct CreateToken: ParsableCommand {
             printError("to allow `rast lock` too, a token needs --lock \(shellWord(folder)).")
         }
         if secret != nil, isatty(STDOUT_FILENO) == 1 {
-            printError("keep this token: only its hash is stored.")
+            printError("save this token now. It cannot be shown again, because only its hash is stored.")
         }
     }
 

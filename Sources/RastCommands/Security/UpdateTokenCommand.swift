@@ -73,7 +73,8 @@ struct UpdateTokenCommand: ParsableCommand {
         try writeTokens([new], as: output)
         RemovedRights(from: old, to: new).report(target: target)
         if new.isAdmin, !(addGrant + removeGrant + addLock + removeLock).isEmpty {
-            printError("warning: grants do not limit an admin. --no-admin ends those rights.")
+            printError(
+                "warning: grants do not restrict an admin token. Use --no-admin to remove its admin rights.")
         }
     }
 

@@ -83,7 +83,7 @@ struct ImportCommand: ParsableCommand {
             switch error {
             case .superseded where !source.finish: printLine(error.description)
             case .unavailable:
-                printError("\(error) Check --from-etcd and --endpoints, or wait longer with --timeout.")
+                printError("\(error) Check --from-etcd and --endpoints, or increase --timeout.")
                 throw ExitCode(3)
             case .superseded, .refused, .outdated, .failed: throw failed(error.description)
             }

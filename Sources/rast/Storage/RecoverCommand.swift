@@ -61,8 +61,9 @@ struct RecoverCommand: ParsableCommand {
         }
         guard yes else {
             throw failed(
-                "Nothing was changed. Stop all other members, and run this on each. Then repeat it with "
-                    + "--yes where the last entry has the highest term, and then the highest index.")
+                "Nothing was changed. Stop all other members and run this command on each. Then add "
+                    + "--yes on the node whose last entry has the highest term, using the index to break "
+                    + "ties.")
         }
         // Clients may have seen later revisions than this node has.
         let highest = survivor.contents.salvaged.store.revision

@@ -14,7 +14,7 @@ enum HelpText {
     /// The parser's text for these words, rearranged. Any text other than help stays as it is.
     static func arranged(_ text: String, for words: [String]) -> String {
         guard text.hasPrefix(summaryLabel) else { return text }
-        var sections = text.dropFirst(summaryLabel.count).split(separator: "\n\n")
+        var sections: [String] = text.dropFirst(summaryLabel.count).split(separator: "\n\n")
             .map { $0.split(separator: "\n").joined(separator: "\n") }
         let summary = sections.removeFirst().replacing("\n", with: " ")
         let descriptionCount = sections.firstIndex { $0.hasPrefix("USAGE: ") } ?? 0

@@ -31,11 +31,12 @@ struct MembersClient {
     /// How to start a new member beside these, which depends on how the cluster was set up.
     mutating func startAdvice(
         for new: PlannedMember, id: UInt64, joining members: [NodeStatus.MemberReport]
-    ) -> String? {
+    ) -> String {
         let status = (try? client.send(ClientRequest(.get, path: "/status"))).flatMap { JSONValue($0.body) }
         let access = status?["access"]
-        // Such a node starts as a service, with generated options.
-        if access?["fromInit"]?.boolean == true { return nil }
+        if access?["fromInit"]?.boolean == true {
+            return "To set up its host, run `rast init DIR --update HOSTS` and follow the instructions."
+        }
         let options = access?["serveOptions"]?.elements?.compactMap(\.bytes).map { printable($0) } ?? []
         return new.startAdvice(id: id, joining: members, options: options)
     }

@@ -82,8 +82,8 @@ struct MembersAddCommand: ParsableCommand {
             added?.isVoter == true
             ? "a voter" : added?.isRising == true ? "a learner, and votes once it has caught up" : "a learner"
         try writeLine("Member \(id) is \(state).")
-        if added?.hasStarted == false, let advice = client.startAdvice(for: new, id: id, joining: members) {
-            try writeLine(advice)
+        if added?.hasStarted == false {
+            try writeLine(client.startAdvice(for: new, id: id, joining: members))
         }
     }
 }
@@ -182,9 +182,7 @@ struct MembersReplaceCommand: ParsableCommand {
             if response.members.contains(where: { $0.id == id && !$0.hasStarted }) {
                 // The old member is the last choice, because the command should also work after the swap.
                 let contacts = response.members.sorted { $0.id != old && $1.id == old }
-                if let advice = client.startAdvice(for: new, id: id, joining: contacts) {
-                    text += "\n" + advice
-                }
+                text += "\n" + client.startAdvice(for: new, id: id, joining: contacts)
             }
             if limit == 0 { return try client.report(text, response) }
             writeText(text + "\nWaiting for it. Ctrl-C does not cancel the replacement.\n", to: STDERR_FILENO)

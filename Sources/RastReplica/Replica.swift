@@ -48,6 +48,7 @@ public struct Replica: Sendable {
     var formats = FormatProgress()
     var freshness = Freshness()
     var health = ReplicationHealth()
+    var leaderPath: LeaderPath
     public var gauges = NodeGauges()
     var verifier: StateVerifier
     public internal(set) var stateIntegrity = StateIntegrity.trusted
@@ -83,6 +84,7 @@ public struct Replica: Sendable {
     public init(settings: Options, recovered: RecoveredState, seed: UInt64) {
         self.settings = settings
         store = recovered.replay.store
+        leaderPath = LeaderPath(settings)
         storeLimit = StoreLimit(settings)
         past = PastLimits(settings, store)
         clusterClock = ClusterClock(store.clusterTime)

@@ -239,6 +239,7 @@ extension Replica {
         effects += leading.memberChanges.failures(unavailableFailure)
         leading = LeaderTasks()
         health.reset(leads: role == .leader, at: now)
+        leaderPath.reset(at: now)
         if role == .leader {
             clusterClock.begin(at: now, from: latestStamp)
             reviewPastLimits()

@@ -45,7 +45,7 @@ extension Replica {
             leaderExchanges.heartbeat = exchange
             // A leader that only refuses writes, because the states differ, still reports its commit index.
             raft.isLeaderStalled = envelope.isStalled && envelope.leaderCommit == nil
-            raft.isLeaderUnreachable = hasGivenUpOnLeader
+            raft.isLeaderUnreachable = leaderPath.hasGivenUp(on: leaderContact, at: now)
             health.heard(envelope, applied: applied, at: now, lagMax: settings.lagMax)
             if let commit = envelope.leaderCommit {
                 freshness.heard(commit: commit, applied: applied, at: freshness.tickedAt, age: heartbeatAge)

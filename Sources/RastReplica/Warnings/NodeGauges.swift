@@ -88,14 +88,6 @@ extension Replica {
         wallClock.flatMap { gauges.dueCertificate(at: Int64($0 / 1_000)) }
     }
 
-    /// The peers that leave this node's announcements, or its forwarded writes, unanswered.
-    var silentPeers: [NodeID] {
-        let unforwarded = unforwardedPeers
-        return contacts.all.filter {
-            $0.isSilent(at: now, for: settings.electionTimeout) || unforwarded.contains($0.id)
-        }.map(\.id)
-    }
-
     var ownVitals: Vitals {
         var vitals = Vitals()
         let members = latestMembership

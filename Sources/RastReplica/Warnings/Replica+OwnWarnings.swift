@@ -127,10 +127,10 @@ extension Replica {
 
     private var pathWarning: NodeWarning? {
         guard let leader = knownLeader else { return nil }
-        if cannotCallLeader || hasGivenUpOnLeader {
+        if cannotCallLeader || leaderPath.hasGivenUp(on: leaderContact, at: now) {
             return .leaderUnreachable(from: settings.node, leader, at: contacts[leader]?.peerURL)
         }
-        guard isForwardingLate else { return nil }
+        guard leaderPath.isForwardingLate(at: now) else { return nil }
         return NodeWarning(
             .linkDown, leader,
             "Writes forwarded from node \(settings.node) to leader \(leader) are timing out.",

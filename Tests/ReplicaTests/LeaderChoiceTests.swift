@@ -174,6 +174,28 @@ import Testing
         #expect(network.members[1].replica.raft.term == term.next)
     }
 
+    @Test(
+        "if no node can forward to any leader, elections stop, and the followers keep warning",
+        arguments: [3, 5])
+    func nobodyForwards(size: UInt64) throws {
+        var network = try TestNetwork.led(size)
+        network.advance(2_000)
+        func newTerms(inSeconds seconds: Int) -> UInt64 {
+            let term = network.members[0].replica.raft.term
+            for _ in 0..<2 * seconds {
+                for at in network.members.indices where at != network.leader {
+                    network.members[at].replica.noteForwardingFailed()
+                }
+                network.advance(500)
+            }
+            return network.members[0].replica.raft.term.rawValue - term.rawValue
+        }
+        #expect((1...size).contains(newTerms(inSeconds: 40)))
+        #expect(newTerms(inSeconds: 60) == 0)
+        let follower = try (#require(network.leader) + 1) % Int(size)
+        #expect(network.members[follower].replica.ownWarnings.map(\.code) == [.leaderUnreachable])
+    }
+
     @Test("a follower warns while its forwarded writes keep failing, although its announcements pass")
     func warnsOfFailedForwarding() throws {
         var network = try TestNetwork.led(3)

@@ -16,6 +16,7 @@ public import RaftCore
 /// | --- | --- | --- | --- |
 /// | `silentPeers` | 0.5 s | both | the leader may transfer leadership |
 /// | `cannotCall` | 1 s | announcements | the node is not ready |
+/// | `cannotForward` | 3 s | forwarded writes | a warning |
 /// | `hasGivenUp` | 3 s | both | the node starts and grants pre-votes |
 /// | `isCutOff` | 10 s | announcements | the node rejects gRPC writes |
 /// | `isForwardingLate` | a request timeout | forwarded writes | a warning |
@@ -92,10 +93,17 @@ struct LeaderPath: Sendable {
 
     /// Whether requests to the leader have failed for as long as a stall may last. A shorter outage is not
     /// worth an election.
+    ///
+    /// Failed forwarding justifies only one election. If it fails under the next leader too, the fault is
+    /// probably not a leader's, and any additional attempts are left to transfers, which back off.
     func hasGivenUp(on leader: Contact?, at now: Instant) -> Bool {
         guard now - changedAt >= lagMax else { return false }
-        return failsToForward(at: now, for: lagMax) || leader?.isSilent(at: now, for: lagMax) == true
+        if leader?.isSilent(at: now, for: lagMax) == true { return true }
+        return cannotForward(at: now) && unforwardedLeaders.count <= 1
     }
+
+    /// Whether forwarded writes have failed for as long as a stall may last.
+    func cannotForward(at now: Instant) -> Bool { failsToForward(at: now, for: lagMax) }
 
     /// Whether the leader has been silent for so long that no better leader can be expected.
     func isCutOff(from leader: Contact?, at now: Instant) -> Bool {

@@ -127,7 +127,7 @@ extension Replica {
 
     private var pathWarning: NodeWarning? {
         guard let leader = knownLeader else { return nil }
-        if cannotCallLeader || leaderPath.hasGivenUp(on: leaderContact, at: now) {
+        if cannotCallLeader || leaderPath.cannotForward(at: now) {
             return .leaderUnreachable(from: settings.node, leader, at: contacts[leader]?.peerURL)
         }
         guard leaderPath.isForwardingLate(at: now) else { return nil }

@@ -199,6 +199,39 @@ struct SnapshotTests {
         #expect(appends.first?.append.after == snapshot)
     }
 
+    enum Receiver: CaseIterable { case advances, verifies, isDown, receivesNothing, repeatsPosition }
+
+    @Test("the leader warns only about a transfer that makes no progress", arguments: Receiver.allCases)
+    func stalledTransfer(receiver: Receiver) throws {
+        var (member, snapshot) = try sender(fileBytes: 100_000)
+        let term = member.replica.raft.term.rawValue
+        func acknowledge(_ next: UInt64) {
+            member.response(
+                by: 3, term: term, .chunkReceived(snapshot: snapshot, next: next, isInstalled: false))
+        }
+        func stuck() -> [NodeID?] {
+            member.replica.clusterWarnings.filter { $0.code == .memberStuck }.map(\.member)
+        }
+        for step in 1...75 as ClosedRange<UInt64> {
+            member.advance(200)
+            member.response(by: 2, term: term, .heard(round: 1))
+            member.acknowledge()
+            if receiver != .isDown { member.response(by: 3, term: term, .heard(round: 1)) }
+            switch receiver {
+            case .advances: acknowledge(step * 1_000)
+            case .verifies: acknowledge(100_000)
+            case .repeatsPosition: acknowledge(1_000)
+            case .isDown, .receivesNothing: member.replica.connectionLost(NodeID(3), .snapshots)
+            }
+        }
+        let isStalled = receiver == .receivesNothing || receiver == .repeatsPosition
+        #expect(stuck() == (isStalled ? [NodeID(3)] : []))
+        #expect(member.replica.view.members[2].isHealthy == (!isStalled && receiver != .isDown))
+        guard isStalled else { return }
+        acknowledge(2_000)
+        #expect(stuck().isEmpty)
+    }
+
     @Test("after a broken connection, the last chunk is sent again, and the peer reports its position")
     func resumes() throws {
         var (member, snapshot) = try sender()

@@ -25,6 +25,8 @@ struct OutgoingSnapshots: Sendable {
         /// accepts nothing.
         var resumeAt: Instant
         var lastAnswer: Instant
+        /// When the peer last stored a chunk, or else when it began to need a snapshot.
+        var advancedAt: Instant
 
         /// For a peer that is silent for longer, the snapshot's file need not be kept.
         func isResponsive(at now: Instant) -> Bool { now - lastAnswer <= ReplicaTimes.snapshotReceiver }
@@ -42,17 +44,25 @@ struct OutgoingSnapshots: Sendable {
 
     func sends(to peer: NodeID) -> Bool { transfers.contains { $0.peer == peer } }
 
+    /// The peers that have stored no chunk for this time. A peer with the whole file is verifying it.
+    func stalledPeers(at now: Instant, for time: Interval) -> [NodeID] {
+        transfers.filter { $0.offset < $0.snapshot.bytes && now - $0.advancedAt > time }.map(\.peer)
+    }
+
     /// Whether a peer holds a part of another snapshot than this one, and gets the rest.
     func sendsOther(than snapshot: StoredSnapshot?, at now: Instant) -> Bool {
         transfers.contains { $0.snapshot != snapshot && $0.isResponsive(at: now) && !$0.hasStartedOver }
     }
 
     mutating func begin(_ snapshot: StoredSnapshot, to peer: NodeID, at now: Instant, _ out: inout [Effect]) {
+        let advancedAt = transfers.first { $0.peer == peer }?.advancedAt ?? now
         // After a lost connection, the transfer continues, unless the snapshot is outdated.
         transfers.removeAll { $0.peer == peer && $0.snapshot != snapshot && !$0.isResponsive(at: now) }
         if sends(to: peer) { return }
         transfers.append(
-            OutgoingTransfer(peer: peer, snapshot: snapshot, activeAt: now, resumeAt: now, lastAnswer: now))
+            OutgoingTransfer(
+                peer: peer, snapshot: snapshot, activeAt: now, resumeAt: now, lastAnswer: now,
+                advancedAt: advancedAt))
         out.append(.report(.sendsSnapshot(snapshot.id, to: peer)))
     }
 
@@ -111,6 +121,7 @@ struct OutgoingSnapshots: Sendable {
         let hasAdvanced = next > one.offset && next < one.snapshot.bytes
         (one.offset, one.lastAnswer, one.hasStartedOver) = (min(next, one.snapshot.bytes), now, next == 0)
         if hasAdvanced {
+            one.advancedAt = now
             one.isAdvancing = 2 * (now - one.activeAt).nanoseconds <= settings.electionTimeout.nanoseconds
             (one.requested, one.activeAt) = (max(one.requested, next), now)
         } else {

@@ -13,10 +13,29 @@
 internal import RaftCore
 
 extension Replica {
-    /// On the leader: members that get their entries too late, or not at all.
+    /// On the leader: members that respond, but do not keep up.
+    var stuckMembers: [NodeID] { lateMembers + stalledSnapshotReceivers }
+
+    var stuckWarnings: [NodeWarning] {
+        guard raft.leadership != nil else { return [] }
+        // One chunk can take several seconds on a low-bandwidth link, so the stall must last.
+        return lateEntryWarnings
+            + stalledSnapshotReceivers.map {
+                NodeWarning.stalledSnapshot(from: settings.node, to: $0).onceLasting
+            }
+    }
+
+    /// A member that is down or whose disk is full has a more specific warning.
+    private var stalledSnapshotReceivers: [NodeID] {
+        leading.snapshots.stalledPeers(at: now, for: settings.lagMax).filter {
+            raft.isHeard($0) && raft.progress(of: $0)?.isFull == false
+        }
+    }
+
+    /// Members that get their entries too late, or not at all.
     ///
     /// If several voters are stuck and no other one keeps up, the result has the leader instead of them.
-    var stuckMembers: [NodeID] {
+    private var lateMembers: [NodeID] {
         let lagging = contacts.all.filter { contact in
             contact.lags(at: now, byMoreThan: settings.lagMax)
                 && raft.progress(of: contact.id)?.isFull == false
@@ -27,9 +46,8 @@ extension Replica {
         return [settings.node] + lagging.filter { !voters.contains($0) }
     }
 
-    var stuckWarnings: [NodeWarning] {
-        guard raft.leadership != nil else { return [] }
-        if stuckMembers.contains(settings.node) { return [.stuck(leader: settings.node, beside: [])] }
+    private var lateEntryWarnings: [NodeWarning] {
+        if lateMembers.contains(settings.node) { return [.stuck(leader: settings.node, beside: [])] }
         let voters = stuckVoters
         guard !voters.isEmpty else {
             let margin = max(settings.electionTimeout, ReplicaTimes.lateEntries)
@@ -53,7 +71,7 @@ extension Replica {
         leading.linkBlamedUntil = now + ReplicaTimes.lastingWarning
     }
 
-    private var stuckVoters: [NodeID] { stuckMembers.filter(isHeardVoter) }
+    private var stuckVoters: [NodeID] { lateMembers.filter(isHeardVoter) }
 
     private func isHeardVoter(_ id: NodeID) -> Bool {
         id != settings.node && raft.membership.isVoter(id) && raft.isHeard(id)
@@ -86,6 +104,15 @@ extension NodeWarning {
         NodeWarning(
             .memberStuck, voter, "Voter \(voter) responds, but does not keep up with leader \(leader).",
             "Check its log and disk, the leader's disk, and the bandwidth and the MTU between them.")
+    }
+
+    fileprivate static func stalledSnapshot(from leader: NodeID, to member: NodeID) -> NodeWarning {
+        NodeWarning(
+            .memberStuck, member,
+            "Node \(member) responds, but the snapshot transfer from leader \(leader) is making no progress.",
+            "Check the disks of both nodes, and the bandwidth and MTU between them. "
+                + "If the fault is on the leader's side, transfer leadership.",
+            command: "rast transfer-leader")
     }
 
     fileprivate static func stuck(leader: NodeID, beside voters: [NodeID]) -> NodeWarning {

@@ -6,8 +6,8 @@ internal import RastService
 
 /// Chooses a *core*: a quorum whose nodes and links stay sound. All other nodes fail for good.
 ///
-/// The check knows no rule of the product. It requires results: requests succeed, a lease ends, and elections
-/// become rare.
+/// The check requires results: requests succeed, a lease expires, and elections become rare. Only under a
+/// leader with a degraded link or slow reads may a node wait for an operator, which ``LimitCheck`` plays.
 final class CoreCheck {
     private enum Stage {
         /// The nodes restart with the memory of their machines.
@@ -49,8 +49,8 @@ final class CoreCheck {
         excusedAt = faults.nodes.map { _ in 0 }
         workloads.probers = faults.nodes.map { NodeProber(of: $0, faults.network) }
         world.line(nil, "the check of a sound core begins")
-        // Such a node refuses the probes, until the operator restarts it with `--tokens`.
-        for node in nodes where node.installation.hasTokensFile != faults.plan.hasTokensFile {
+        world.drawsAppendWindows = false
+        for node in nodes where needsRestart(node) {
             faults.processes.crash(node, isPower: false)
         }
         if world.random.happens(400_000) { drawMemory() }
@@ -84,6 +84,13 @@ final class CoreCheck {
     }
 
     // Preparation -------------------------------------------------------------------------------------------
+
+    private func needsRestart(_ node: Machine) -> Bool {
+        // Such a node refuses the probes, until the operator restarts it with `--tokens`.
+        if node.installation.hasTokensFile != faults.plan.hasTokensFile { return true }
+        guard let settings = node.process?.replica.settings else { return false }
+        return settings.appendsInFlightMax <= SimulatedCluster.drawnAppendsInFlightMax
+    }
 
     private func drawMemory() {
         guard let store = nodes.lazy.compactMap(\.process).first?.replica.store else { return }
@@ -193,7 +200,7 @@ final class CoreCheck {
         }
         let waiting = core.filter { world.now - excusedAt[$0.index] > Self.stepTime * 4 }
         if let leader {
-            for node in waiting { limit.noteWarnings(about: node, among: waiting, under: leader) }
+            for node in waiting { limit.noteWarnings(at: node, under: leader) }
             limit.repeatTransfer(of: leader)
         }
         guard let node = waiting.first(where: { world.now - excusedAt[$0.index] > Self.outageMax }) else {

@@ -106,7 +106,8 @@ extension Operator {
                 }
             }
         }
-        expect("slow disks elect a leader", within: 4 + 12 * time / 1_000) { [self] _ in
+        expect("slow disks elect a leader", within: Self.electionSecondsMax(syncMilliseconds: time * 12 / 10))
+        { [self] _ in
             checker.leader ?? leader !== leader
         }
         then { [self] in
@@ -119,6 +120,18 @@ extension Operator {
             network.isolated = nil
             leader.start()
         }
+    }
+
+    /// The time for two rounds of an election, because the first round may split the vote (rule 17).
+    ///
+    /// A vote takes two syncs, and may wait behind two others. A candidate that does not win then waits 1.5
+    /// times as long for answers. The second round needs the vote of its candidate, and then those of the
+    /// voters. The election timeouts before both rounds take less than 4 s.
+    private static func electionSecondsMax(syncMilliseconds: UInt64) -> UInt64 {
+        let vote = 4 * syncMilliseconds
+        let splitRound = vote + vote * 3 / 2
+        let winningRound = 2 * vote
+        return 4 + (splitRound + winningRound) / 1_000
     }
 
     /// While an election advances, a request fails only at the end of its timeout of 2 s.

@@ -10,6 +10,7 @@ internal import RastWire
 extension SimulatedCluster {
     /// Runs have few entries, so state hashes are compared more often than in production.
     static let checkpointInterval: UInt64 = 16
+    static let drawnAppendsInFlightMax = 8
 
     var journalSettings: JournalSettings {
         var settings = JournalSettings()
@@ -77,7 +78,9 @@ extension SimulatedCluster {
     private func drawLimits(_ settings: inout Replica.Options, _ node: Machine) {
         settings.cacheBytesMax = 1 << Int(node.random.draw(10...17))
         settings.appendBytesMax = 1 << Int(node.random.draw(9...16))
-        if node.random.happens(500_000) { settings.appendsInFlightMax = 1 + node.random.index(8) }
+        if world.drawsAppendWindows, node.random.happens(500_000) {
+            settings.appendsInFlightMax = 1 + node.random.index(Self.drawnAppendsInFlightMax)
+        }
         settings.unsyncedBytesMax = 1 << Int(node.random.draw(10...23))
         settings.proposalsMax = node.random.happens(100_000) ? 4 : 10_000
         // Only one start in eight takes frequent snapshots: they make a run slower.

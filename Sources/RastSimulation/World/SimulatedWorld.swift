@@ -26,6 +26,9 @@ final class SimulatedWorld {
     var isSteady: Bool
     /// Whether the cluster has no fault, so that every node must keep up with the leader.
     var isPrompt = false
+    /// Whether a starting node may draw a tiny limit of appends in flight. No flag sets such a limit, and it
+    /// starves a long link, so the check of a sound core turns this off.
+    var drawsAppendWindows = true
     /// Hundreds of watches on this machine match the present writes.
     var crowded: Machine?
     /// Scenarios need the same two limits on all nodes.

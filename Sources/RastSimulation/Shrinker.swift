@@ -17,16 +17,11 @@ public struct Shrinker {
         guard let violation = report.violation else { return nil }
         return withoutActuallyEscaping(onTry) { onTry in
             var shrinker = Shrinker(
-                best: report, check: Self.check(of: violation), onTry: onTry)
+                best: report, check: violation.check, onTry: onTry)
             shrinker.shrink()
             // The tried runs have no trace.
             return shrinker.best.plan == report.plan ? nil : shrinker.best.plan.run()
         }
-    }
-
-    /// `commit` of `commit: node 2 applied …`
-    private static func check(of violation: Violation) -> Substring {
-        violation.text.prefix { $0 != ":" }
     }
 
     private mutating func shrink() {
@@ -72,7 +67,7 @@ public struct Shrinker {
         onTry(best.plan, tried)
         let report = plan.run(isTraced: false)
         guard let violation = report.violation, let before = best.violation,
-            Self.check(of: violation) == check, evenIfLater || violation.time <= before.time
+            violation.check == check, evenIfLater || violation.time <= before.time
         else { return false }
         best = report
         return true

@@ -7,7 +7,25 @@ public struct Violation: Error, Hashable, Sendable, CustomStringConvertible {
     /// The simulated time, in nanoseconds from the beginning.
     public internal(set) var time: UInt64 = 0
 
+    public enum Kind: String, CaseIterable, Sendable {
+        /// Something happened that must never happen, such as a lost write or a wrong response.
+        case safety
+        /// Something did not happen in time, or leadership moved without need.
+        case liveness
+    }
+
+    /// Every other check counts as a safety check, so a new check is never taken too lightly.
+    private static let livenessChecks: [Substring] = [
+        "availability", "core", "election", "failover", "flapping", "flood", "liveness", "needless failure",
+        "promptness", "standstill", "unseated",
+    ]
+
     init(_ text: String) { self.text = text }
+
+    /// `commit` of `commit: node 2 applied …`
+    var check: Substring { text.prefix { $0 != ":" } }
+
+    public var kind: Kind { Self.livenessChecks.contains(check) ? .liveness : .safety }
 
     public var description: String { text }
 }

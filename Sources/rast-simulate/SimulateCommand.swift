@@ -164,7 +164,7 @@ struct SimulateCommand: ParsableCommand {
 /// The totals of all runs.
 private struct Summary {
     var runs = 0
-    var failed: [UInt64] = []
+    var failed: [(seed: UInt64, kind: Violation.Kind)] = []
     var milliseconds: UInt64 = 0
     var events = 0
     var committed = 0
@@ -181,7 +181,7 @@ private struct Summary {
 
     mutating func add(_ report: SimulationReport) {
         runs += 1
-        if report.violation != nil { failed.append(report.plan.seed) }
+        if let violation = report.violation { failed.append((report.plan.seed, violation.kind)) }
         milliseconds += report.milliseconds
         events += report.events
         committed += report.committed
@@ -195,6 +195,8 @@ private struct Summary {
         failovers += report.failovers
         for index in faults.indices { faults[index] += report.faults[index] }
     }
+
+    func failedSeeds(_ kind: Violation.Kind) -> [UInt64] { failed.filter { $0.kind == kind }.map(\.seed) }
 
     /// Simulated seconds per real second.
     var speed: UInt64 {
@@ -211,7 +213,9 @@ private struct Summary {
     var json: String {
         let line = JSONWriter.object { json in
             json.field("runs", runs)
-            json.array("failed_seeds", failed) { $0.field(nil, $1) }
+            json.array("failed_seeds", failed.map(\.seed)) { $0.field(nil, $1) }
+            json.array("safety_failures", failedSeeds(.safety)) { $0.field(nil, $1) }
+            json.array("liveness_failures", failedSeeds(.liveness)) { $0.field(nil, $1) }
             json.field("simulated_seconds", milliseconds / 1_000)
             json.field("events", events)
             json.field("committed_entries", committed)
@@ -244,7 +248,11 @@ private struct Summary {
         }
         lines.append("faults:")
         for fault in Fault.allCases { lines.append("  \(fault): \(faults[fault.rawValue])") }
-        if !failed.isEmpty { lines.append("failed seeds: \(failed.map { "\($0)" }.joined(separator: " "))") }
+        func list(_ seeds: [UInt64]) -> String {
+            seeds.isEmpty ? "none" : seeds.map { "\($0)" }.joined(separator: " ")
+        }
+        for kind in Violation.Kind.allCases { lines.append("\(kind) failures: \(list(failedSeeds(kind)))") }
+        if !failed.isEmpty { lines.append("failed seeds: \(list(failed.map(\.seed)))") }
         return lines.joined(separator: "\n")
     }
 }

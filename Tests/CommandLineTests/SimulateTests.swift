@@ -27,6 +27,8 @@ extension CLI {
             try #require(objects.count == 2, "\(lines)")
             #expect(objects[0]?["seed"] as? Int == 7)
             #expect(objects[1]?["runs"] as? Int == 1)
+            #expect(objects[1]?["safety_failures"] as? [Int] == [])
+            #expect(objects[1]?["liveness_failures"] as? [Int] == [])
         }
 
         @Test("a failed seed is reported with its last events and a command that repeats it")
@@ -41,6 +43,8 @@ extension CLI {
             #expect(report.hasPrefix("seed ") && report.contains(" ms: "))
             #expect(report.contains("\nthe last events:\n"))
             #expect(report.split(separator: "\n").count > 5, "\(report)")
+            let seed = report.dropFirst("seed ".count).prefix { $0 != "," }
+            #expect(run.output.contains("\nsafety failures: \(seed)\nliveness failures: none\n"), "\(run)")
             let again = try ProgramRun(TestCluster.program, command.split(separator: " ").map(String.init))
             #expect(again.end == 1)
             #expect(again.output.hasPrefix(report), "\(again)")

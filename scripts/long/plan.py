@@ -46,7 +46,8 @@ def seeds(number: int) -> Command:
         f"seeds-{number}", 60,
         f'seq "$(({first}))" {SEEDS_PER_PROCESS} "$(({first} + {SEEDS_PER_PART - 1}))" | '
         f'xargs -P "$(nproc)" -I FIRST "$PROGRAM" simulate --seed FIRST --seeds {SEEDS_PER_PROCESS} --output json | '
-        "jq --compact-output --slurp '{runs: map(.runs) | add, failed_seeds: map(.failed_seeds[])}'", ["program"])
+        "jq --compact-output --slurp '{runs: map(.runs) | add, safety_failures: map(.safety_failures[]), "
+        "liveness_failures: map(.liveness_failures[])}'", ["program"])
 
 
 def nemesis(name: str, minutes: int, options: str, *needs: str, omits: list[str] | None = None) -> Command:

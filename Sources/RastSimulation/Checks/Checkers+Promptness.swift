@@ -20,7 +20,7 @@ extension Checkers {
         guard world.isPrompt, let process = node.process, let revision = response.revision,
             revision > process.replica.store.revision
         else { return }
-        throw Violation("promptness: n\(node.number) acknowledges revision \(revision), and lacks it")
+        throw Violation("own writes: n\(node.number) acknowledges revision \(revision), and lacks it")
     }
 }
 

@@ -187,7 +187,7 @@ final class CoreCheck {
         for node in nodes {
             guard let process = node.process, node.memory?.isExceeded(by: process.replica.store) == true
             else { continue }
-            if isInCore(node.id) { throw Violation("core: node \(node.id) runs out of memory") }
+            if isInCore(node.id) { throw Violation("memory: node \(node.id) runs out of memory") }
             faults.processes.crash(node, isPower: false)
         }
     }

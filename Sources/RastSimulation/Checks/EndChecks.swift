@@ -139,9 +139,12 @@ final class EndChecks {
     func checkHistory() throws(Violation) {
         guard !oracle.isSuspended else { return }
         try workloads.greedy.check(applied: oracle.model.greedyWrites)
-        if let newest = expected.filter(\.isChecked).max(by: {
-            $0.process?.replica.applied ?? .zero < $1.process?.replica.applied ?? .zero
-        }) {
+        // After a liveness failure, even the newest node may be behind.
+        if world.violation == nil,
+            let newest = expected.filter(\.isChecked).max(by: {
+                $0.process?.replica.applied ?? .zero < $1.process?.replica.applied ?? .zero
+            })
+        {
             for key in Workloads.keys.indices { workloads.finalRead(newest, key: key) }
         }
         // Only the calls on these keys are in the history.

@@ -92,7 +92,8 @@ final class GreedyClient {
         for number in numbers { counts[number] += 1 }
         for (number, outcome) in outcomes.enumerated() where !outcome.allowed.contains(counts[number]) {
             throw Violation(
-                "flood: write \(number) gets \(outcome.status ?? 0), and is applied \(counts[number]) times")
+                "outcome: write \(number) gets \(outcome.status ?? 0), and is applied \(counts[number]) times"
+            )
         }
     }
 }

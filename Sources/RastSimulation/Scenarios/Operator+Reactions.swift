@@ -43,7 +43,7 @@ extension Operator {
                 return world.fail("promptness: n\(machine.number) answers w\(number) with \(status ?? 0)")
             }
             if !machine.has(write: number) {
-                world.fail("promptness: n\(machine.number) has acknowledged w\(number), and lacks it")
+                world.fail("own writes: n\(machine.number) has acknowledged w\(number), and lacks it")
             }
             if count > 1 { write(count - 1, at: machine, onEnd) } else { onEnd(number) }
         }

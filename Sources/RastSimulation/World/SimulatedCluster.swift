@@ -57,7 +57,9 @@ final class SimulatedCluster: NodeProcesses {
             let check = CoreCheck(of: scenarios?.members ?? nodes, faults)
             run { check.isOver }
         }
-        world.attempt { try endChecks.checkHistory() }
+        if world.violation?.kind != .safety {
+            do { try endChecks.checkHistory() } catch { world.fail(error.text) }
+        }
         let isExcused = world.violation != nil && scenarios?.isBeyondLimit == true
         if isExcused { world.counts.count(.limitReached) }
         scenarios?.cancel()

@@ -20,7 +20,7 @@ final class SimulatedWorld {
     var recoveryStart: UInt64 = 0
     /// Clients make new calls until this time.
     let runEnd: UInt64
-    /// The first check that has failed. It ends the run.
+    /// The check that has failed. It ends the run.
     private(set) var violation: Violation?
     /// Scenarios count round trips. Meanwhile, each message takes the same time, and other work takes none.
     var isSteady: Bool
@@ -64,9 +64,11 @@ final class SimulatedWorld {
         queue.add(.action(action), at: now + time)
     }
 
+    /// Records the first failure. A liveness failure does not hide a later safety failure.
     func fail(_ text: String) {
-        guard violation == nil else { return }
-        violation = Violation(text)
+        let failure = Violation(text)
+        guard violation == nil || violation?.kind == .liveness && failure.kind == .safety else { return }
+        violation = failure
         violation?.time = now
     }
 

@@ -120,8 +120,8 @@ extension NodeWarning {
         return NodeWarning(
             .memberStuck, leader,
             "The entries of leader \(leader) reach all voters late, or not at all." + furthest,
-            "Unless their disks stall, the leader's link loses packets, or is too narrow for the load. "
-                + "Then transfer leadership and repair that link, or reduce the load.",
+            "Unless their disks stall, the leader's link is losing packets or is too slow for the load. "
+                + "Transfer leadership and repair that link, or reduce the load.",
             command: "rast transfer-leader")
     }
 }

@@ -204,6 +204,7 @@ struct StateHashTests {
         #expect(net.members[now].effects.failure(of: 90) == .noLeader(.noStateMajority))
         net.members[now].read(ticket: 91)
         net.advance(300)
+        #expect(net.confirmedReads == [Ticket(91)])
     }
 
     @Test("two diverging voters are no majority until a third one rejoins")

@@ -16,6 +16,8 @@ struct TestNetwork {
     var losesAnnouncements: Set<Int> = []
     /// The results of requests to change the members.
     var memberResults: [Result<MemberOutcome, MemberRefusal>] = []
+    /// The linearizable reads that a member has confirmed.
+    private(set) var confirmedReads: [Ticket] = []
     /// Members whose disks have no space for a snapshot.
     var isFull: Set<Int> = []
     /// Members whose disks hang, and the last write that each was given since.
@@ -65,6 +67,7 @@ struct TestNetwork {
         let effects = members[from].takeEffects()
         for effect in effects { work(effect, at: from) }
         for case .changedMembers(_, let result) in effects { memberResults.append(result) }
+        for case .readable(let ticket) in effects { confirmedReads.append(ticket) }
         for case .send(let peerRequest) in effects where !peerRequest.to.isProbe {
             let to = Int(peerRequest.to.rawValue) - 1
             guard !isDown.contains(to) else { continue }

@@ -203,7 +203,7 @@ let package = Package(
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ], swiftSettings: common, plugins: [commitStamp]),
         .plugin(name: "RastCommitStamp", capability: .buildTool(), path: "packaging/CommitStamp"),
-        tests("Consensus", ["RaftCore"], exclude: ["Scenarios"], .optimised),
+        tests("Consensus", ["RaftCore", "TestSupport"], exclude: ["Scenarios"], .optimised),
         tests("JSON", ["RastJSON", "TestSupport"]),
         tests("HTTP", ["RastHTTP", "TestSupport"]),
         tests("Wire", ["RastWire", "RaftCore", "TestSupport"]),
@@ -217,7 +217,11 @@ let package = Package(
             ],
             .optimised),
         tests(
-            "Replica", ["RastReplica", "RastSnapshot", "RastWire", "RaftCore", "RastKeyValue", "RastJSON"]),
+            "Replica",
+            [
+                "RastReplica", "RastSnapshot", "RastWire", "RaftCore", "RastKeyValue", "RastJSON",
+                "TestSupport",
+            ]),
         tests(
             "Service",
             [
@@ -335,7 +339,17 @@ if isFuzzing {
             linkerSettings: [.linkedLibrary("stdc++")]))
 }
 
+/// These tests use real sockets or processes, and would miss their deadlines beside all other tests in one
+/// process. scripts/run-suites schedules them.
+let integrationTests = [
+    "BlockingClientTests", "CommandLineTests", "FailureTests", "ServerTests", "SystemTests",
+]
+
+switch Context.environment["TEST_TARGET", default: ""] {
+// scripts/lib/build-tests, for CI and the long checks.
+case "all": break
+// Plain `swift test`.
+case "": package.targets.removeAll { integrationTests.contains($0.name) }
 // scripts/test-one builds a single test target, and nothing that only the others need.
-if let wanted = Context.environment["TEST_TARGET"] {
-    package.targets.removeAll { $0.isTest ? $0.name != wanted : $0.name == "Instructions" }
+case let wanted: package.targets.removeAll { $0.isTest ? $0.name != wanted : $0.name == "Instructions" }
 }

@@ -111,7 +111,9 @@ struct ListTagTests {
         #expect(Set(tags).count == tags.count)
     }
 
-    @Test("whatever happens, a copy that counts as current has the same bytes", arguments: 0..<20)
+    @Test(
+        "whatever happens, a copy that counts as current has the same bytes", .needsOptimisation,
+        arguments: 0..<20)
     func sameBytes(seed: UInt64) throws {
         var generator = SplitMix64(seed: seed)
         func random(_ bound: UInt64) -> UInt64 { generator.next() % bound }

@@ -210,7 +210,7 @@ func badParameters(query: String) throws {
     #expect(try refusal("GET /kv?\(query)")?.status == 400)
 }
 
-@Test("a page ends at 4 MiB, but not before its first entry")
+@Test("a page ends at 4 MiB, but not before its first entry", .needsOptimisation)
 func pageBytes() throws {
     let store = store((0..<10).map { "k\($0)" }, value: [UInt8](repeating: 0xFF, count: 1 << 20))
     let parts = try pages("", store)

@@ -1,5 +1,6 @@
 // Texts in parts: the same bytes as at once, the right length, and no large part.
 import RastAPI
+import TestSupport
 import Testing
 
 @Suite struct PartedTextTests {
@@ -7,6 +8,7 @@ import Testing
 
     @Test(
         "the parts make up the text, and only a single item makes one much larger than usual",
+        .needsOptimisation,
         arguments: [0, 10, part, 3 * part],
         [[], [0], [5, 7], [part, part], [9, 3 * part, 1, 0, part / 2, part]])
     func parts(between: Int, items: [Int]) {

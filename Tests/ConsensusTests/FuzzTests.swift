@@ -1,5 +1,6 @@
 // Fuzzing: arbitrary messages to a member in any state must not stop it.
 import RaftCore
+import TestSupport
 import Testing
 
 /// Draws messages whose numbers are valid, and mostly close to the member's own.
@@ -212,7 +213,7 @@ private struct Fuzz {
 
 @Suite("Fuzz")
 struct FuzzTests {
-    @Test("No message stops a member, in any state", arguments: 0..<4)
+    @Test("No message stops a member, in any state", .needsOptimisation, arguments: 0..<4)
     func anyMessage(part: UInt64) {
         var roles: Set<Role> = []
         var changes = 0

@@ -1,5 +1,6 @@
 // Faults of the original design, each with a test that detects it.
 import RaftCore
+import TestSupport
 import Testing
 
 /// A member under test in a cluster with forged messages.
@@ -156,7 +157,7 @@ struct SeedFaultTests {
         }
     }
 
-    @Test("§5.2 election timeouts are drawn anew, from one to two timeouts")
+    @Test("§5.2 election timeouts are drawn anew, from one to two timeouts", .needsOptimisation)
     func noRandomisedTimeouts() {
         var drawn: Set<UInt64> = []
         for seed in 1...40 as ClosedRange<UInt64> {

@@ -1,6 +1,7 @@
 // Randomised tests of the protocol: many seeds and faults, with Figure 3 checked after each step.
 import Foundation
 import RaftCore
+import TestSupport
 import Testing
 
 /// A random run from one seed.
@@ -243,6 +244,7 @@ struct SwarmTests {
 
     @Test(
         "Figure 3 holds under lost messages, crashes, partitions, corruption and membership changes",
+        .needsOptimisation,
         arguments: 0..<8)
     func figure3(part: UInt64) {
         var elections = 0

@@ -9,7 +9,7 @@ extension Failures {
             ProcessInfo.processInfo.environment[name].flatMap { Int($0) } ?? defaultValue
         }
 
-        /// `FAILURE_SECONDS=600 FAILURE_SEED=7 swift test -c release --filter RandomFaults` runs longer, or
+        /// `FAILURE_SECONDS=600 FAILURE_SEED=7 scripts/test --filter RandomFaults` runs longer, or
         /// repeats a seed. The seed decides the faults, but not their exact times.
         @Test("random kills, pauses and shutdowns cause no lost writes and no stale reads")
         func randomFaults() throws {

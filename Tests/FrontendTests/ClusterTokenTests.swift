@@ -6,6 +6,7 @@ import RastKeyValue
 import RastLocalNode
 import RastReplica
 import RastService
+import TestSupport
 import Testing
 
 @Suite("Tokens in the cluster")
@@ -41,7 +42,7 @@ struct ClusterTokenTests {
     }
 
     @Test(
-        "a node that has not applied the first token takes no other one for the first",
+        "a node that has not applied the first token takes no other one for the first", .needsOptimisation,
         arguments: [#"{"name":"a"}"#, #"{"name":"a","admin":true,"certificate":"a"}"#], [false, true])
     func laggingNode(body: String, isCutOff: Bool) throws {
         let cluster = try ThreeNodes()

@@ -8,6 +8,7 @@ import RastLoop
 import RastReplica
 import RastService
 import RastWire
+import TestSupport
 import Testing
 
 @Suite("Fair shares")
@@ -166,7 +167,8 @@ struct FairShareTests {
     }
 
     @Test(
-        "other requests are served while the leader searches for the keys of an undo", arguments: [200, 403])
+        "other requests are served while the leader searches for the keys of an undo", .needsOptimisation,
+        arguments: [200, 403])
     func oldUndo(status: Int) throws {
         let own = Grant(prefix: [0x74], mayRead: false, mayWrite: true)
         let node = try LocalNode(credentials: MemoryHost().credentials([("root", nil), ("t", own)])) {

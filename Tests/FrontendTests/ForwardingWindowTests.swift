@@ -5,11 +5,14 @@ import RastLocalNode
 import RastReplica
 import RastService
 import RastWire
+import TestSupport
 import Testing
 
 @Suite("The window of forwarded requests")
 struct ForwardingWindowTests {
-    @Test("has 4,096 small writes, and 255 large ones", arguments: [(1, 4_100, 4_096), (40_000, 260, 255)])
+    @Test(
+        "has 4,096 small writes, and 255 large ones", .needsOptimisation,
+        arguments: [(1, 4_100, 4_096), (40_000, 260, 255)])
     func window(valueBytes: Int, sent: Int, window: Int) throws {
         let cluster = try ThreeNodes()
         let (leader, follower) = (try #require(cluster.leader), try #require(cluster.follower))

@@ -5,6 +5,7 @@ import RastKeyValue
 import RastLocalNode
 import RastReplica
 import RastService
+import TestSupport
 import Testing
 
 @Suite("A node in memory")
@@ -44,7 +45,9 @@ struct FrontendTests {
         #expect(responses.suffix(2).map(\.text) == ["one", "two"])
     }
 
-    @Test("writes that wait for a majority are limited in bytes: 429 beyond, and none of these is applied")
+    @Test(
+        "writes that wait for a majority are limited in bytes: 429 beyond, and none of these is applied",
+        .needsOptimisation)
     func waitingWrites() throws {
         let cluster = try ThreeNodes()
         let leader = try #require(cluster.leader)

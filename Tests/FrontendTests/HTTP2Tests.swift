@@ -257,7 +257,7 @@ struct HTTP2Tests {
         #expect(waiting.pipe.hasNodeEnded && !waiting.client.hasSettings)
     }
 
-    @Test("priorities cost no time, however many streams they name")
+    @Test("priorities cost no time, however many streams they name", .needsOptimisation)
     func priorities() throws {
         func seconds(priorities count: Int) throws -> Double {
             try Clock.processorSeconds {

@@ -3,6 +3,7 @@ import RaftCore
 import RastLocalNode
 import RastReplica
 import RastService
+import TestSupport
 import Testing
 
 @Suite("A held format")
@@ -37,6 +38,7 @@ struct HeldFormatTests {
 
     @Test(
         "the writes and conditions of format 8 are refused, and not forwarded to a leader that may be older",
+        .needsOptimisation,
         arguments: [
             ("PUT /kv/a?ttl=keep&", "1"), ("POST /kv/a?ttl=1h&", ""), ("POST /kv/a?ttl=none&", ""),
             ("POST /txn?", #"{"then":[{"put":{"key":"a","value":"","ttl":"keep","previous":true}}]}"#),

@@ -43,6 +43,7 @@ struct SlowClientTests {
 
     @Test(
         "a queue of streams that nobody reads keeps no other client out for longer than one of them would",
+        .needsOptimisation,
         arguments: ["", "Accept: application/x-ndjson\r\n"])
     func queue(fields: String) throws {
         var settings = FrontendSettings(node: NodeID(1))

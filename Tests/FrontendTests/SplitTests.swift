@@ -54,7 +54,9 @@ private let valid: [(String, answers: Int)] = [
         #expect(try TestClient(node).ask("PUT", "/kv/k", Array("first".utf8)).status == 201)
     }
 
-    @Test("split at any byte, a request gets the same response as in one slice", arguments: valid.indices)
+    @Test(
+        "split at any byte, a request gets the same response as in one slice", .needsOptimisation,
+        arguments: valid.indices)
     func everyByte(index: Int) throws {
         let (text, answers) = valid[index]
         let bytes = RequestNotation.bytes(text)

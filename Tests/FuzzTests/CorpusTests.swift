@@ -1,6 +1,7 @@
 // Feeds the fuzzing corpus, and random variations of it, to the decoders.
 import Foundation
 import FuzzTargets
+import TestSupport
 import Testing
 
 @Suite("Fuzzing corpus")
@@ -32,14 +33,15 @@ struct CorpusTests {
         }
     }
 
-    @Test("all properties hold for the corpus", arguments: FuzzTarget.allCases)
+    @Test("all properties hold for the corpus", .needsOptimisation, arguments: FuzzTarget.allCases)
     func corpus(target: FuzzTarget) throws {
         let inputs = try inputs(target)
         try #require(inputs.count > 10, "the corpus of \(target.rawValue) has \(inputs.count) inputs")
         for input in inputs { try feed(input, to: target) }
     }
 
-    @Test("all properties hold for thousands of variations", arguments: FuzzTarget.allCases)
+    @Test(
+        "all properties hold for thousands of variations", .needsOptimisation, arguments: FuzzTarget.allCases)
     func changed(target: FuzzTarget) throws {
         let inputs = try inputs(target)
         var random = SplitMix64(seed: 1)

@@ -1,5 +1,6 @@
 // The parsers of `rast import`: files as people save them, errors with their lines, and random input.
 import RastImportExport
+import TestSupport
 import Testing
 
 private func entries(_ bytes: [UInt8], name: String = "f") throws -> [FileEntry] {
@@ -220,7 +221,7 @@ struct SourceTextTests {
         #expect(warnings.map { $0.hasPrefix(#"f, line 2: "a/b" "#) } == [true])
     }
 
-    @Test("expansion and depth are refused at their limits")
+    @Test("expansion and depth are refused at their limits", .needsOptimisation)
     func limits() throws {
         func nested(_ depth: Int) -> String {
             "a: " + String(repeating: "[", count: depth - 1) + String(repeating: "]", count: depth - 1)

@@ -3,6 +3,7 @@
 import RaftCore
 import RastJournal
 import RastWire
+import TestSupport
 import Testing
 
 @Suite("corruption")
@@ -66,7 +67,8 @@ struct CorruptionTests {
     }
 
     @Test(
-        "a changed byte of a durable batch is reported, and costs entries only if they may be in it"
+        "a changed byte of a durable batch is reported, and costs entries only if they may be in it",
+        .needsOptimisation
     )
     func flips() throws {
         let member = try member()

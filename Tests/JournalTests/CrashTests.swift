@@ -2,6 +2,7 @@
 import RaftCore
 import RastJournal
 import RastWire
+import TestSupport
 import Testing
 
 @Suite("crashes")
@@ -67,6 +68,7 @@ struct CrashTests {
 
     @Test(
         "after a crash at any operation, recovery finds a log that was written, with all reported entries",
+        .needsOptimisation,
         arguments: 1...(everyByte ? 200 : 6))
     func everyOperation(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
@@ -102,7 +104,8 @@ struct CrashTests {
     }
 
     @Test(
-        "repeated crashes during a start lose no entries that were only in the page cache", arguments: 1...20)
+        "repeated crashes during a start lose no entries that were only in the page cache",
+        .needsOptimisation, arguments: 1...20)
     func repeatedCrashes(seed: UInt64) throws {
         var random = SplitMix64(seed: seed &* 7_919)
         var member = try Member.started()
@@ -123,7 +126,9 @@ struct CrashTests {
         survivor.check(try recover(member.disk).recovery, "seed \(seed), at the end")
     }
 
-    @Test("a node keeps its log over a hundred starts, and its incarnation rises by one each time")
+    @Test(
+        "a node keeps its log over a hundred starts, and its incarnation rises by one each time",
+        .needsOptimisation)
     func manyStarts() throws {
         var member = try Member.started()
         for count in 1...100 {

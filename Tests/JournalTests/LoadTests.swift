@@ -2,6 +2,7 @@
 import RaftCore
 import RastJournal
 import RastWire
+import TestSupport
 import Testing
 
 @Suite("loading")
@@ -98,7 +99,7 @@ struct LoadTests {
         #expect(throws: LoadError.self) { _ = try Journal.load(extent, from: disk) }
     }
 
-    @Test("a log of 100,000 entries is recovered in order")
+    @Test("a log of 100,000 entries is recovered in order", .needsOptimisation)
     func large() throws {
         var member = try LargeLog.write(entries: 100_000, commandBytes: 180)
         let clock = ContinuousClock()

@@ -2,6 +2,7 @@
 import RaftCore
 import RastJournal
 import RastWire
+import TestSupport
 import Testing
 
 @Suite("Disk space of the log")
@@ -10,7 +11,7 @@ struct LogSpaceTests {
         try member.disk.logFiles().reduce(0) { if case .segment = $1.file { $0 + Int($1.bytes) } else { $0 } }
     }
 
-    @Test("entries and overhead add up to the size of the segments, also after restarts")
+    @Test("entries and overhead add up to the size of the segments, also after restarts", .needsOptimisation)
     func overhead() throws {
         var member = try Member.started()
         for _ in 0..<40 {

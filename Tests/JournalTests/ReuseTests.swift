@@ -2,6 +2,7 @@
 import RaftCore
 import RastJournal
 import RastWire
+import TestSupport
 import Testing
 
 extension Member {
@@ -310,7 +311,9 @@ struct ReuseTests {
         #expect(report.corruption == nil && report.last.index.rawValue == member.commit)
     }
 
-    @Test("a crash at any operation loses no reported entry, nor does another during the next start")
+    @Test(
+        "a crash at any operation loses no reported entry, nor does another during the next start",
+        .needsOptimisation)
     func crashes() throws {
         var settings = smallSettings()
         settings.segmentBytes = 20 << 10

@@ -2,6 +2,7 @@
 import RaftCore
 import RastJournal
 import RastWire
+import TestSupport
 import Testing
 
 /// A member with a scrubber, whose reads and snapshots complete at once.
@@ -112,7 +113,7 @@ private struct FailingDisk: Storage {
 
 @Suite("Scrub")
 struct ScrubTests {
-    @Test("a flipped bit in any written page of any file is found, and no start meets it")
+    @Test("a flipped bit in any written page of any file is found, and no start meets it", .needsOptimisation)
     func flippedBits() throws {
         let healthy = try ScrubbedMember()
         #expect(healthy.files.count >= 6)
@@ -127,7 +128,9 @@ struct ScrubTests {
         }
     }
 
-    @Test("each missing or shortened file is replaced", arguments: [nil, 0, 100, 4_096] as [Int?])
+    @Test(
+        "each missing or shortened file is replaced", .needsOptimisation,
+        arguments: [nil, 0, 100, 4_096] as [Int?])
     func lostFiles(length: Int?) throws {
         let healthy = try ScrubbedMember()
         for file in healthy.files where file != .identity || length != pageBytes {

@@ -1,5 +1,6 @@
 // Equal logs lead to equal stores, for any bytes (rules 20, 25).
 import RastKeyValue
+import TestSupport
 import Testing
 
 /// A random command, as in the log of a busy cluster.
@@ -181,7 +182,9 @@ struct DeterminismTests {
         #expect(a.rows() == b.rows())
     }
 
-    @Test("puts with an idempotency key and their replies mean the same with and without the fast paths")
+    @Test(
+        "puts with an idempotency key and their replies mean the same with and without the fast paths",
+        .needsOptimisation)
     func keyedPuts() {
         var random = SplitMix64(seed: 32)
         var (a, b) = (Store(), Store())

@@ -1,5 +1,6 @@
 // Leases and keys that expire: not before their time, and completely (http-api.md §4, rule 22).
 import RastKeyValue
+import TestSupport
 import Testing
 
 private func command(_ append: (inout [UInt8]) -> Void) -> [UInt8] {
@@ -169,7 +170,9 @@ struct LeaseTests {
         #expect(store.revision == last, "nothing ended, so there is no revision")
     }
 
-    @Test("one revision changes at most 10,000 keys, and the other leases and keys expire later")
+    @Test(
+        "one revision changes at most 10,000 keys, and the other leases and keys expire later",
+        .needsOptimisation)
     func bounds() throws {
         var store = Store()
         for id: UInt64 in 1...3 { _ = store.grant(id) }

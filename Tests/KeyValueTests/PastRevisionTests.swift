@@ -1,5 +1,6 @@
 // Reads at past revisions, previous records in events, compaction, and the operations of format 3.
 import RastKeyValue
+import TestSupport
 import Testing
 
 @Suite("Format 3 in the store")
@@ -20,7 +21,7 @@ struct PastRevisionTests {
         return store.apply(command)
     }
 
-    @Test("every readable revision has the keys of its time", arguments: 1...12)
+    @Test("every readable revision has the keys of its time", .needsOptimisation, arguments: 1...12)
     func rewinding(seed: UInt64) throws {
         var random = SplitMix64(seed: seed)
         func draw(_ bound: UInt64) -> Int { Int(random.next() % bound) }

@@ -1,5 +1,6 @@
 // Lists in transactions: frozen, counted as by released nodes, and without results where no client waits.
 import RastKeyValue
+import TestSupport
 import Testing
 
 @Suite("Lists in transactions")
@@ -63,7 +64,7 @@ struct TransactionListTests {
         (0x61, 16_777_032), (0xFF, 12_582_774), (0x0A, 8_388_516), (0x00, 2_796_172),
     ]
 
-    @Test("the largest response is exactly that of released nodes", arguments: sizes)
+    @Test("the largest response is exactly that of released nodes", .needsOptimisation, arguments: sizes)
     func largest(byte: UInt8, accepted: Int) {
         for (count, fits) in [(accepted, true), (accepted + 1, false)] {
             var store = Store()

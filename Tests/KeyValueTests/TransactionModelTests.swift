@@ -1,5 +1,6 @@
 // Random transactions and range deletes, compared with a simple model: a dictionary that is copied.
 import RastKeyValue
+import TestSupport
 import Testing
 
 /// The expected content of the store.
@@ -164,7 +165,9 @@ private func steps(_ random: inout SplitMix64) -> [Transaction.Step] {
     return steps
 }
 
-@Test("random transactions have the results of a simple model, and refused ones have no effect")
+@Test(
+    "random transactions have the results of a simple model, and refused ones have no effect",
+    .needsOptimisation)
 func model() {
     var random = SplitMix64(seed: 5)
     var store = Store()

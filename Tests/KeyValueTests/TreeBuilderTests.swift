@@ -1,6 +1,7 @@
 // Trees that are built from sorted records: complete at every size, and usable like any other.
 import Glibc
 import RastKeyValue
+import TestSupport
 import Testing
 
 @Suite("Building a tree in order")
@@ -34,14 +35,14 @@ struct TreeBuilderTests {
         #expect(next == count)
     }
 
-    @Test("a tree is complete for any number of records, also where nodes become full")
+    @Test("a tree is complete for any number of records, also where nodes become full", .needsOptimisation)
     func everyCount() {
         for count in 0...260 { expectComplete(count) }
         // A leaf has 63 records and there is one between two: 64 leaves fill a tree of two levels.
         for count in 64 * 64 - 2...64 * 64 + 66 { expectComplete(count) }
     }
 
-    @Test("three full levels, and one more record")
+    @Test("three full levels, and one more record", .needsOptimisation)
     func threeLevels() {
         for count in [64 * 64 * 64 - 1, 64 * 64 * 64] {
             let tree = tree(count)

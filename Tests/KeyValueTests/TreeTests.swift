@@ -1,5 +1,6 @@
 // The ordered tree, compared with a sorted array: random operations, copies and ranges.
 import RastKeyValue
+import TestSupport
 import Testing
 
 /// A record whose value and numbers come from one number.
@@ -88,7 +89,9 @@ enum KeyShape: CaseIterable, Sendable {
 
 @Suite("The ordered tree")
 struct TreeTests {
-    @Test("behaves like a sorted array, for all shapes of keys", arguments: KeyShape.allCases)
+    @Test(
+        "behaves like a sorted array, for all shapes of keys", .needsOptimisation,
+        arguments: KeyShape.allCases)
     func againstModel(shape: KeyShape) {
         for seed: UInt64 in 1...4 {
             var random = SplitMix64(seed: seed)
@@ -133,7 +136,7 @@ struct TreeTests {
         }
     }
 
-    @Test("gives ranges forward and backward, from any bound, up to any limit")
+    @Test("gives ranges forward and backward, from any bound, up to any limit", .needsOptimisation)
     func ranges() {
         var random = SplitMix64(seed: 7)
         for shape in KeyShape.allCases {

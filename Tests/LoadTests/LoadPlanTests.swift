@@ -1,5 +1,6 @@
 // The keys of a run, and the ranges to delete them.
 import RastLoad
+import TestSupport
 import Testing
 
 @Suite("Load plan")
@@ -11,7 +12,8 @@ struct LoadPlanTests {
     }
 
     @Test(
-        "covers each key with one deletion range of at most 10,000 keys", arguments: [1, 9_999, 25_000])
+        "covers each key with one deletion range of at most 10,000 keys", .needsOptimisation,
+        arguments: [1, 9_999, 25_000])
     func ranges(keys: Int) {
         let plan = plan(keys: keys)
         var counts = plan.deletionRanges.map { _ in 0 }

@@ -3,6 +3,7 @@ import RaftCore
 import RastKeyValue
 import RastReplica
 import RastWire
+import TestSupport
 import Testing
 
 @Suite("Nodes that lost their data")
@@ -134,7 +135,9 @@ struct AdmissionTests {
         }
     }
 
-    @Test("empty nodes that --peers names join a restored node, receive its state, and become voters")
+    @Test(
+        "empty nodes that --peers names join a restored node, receive its state, and become voters",
+        .needsOptimisation)
     func restored() throws {
         for count: UInt64 in [2, 3, 5] {
             var net = TestNetwork(restoredOf: count)

@@ -3,6 +3,7 @@ import RaftCore
 import RastKeyValue
 import RastReplica
 import RastWire
+import TestSupport
 import Testing
 
 @Suite struct LeaderChoiceTests {
@@ -311,7 +312,9 @@ import Testing
         return network.members[0].replica.raft.term.rawValue - term.rawValue
     }
 
-    @Test("if under each leader another follower cannot forward, leadership moves ever less often")
+    @Test(
+        "if under each leader another follower cannot forward, leadership moves ever less often",
+        .needsOptimisation)
     func circleSlowsDown() throws {
         var network = try TestNetwork.led(3)
         network.advance(2_000)
@@ -321,7 +324,7 @@ import Testing
         #expect(try circle(for: 130, in: &network) <= 4)
     }
 
-    @Test("after a circle has ended, a cut link moves leadership as soon as ever")
+    @Test("after a circle has ended, a cut link moves leadership as soon as ever", .needsOptimisation)
     func cutLinkAfterCircle() throws {
         var network = try TestNetwork.led(3)
         network.advance(2_000)
@@ -335,6 +338,7 @@ import Testing
 
     @Test(
         "the wait behind a lasting cut does not grow if the successor has served all running voters",
+        .needsOptimisation,
         arguments: [3, 5])
     func soundSuccessor(size: UInt64) throws {
         var network = try TestNetwork.led(size)
@@ -463,7 +467,7 @@ import Testing
         #expect(network.members[0].replica.raft.term == term)
     }
 
-    @Test("an idle leader stops measuring a disk that stays slow")
+    @Test("an idle leader stops measuring a disk that stays slow", .needsOptimisation)
     func probesEnd() throws {
         var network = try TestNetwork.led(3)
         network.advance(2_000)

@@ -2,6 +2,7 @@
 import RaftCore
 import RastKeyValue
 import RastReplica
+import TestSupport
 import Testing
 
 @Suite("Limits of the past")
@@ -55,7 +56,7 @@ struct PastLimitTests {
         }
     }
 
-    @Test("small disks at half of the voters shorten nothing", arguments: [2, 4])
+    @Test("small disks at half of the voters shorten nothing", .needsOptimisation, arguments: [2, 4])
     func halfSmallDisks(count: Int) throws {
         var net = TestNetwork(UInt64(count))
         for at in 0..<count / 2 { net.members[at].replica.diskCapacity(0) }
@@ -104,7 +105,9 @@ struct PastLimitTests {
         #expect(net.members[leader].replica.store.historyLimits.memoryBytes <= 2 << 20)
     }
 
-    @Test("the limits fall for small disks of a majority, not for one follower's, and rise again")
+    @Test(
+        "the limits fall for small disks of a majority, not for one follower's, and rise again",
+        .needsOptimisation)
     func smallDisks() throws {
         var net = network()
         let leader = try #require(net.leader)

@@ -185,7 +185,7 @@ struct CorruptionEnumerationTests {
     }
 
     @Test(
-        "`rast recover` finds every key whose own bytes are valid",
+        "`rast recover` finds every key whose own bytes are valid", .needsOptimisation,
         arguments: Scene.all.filter { $0.voters == 1 })
     func everyValidKey(scene: Scene) throws {
         let node = try scene.written()

@@ -4,6 +4,7 @@ import RastJournal
 import RastKeyValue
 import RastService
 import RastWire
+import TestSupport
 import Testing
 
 @Suite("starts with corrupted files")
@@ -112,7 +113,9 @@ struct CorruptedStartTests {
         #expect(try WritingNode(disk).recovered.log.corruption?.segment == 2)
     }
 
-    @Test("a flipped bit in the history costs no key in a block that has both, as earlier releases wrote it")
+    @Test(
+        "a flipped bit in the history costs no key in a block that has both, as earlier releases wrote it",
+        .needsOptimisation)
     func sharedBlock() throws {
         let node = try stopped()
         let file = File.snapshot(try #require(node.journal.snapshot))

@@ -4,6 +4,7 @@ import RaftCore
 import RastKeyValue
 import RastSnapshot
 import RastWire
+import TestSupport
 import Testing
 
 /// The backup of a store.
@@ -95,7 +96,7 @@ private func sampleStore(_ count: Int, valueBytes: Int = 100, seed: UInt64 = 1) 
 
 @Suite("Backups")
 struct BackupTests {
-    @Test("decoding returns the encoded store, for chunks of any size")
+    @Test("decoding returns the encoded store, for chunks of any size", .needsOptimisation)
     func roundTrip() throws {
         for store in [
             Store(), sampleStore(1), sampleStore(3_000, valueBytes: 500), sampleStore(2, valueBytes: 3 << 20),
@@ -137,7 +138,7 @@ struct BackupTests {
         #expect(lines[3].contains("\"keys\":2"))
     }
 
-    @Test("a backup may be recompressed by another program, into one or several members")
+    @Test("a backup may be recompressed by another program, into one or several members", .needsOptimisation)
     func recompressed() throws {
         let store = sampleStore(5_000, valueBytes: 400)
         let text = inflated(backup(store))
@@ -187,7 +188,7 @@ struct BackupTests {
         #expect(accepted > 0 && accepted <= 8 * 6 + 8)
     }
 
-    @Test("an error has the offset of the corrupted gzip member")
+    @Test("an error has the offset of the corrupted gzip member", .needsOptimisation)
     func memberOffset() throws {
         let store = sampleStore(8_000, valueBytes: 600)
         let file = backup(store)
@@ -212,7 +213,9 @@ struct BackupTests {
         }
     }
 
-    @Test("missing, repeated and trailing members are refused, and so are files that are not gzip")
+    @Test(
+        "missing, repeated and trailing members are refused, and so are files that are not gzip",
+        .needsOptimisation)
     func members() {
         let file = backup(sampleStore(8_000, valueBytes: 600))
         let members = offsets(of: [0x1F, 0x8B, 0x08, 0], in: file)

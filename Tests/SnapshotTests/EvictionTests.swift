@@ -1,6 +1,7 @@
 // The work of an entry grows with its request, and not with the store (rule 40).
 import RastKeyValue
 import RastSnapshot
+import TestSupport
 import Testing
 
 @Suite("eviction of versions")
@@ -169,6 +170,7 @@ struct EvictionTests {
 
     @Test(
         "entries of format 7 have the results of 0.6.0, with keys and subfolders side by side",
+        .needsOptimisation,
         arguments: [(1, 5_914_095_405_911_600_763), (2, 16_296_397_455_241_607_910)] as [(UInt64, UInt64)])
     func releasedResults(seed: UInt64, expected: UInt64) throws {
         var random = SplitMix64(seed: seed)

@@ -1,6 +1,7 @@
 // A folder keeps its versions despite other folders, compactions, imports and locks (rule 40).
 import RastKeyValue
 import RastSnapshot
+import TestSupport
 import Testing
 
 @Suite("versions of folders")
@@ -19,6 +20,7 @@ struct FolderVersionTests {
 
     @Test(
         "deletes in another folder displace only its own versions, whatever their size and layout",
+        .needsOptimisation,
         arguments: [("app/", "cache/", ""), ("app/", "cache/", "/x"), ("prod/app/", "prod/cache/", "")],
         [90, 400])
     func largeDelete(layout: (folder: String, cache: String, suffix: String), count: Int) throws {
@@ -170,7 +172,9 @@ struct FolderVersionTests {
         #expect(model.values(of: "app/a").count == 10)
     }
 
-    @Test("a copy from a snapshot drops the same versions, while folders grow and shrink", arguments: 0..<4)
+    @Test(
+        "a copy from a snapshot drops the same versions, while folders grow and shrink", .needsOptimisation,
+        arguments: 0..<4)
     func changingFolders(seed: Int) throws {
         var random = SplitMix64(seed: UInt64(seed))
         var model = Modelled(events: 1, budget: 40_000, format: 5 + seed % 2)

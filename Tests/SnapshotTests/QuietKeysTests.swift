@@ -1,5 +1,6 @@
 // The kept versions show which keys have had none of the events that the history has dropped (rule 24).
 import RastKeyValue
+import TestSupport
 import Testing
 
 @Suite("Quiet keys")
@@ -11,7 +12,8 @@ struct QuietKeysTests {
             of: Modelled.folder(prefix), after: .end(of: revision), effort: &effort)?.revision
     }
 
-    @Test("a watcher skips no event of its range", arguments: [4, 5], [0, 3_000, 1 << 20])
+    @Test(
+        "a watcher skips no event of its range", .needsOptimisation, arguments: [4, 5], [0, 3_000, 1 << 20])
     func neverWrong(format: Int, budget: Int) throws {
         var random = SplitMix64(seed: UInt64(format + budget))
         var model = Modelled(events: 6, budget: budget, format: format)

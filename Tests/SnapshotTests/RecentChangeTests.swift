@@ -1,6 +1,7 @@
 // The recent changes of a range equal those of a scan, and their cost follows the answer (rule 40).
 import RastKeyValue
 import RastSnapshot
+import TestSupport
 import Testing
 
 @Suite("recent changes")
@@ -42,7 +43,9 @@ struct RecentChangeTests {
         }
     }
 
-    @Test("they equal those of a scan, also in a copy from a snapshot", arguments: [0, 40_000, 1 << 20])
+    @Test(
+        "they equal those of a scan, also in a copy from a snapshot", .needsOptimisation,
+        arguments: [0, 40_000, 1 << 20])
     func model(budget: Int) throws {
         var random = SplitMix64(seed: UInt64(budget))
         var model = Modelled(events: 1, budget: budget, format: 8)
@@ -94,7 +97,9 @@ struct RecentChangeTests {
         return model
     }
 
-    @Test("the last changes of any folder take a few leaves of the tree, also after a restart")
+    @Test(
+        "the last changes of any folder take a few leaves of the tree, also after a restart",
+        .needsOptimisation)
     func cost() throws {
         let store = largeStore().store
         for store in [store, try decoded(encoded(store)).store] {

@@ -3,6 +3,7 @@ import RaftCore
 import RastKeyValue
 import RastSnapshot
 import RastWire
+import TestSupport
 import Testing
 
 @Suite("round trips of snapshots")
@@ -56,7 +57,7 @@ struct RoundTripTests {
         try expectSame(store)
     }
 
-    @Test("the longest key and content type round-trip, and values of any size")
+    @Test("the longest key and content type round-trip, and values of any size", .needsOptimisation)
     func sizes() throws {
         var random = SplitMix64(seed: 1)
         var store = Store()
@@ -191,7 +192,7 @@ struct RoundTripTests {
         #expect(encoded(restored) == encoded(store))
     }
 
-    @Test("chunks of any size are decoded to the same store")
+    @Test("chunks of any size are decoded to the same store", .needsOptimisation)
     func chunks() throws {
         var random = SplitMix64(seed: 5)
         var store = Store()

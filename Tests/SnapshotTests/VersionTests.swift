@@ -1,12 +1,13 @@
 // Kept versions, past states and reverts, against a model that keeps every state (rule 40).
 import RastKeyValue
 import RastSnapshot
+import TestSupport
 import Testing
 
 @Suite("versions of keys")
 struct VersionTests {
     @Test(
-        "a past state is exact or refused, also in a copy from a snapshot",
+        "a past state is exact or refused, also in a copy from a snapshot", .needsOptimisation,
         arguments: 0..<12 as Range<UInt64>, [4, 5, 6, 8]
     )
     func model(seed: UInt64, format: Int) throws {
@@ -94,7 +95,9 @@ struct VersionTests {
         #expect(result.skippedKeys.allSatisfy { $0.first == UInt8(ascii: "0") })
     }
 
-    @Test("expiring keys and a few large, busy ones displace no versions", arguments: [4, 5, 6])
+    @Test(
+        "expiring keys and a few large, busy ones displace no versions", .needsOptimisation,
+        arguments: [4, 5, 6])
     func neighbours(format: Int) {
         var model = Modelled(events: 10, budget: 200_000, format: format)
         for number in 1...12 { model.put("config", "\(number)") }
@@ -133,6 +136,7 @@ struct VersionTests {
 
     @Test(
         "a write drops the versions of only a few keys, and of those that were changed longest ago",
+        .needsOptimisation,
         arguments: [4, 5, 6])
     func boundedTrim(format: Int) {
         var model = Modelled(events: 1, budget: 2 << 20, format: format)

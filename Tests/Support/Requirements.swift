@@ -2,7 +2,7 @@
 package import Testing
 
 extension Trait where Self == ConditionTrait {
-    /// Marks a test that computes for many minutes if the compiler has not optimised it.
+    /// Marks a test that computes for more than about 3 s if the compiler has not optimised it.
     package static var needsOptimisation: Self {
         #if DEBUG
             .disabled("needs an optimised build, as in scripts/test")

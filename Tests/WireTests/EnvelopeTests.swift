@@ -1,6 +1,7 @@
 // Messages between members: encoding, decoding, limits.
 import RaftCore
 import RastWire
+import TestSupport
 import Testing
 
 @Suite("messages")
@@ -72,7 +73,7 @@ struct EnvelopeTests {
         #expect("\(route.path)" == "/raft/\(route.rawValue)")
     }
 
-    @Test("truncated and changed messages throw or decode, and never trap")
+    @Test("truncated and changed messages throw or decode, and never trap", .needsOptimisation)
     func garbage() {
         var random = SplitMix64(seed: 2)
         for body in sampleBodies {

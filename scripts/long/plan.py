@@ -36,6 +36,7 @@ PREPARATIONS = [
 
 # Omissions that every run has. The table still names them.
 OF_ALL_TESTS = ["only scripts/nemesis runs it", "needs scripts/nemesis as root", r"needs \.\./shared/data"]
+OF_DEBUG_BUILDS = ["needs an optimised build"]
 OF_SANITIZERS = [*OF_ALL_TESTS, "sanitizer"]
 OF_AN_OLD_NODE = ["nodes that are all newer than"]
 
@@ -147,12 +148,13 @@ GROUPS = {
     "swift": [
         Command("run", 30, "Tests/Acceptance/manual/try-run", ["setup"]),
         acceptance("service", 60, "swift/try-service"),
-        Command("test-one", 45, "scripts/test-one FrontendTests && scripts/test-one ServerTests WaitTests", ["setup"]),
+        Command("test-one", 45, "scripts/test-one FrontendTests && scripts/test-one ServerTests WaitTests", ["setup"],
+                OF_DEBUG_BUILDS),
     ],
     "sanitize-nodes": [
         Command("sanitize-nodes", 240, "TEST_IO_THREADS=2 scripts/sanitize thread --nodes", ["setup"], OF_SANITIZERS)],
     "sanitize-address": [Command("sanitize-address", 300, "scripts/sanitize address", ["setup"], OF_SANITIZERS)],
     "sanitize-thread": [Command("sanitize-thread", 300, "scripts/sanitize thread", ["setup"], OF_SANITIZERS)],
-    "swift-test": [Command("swift-test", 240, "swift test", ["setup"], [*OF_ALL_TESTS, "needs an optimised build"])],
+    "swift-test": [Command("swift-test", 45, "swift test", ["setup"], [*OF_ALL_TESTS, *OF_DEBUG_BUILDS])],
 }
 PARTS = [part for group in GROUPS.values() for part in group]

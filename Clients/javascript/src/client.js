@@ -10,6 +10,7 @@ import { LeasedKey } from './leases.js';
 import { waitForLock } from './locks.js';
 import { Registration } from './registration.js';
 import { Settings } from './settings.js';
+import { checkTransaction, isReadOnly } from './transactions.js';
 
 /** @typedef {import('../types').Rast} DeclaredRast */
 /** @typedef {import('../types').Abortable} Abortable */
@@ -84,12 +85,10 @@ export class Rast extends Settings {
 
   /** @param {import('../types').Transaction} transaction @param {Abortable} options */
   async transaction(transaction, options = {}) {
-    checkOptions(transaction, 'if', 'then', 'else');
+    checkTransaction(transaction);
     checkOptions(options, 'signal');
-    const steps = [...transaction.then ?? [], ...transaction.else ?? []];
-    for (const item of [...transaction.if ?? [], ...steps]) checkType('each condition and operation', item, 'Object');
-    const isReadOnly = steps.flatMap(Object.keys).every(name => ['get', 'list', 'count'].includes(name));
-    return (await this[CLUSTER].send('POST', '/txn', { ...options, body: stringify(transaction), isReadOnly })).json();
+    const request = { ...options, body: stringify(transaction), isReadOnly: isReadOnly(transaction) };
+    return (await this[CLUSTER].send('POST', '/txn', request)).json();
   }
 
   /**

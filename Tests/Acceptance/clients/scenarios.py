@@ -89,6 +89,43 @@ def wrong_arguments_send_nothing(site, rast):
         equal(proxy.requests, [])
 
 
+def wrong_transaction_fields_send_nothing(site, rast):
+    with FaultyProxy(site.cluster) as proxy:
+        rast = rast.another(endpoints=proxy.url)
+        for part, item, path in [
+            ("then", {"set": {"key": "k"}}, "set"), ("then", {"delete": "k"}, "delete"),
+            ("then", {"put": {"key": "k", "value": "v", "tll": "30s"}}, "put/tll"),
+            ("then", {"put": {"key": "k", "value": {"workers": 4}}}, "put/value"),
+            ("else", {"add": {"key": "k", "by": 1.5}}, "add/by"), ("else", {"get": {"key": None}}, "get/key"),
+            ("if", {"key": "k", "exists": "no"}, "exists"), ("if", {"key": "k", "revision": True}, "revision"),
+            ("if", {"key": "k", "value": {"gte": 5}}, "value/gte"), ("if", {"constructor": 1}, "constructor"),
+        ]:
+            assert f"/{part}/0/{path}" in rast.start("transaction", {part: [item]}).fails("argument")
+        equal(proxy.requests, [])
+
+
+def transactions_accept_every_field(site, rast):
+    lease = rast.call("POST", "/leases", {"ttl": "1h"})["id"]
+    revision = rast.put("tx/a", "5", lease=lease)
+    prefix = {"base64": "dHgv"}
+    comparisons = [
+        {"revision": revision}, {"createdRevision": {"gt": 0, "le": revision}}, {"version": {"eq": 1, "ne": 2}},
+        {"value": "5"}, {"value": {"base64": "NQ=="}}, {"value": {"ge": 5, "lt": 6}}, {"value": {"ne": prefix}},
+        {"lease": lease}, {"lease": {"eq": lease, "ne": "0"}}]
+    conditions = [{"key": "tx/a", **each} for each in comparisons]
+    conditions.append({"prefix": prefix, "start": "t", "end": "u", "exists": True})
+    listed = {"value": "x", "encoding": "utf-8", "contentType": "a/b",
+              "revision": 2, "createdRevision": 2, "version": 1}
+    operations = [
+        {"put": {"keyBase64": "dHgvYg==", "base64": "/w==", "ttl": 600.5, "previous": True}},
+        {"put": listed | {"key": "tx/c"}},
+        {"add": {"key": "tx/d", "by": 2, "lease": lease}}, {"expire": {"key": "tx/a", "ttl": "1h"}},
+        {"delete": {"key": "tx/e", "previous": True}}, {"delete": {"keyBase64": "dHgvZg=="}},
+        {"get": {"key": "tx/a"}}, {"list": {"prefix": prefix, "limit": 1}}, {"count": {"start": "t", "end": "u"}}]
+    rast.transaction({"if": conditions, "then": operations, "else": [{"delete": {"prefix": prefix}}]})
+    equal(rast.delete_prefix("tx/"), 4)
+
+
 def endpoints_are_completed_or_refused(site, rast):
     equal(rast.another(endpoints=" localhost:1, [::1],http://localhost/a/,localhost:1").endpoints,
           ["https://localhost:1", "https://[::1]:8001", "http://localhost/a"])
@@ -211,6 +248,7 @@ def a_registration_returns_but_overwrites_nobody(site, rast):
 ALL = [
     keys_and_values_round_trip, counters_have_64_bits, conditions_use_the_revision_of_the_key,
     large_results_are_complete, call_reaches_the_administration_routes, wrong_arguments_send_nothing,
+    wrong_transaction_fields_send_nothing, transactions_accept_every_field,
     endpoints_are_completed_or_refused, token_files_are_read_as_editors_save_them, connections_are_reused,
     a_lost_response_does_not_repeat_a_write, errors_say_whether_a_write_may_be_applied,
     a_watch_resumes_after_its_last_complete_event, locks_exclude_the_command_and_report_their_loss,

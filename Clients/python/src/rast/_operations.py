@@ -11,6 +11,7 @@ from ._cluster import Cluster
 from ._errors import ignoring
 from ._results import Entries, Entry, Response, entry_from
 from ._retries import Request
+from ._transactions import check_transaction, is_read_only
 
 WAIT_MAX = 600
 
@@ -71,15 +72,8 @@ class Operations:
 
     async def transaction(self, transaction: Mapping[str, Any]) -> dict[str, Any]:
         """Runs {"if": […], "then": […], "else": […]} atomically. Returns `succeeded`, `revision` and `results`."""
-        check_type("transaction", transaction, Mapping)
-        check_names("part of a transaction", transaction, ("if", "then", "else"))
-        for name, items in transaction.items():
-            check_type(repr(name), items, list, tuple)
-            for item in items:
-                check_type(f"each item of {name!r}", item, dict)
-        steps = [*transaction.get("then", ()), *transaction.get("else", ())]
-        is_read_only = all(step.keys() <= {"get", "list", "count"} for step in steps)
-        request = Request("POST", "/txn", body=_json_bytes(dict(transaction)), is_read_only=is_read_only)
+        check_transaction(transaction)
+        request = Request("POST", "/txn", body=_json_bytes(dict(transaction)), is_read_only=is_read_only(transaction))
         return dict(await self._json(request))
 
     async def request(

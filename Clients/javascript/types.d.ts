@@ -195,8 +195,9 @@ export class Lock {
   readonly fence: number;
   /** A transaction condition that fails once the lock has expired or was released. */
   readonly guard: { key: string, revision: number };
+  /** Whether the lock is certainly held. It becomes true again if the lock has survived an outage. */
   readonly isHeld: boolean;
-  /** Aborted with the error `lock_lost` if the lock is lost, and also when the signal passed to `lock` is aborted. */
+  /** Aborted with `lock_lost` if the lock is lost or about to expire, and also by the signal passed to `lock`. */
   readonly signal: AbortSignal;
   /** Tries once to acquire a lock that was created directly. */
   acquire(value: Value): Promise<boolean>;

@@ -9,8 +9,8 @@ import { onAbort, sleep } from './waiting.js';
 /** @typedef {import('../types').Lock} DeclaredLock */
 /** @typedef {import('./client.js').Rast} Rast */
 
-// The holder gives up after this part of the TTL without a renewal, which leaves it time to stop working.
-const TRUSTED_PART = 0.8;
+// The holder is notified while this part of the TTL remains, which leaves it time to stop working.
+const NOTICE_PART = 0.2;
 const POLL_MS = 2000;
 
 /**
@@ -56,7 +56,10 @@ async function waitUntilFree(rast, key, deadline, signal) {
  * A lock is held by whoever creates its key, which expires with the holder's lease.
  *
  * The lease is certain to last for its TTL from the moment that a successful renewal was sent. With a TTL of 10 s,
- * the holder considers the lock lost 8 s after that moment, at least 2 s before another client can acquire it.
+ * the holder is told to stop 8 s after that moment, at least 2 s before another client can acquire it.
+ *
+ * Renewals continue after that notice. A lease can survive an outage of any length, and a holder that cannot
+ * interrupt its work must not lose a lock that the cluster has kept for it.
  * @implements {DeclaredLock}
  */
 export class Lock {
@@ -102,11 +105,11 @@ export class Lock {
       if (!await this.#leased.renew({ signal })) return false;
     }
     this.fence = fence;
-    this.#validUntil = sent + TRUSTED_PART * this.ttlMs;
+    this.#validUntil = sent + this.ttlMs;
     if (!this.isHeld) return false;
     this.#stopListening = onAbort(signal, () => this.#work.abort(signal?.reason));
     // Both reject when the lock is released.
-    Promise.race([this.#keepRenewing(), this.#watchExpiry()]).then(reason => this.#lose(reason), () => {});
+    Promise.race([this.#keepRenewing(), this.#watchExpiry()]).then(reason => this.#notify(reason), () => {});
     return true;
   }
 
@@ -123,26 +126,30 @@ export class Lock {
       await sleep(Math.min(this.ttlMs / 10, 1000), signal);
       const sent = performance.now();
       try {
-        if (!await this.#leased.renew({ signal })) return 'its key has expired, or was deleted or replaced';
-        if (this.isHeld) this.#validUntil = sent + TRUSTED_PART * this.ttlMs;
+        if (!await this.#leased.renew({ signal })) break;
+        this.#validUntil = sent + this.ttlMs;
       } catch {
-        // A refused token may be about to be replaced. Until the lock expires, every error is worth a retry.
+        // A refused token may be about to be replaced, so every error is worth a retry.
       }
     }
+    this.#validUntil = 0;
+    return 'its key has expired, or was deleted or replaced';
   }
 
   /** Runs separately, so that a renewal that hangs cannot delay the notification. */
   async #watchExpiry() {
-    while (this.isHeld) await sleep(Math.max(this.#validUntil - performance.now(), 0), this.#renewals.signal);
-    return 'it could not be renewed in time';
+    for (;;) {
+      const remainingMs = this.#validUntil - NOTICE_PART * this.ttlMs - performance.now();
+      if (remainingMs <= 0) return 'it could not be renewed in time';
+      await sleep(remainingMs, this.#renewals.signal);
+    }
   }
 
   /** @param {string} reason */
-  #lose(reason) {
+  #notify(reason) {
     // Writes that are aborted with this error may already have been sent.
     const error = new RastError('lock_lost', `the lock ${JSON.stringify(this.key)} is lost: ${reason}`);
     error.mayBeApplied = true;
-    this.#renewals.abort();
     this.#work.abort(error);
     console.warn(`rast: ${error.detail}`);
   }

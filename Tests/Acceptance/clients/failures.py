@@ -93,7 +93,8 @@ def a_revoked_token_is_reported_and_can_be_replaced(site, clients):
     for each in services:
         each.watch.fails("unauthorized")
         each.rast.start("put", each.setting, "refused").fails("unauthorized")
-        equal(each.lock.next(), {"is_held": False})
+        equal(each.lock.next(), "lost")
+        wait_until("the lock is no longer held", lambda: not each.lock.is_held())
         wait_until("the registration expires", lambda: clients[0].get(f"{each.prefix}/address") is None)
         clients[0].put(each.setting, "second")
     file.write_text(site.run("token", "create", "new", "--grant", "revoked/:rw"))
@@ -103,6 +104,22 @@ def a_revoked_token_is_reported_and_can_be_replaced(site, clients):
         each.stop()
 
 
+def a_lock_that_survives_an_outage_stays_with_its_holder(site, clients):
+    """Only the responses to renewals are lost, so the leases survive, as they do while a cluster has no leader."""
+    with FaultyProxy(site.cluster) as proxy:
+        locks = [rast.another(endpoints=proxy.url).start("lock", f"survivor/{rast.name}", ttl=6) for rast in clients]
+        guards = [lock.next()["guard"] for lock in locks]
+        proxy.faults = itertools.repeat(LOST_RESPONSE)
+        for lock in locks:
+            equal(lock.next(), "lost")
+            wait_until("the lock may have expired", lambda: not lock.is_held())
+        proxy.faults = iter(())
+        for lock, guard in zip(locks, guards):
+            wait_until("the lock is held again", lock.is_held)
+            equal(clients[0].transaction({"if": [guard]})["succeeded"], True)
+            lock.release()
+
+
 def services_recover_from_an_outage_longer_than_their_leases(site, clients):
     """The services know only node 3, so the other nodes let their leases expire while it is frozen."""
     services = [Service(rast, "outage", ttl=5, endpoints=site.cluster.url(3), timeout=2) for rast in clients]
@@ -110,7 +127,8 @@ def services_recover_from_an_outage_longer_than_their_leases(site, clients):
     site.cluster.running[3].send_signal(signal.SIGSTOP)
     for each in services:
         wait_until("the lock expires", lambda: clients[0].get(f"{each.prefix}/lock") is None, every=0.02)
-        equal(each.lock.next(seconds=0), {"is_held": False})
+        equal(each.lock.next(seconds=0), "lost")
+        equal(each.lock.is_held(), False)
     for each in services:
         wait_until("the registration expires", lambda: clients[0].get(f"{each.prefix}/address") is None)
         clients[0].put(each.setting, "second")
@@ -179,14 +197,18 @@ def services_follow_a_restore_although_hosts_stay_lost(site, clients):
     equal(clients[0].get("doubtful"), str(len(clients)))
     for each in services:
         each.watch.fails("compacted")
-        equal(each.lock.next(), {"is_held": False})
+        equal(each.lock.next(), "lost")
+        wait_until("the lock is no longer held", lambda: not each.lock.is_held())
         assert each.rast.put(each.setting, "second") > each.fence
         each.await_setting("second")
         each.await_registration(clients[0])
         each.stop()
 
 
-QUICK = [a_revoked_token_is_reported_and_can_be_replaced, a_killed_leader_loses_and_repeats_nothing]
+QUICK = [
+    a_revoked_token_is_reported_and_can_be_replaced, a_lock_that_survives_an_outage_stays_with_its_holder,
+    a_killed_leader_loses_and_repeats_nothing,
+]
 # The restore comes last, because it leaves a single node.
 LONG = [
     a_frozen_node_costs_no_lock, services_recover_from_an_outage_longer_than_their_leases,

@@ -82,6 +82,9 @@ class Call:
         assert found == (code, may_be_applied), f"{self.description}: {result}"
         return result["text"]
 
+    def is_held(self):
+        return self.driver.start(None, "is_held", self.number).next()
+
     def release(self):
         self.driver.start(None, "release", self.number).next()
         equal(self.next(), "released")

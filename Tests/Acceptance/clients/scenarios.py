@@ -226,7 +226,8 @@ def locks_exclude_the_command_and_report_their_loss(site, rast):
     rast.delete(key)
     assert second.next()["fence"] > held["fence"]
     rast.put(key, "another holder")
-    equal(second.next(), {"is_held": False})
+    equal(second.next(), "lost")
+    equal(second.is_held(), False)
     second.release()
     equal(rast.get(key), "another holder")
 

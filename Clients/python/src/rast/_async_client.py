@@ -72,7 +72,7 @@ class AsyncRast(Settings, Operations):
 
 
 class AsyncLock(BaseLock):
-    """The lock of `AsyncRast.lock`. The event `lost` is set if the lock is lost before its release."""
+    """The lock of `AsyncRast.lock`. The event `lost` is set if the lock is lost or about to expire."""
 
     def __init__(self, rast: AsyncRast, key: str, ttl: float) -> None:
         self.lost = asyncio.Event()

@@ -108,7 +108,7 @@ class Rast(Settings):
 
 
 class Lock(BaseLock):
-    """The lock of `Rast.lock`. The event `lost` is set if the lock is lost before its release."""
+    """The lock of `Rast.lock`. The event `lost` is set if the lock is lost or about to expire."""
 
     def __init__(self, rast: Rast, key: str, ttl: float) -> None:
         self.rast = rast

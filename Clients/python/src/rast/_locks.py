@@ -10,8 +10,8 @@ from ._errors import RastError, ignoring, logger, warn
 from ._leases import LeasedKey
 from ._retries import Request
 
-# The holder gives up after this part of the TTL without a renewal, which leaves it time to stop working.
-TRUSTED_PART = 0.8
+# The holder is notified while this part of the TTL remains, which leaves it time to stop working.
+NOTICE_PART = 0.2
 POLL_SECONDS = 2
 
 
@@ -19,8 +19,11 @@ class BaseLock:
     """A lock is held by whoever creates its key, which expires with the holder's lease.
 
     The lease is certain to last for its TTL from the moment that a successful renewal was sent. With a TTL of 10 s,
-    the holder considers the lock lost 8 s after that moment, at least 2 s before another client can acquire it.
+    the holder is told to stop 8 s after that moment, at least 2 s before another client can acquire it.
     A paused process notices nothing, so protected resources must also check `fence` or `guard`.
+
+    Renewals continue after that notice. A lease can survive an outage of any length, and a holder that cannot
+    interrupt its work must not lose a lock that the cluster has kept for it.
     """
 
     def __init__(self, cluster: Cluster, key: str, ttl: float, on_loss: Callable[[], None]) -> None:
@@ -29,12 +32,13 @@ class BaseLock:
         self._on_loss = on_loss
         self._background = cluster.runtime.background()
         self._is_over = False
+        self._is_notified = False
         self.key = key
         self.ttl = ttl
         self.fence = 0
         """The fencing token. Each holder has a higher one than all earlier holders."""
         self.valid_until = 0.0
-        """The value of `time.monotonic()` at which the lock is lost, unless it is renewed."""
+        """The value of `time.monotonic()` at which the lock may expire, unless it is renewed."""
 
     @property
     def lease(self) -> str:
@@ -43,6 +47,7 @@ class BaseLock:
 
     @property
     def is_held(self) -> bool:
+        """Whether the lock is certainly held. It becomes true again if the lock has survived an outage."""
         return not self._is_over and not self._leased.is_inherited and time.monotonic() < self.valid_until
 
     @property
@@ -91,7 +96,7 @@ class BaseLock:
                 sent = time.monotonic()
                 if not await self._leased.renew(survives_restore=False):
                     return False
-            self.valid_until = sent + TRUSTED_PART * self.ttl
+            self.valid_until = sent + self.ttl
         if not self.is_held:
             return False
         self._background.start(self._keep_renewing())
@@ -100,28 +105,30 @@ class BaseLock:
 
     async def _renew(self) -> None:
         sent = time.monotonic()
-        if not await self._leased.renew(survives_restore=False):
-            self._lose("its key has expired, or was deleted or replaced")
-        elif self.is_held:
-            self.valid_until = sent + TRUSTED_PART * self.ttl
+        if await self._leased.renew(survives_restore=False):
+            self.valid_until = sent + self.ttl
+        elif not self._is_over:
+            self._is_over = True
+            self._background.stop()
+            self._notify("its key has expired, or was deleted or replaced")
 
     async def _keep_renewing(self) -> None:
         # A renewal also detects a deleted key, so even a lock with a long TTL is renewed every second.
         while await self._background.pause(min(self.ttl / 10, 1)):
-            # A refused token may be about to be replaced. Until the lock expires, every error is worth a retry.
+            # A refused token may be about to be replaced, so every error is worth a retry.
             with contextlib.suppress(Exception):
                 await self._renew()
 
     async def _watch_expiry(self) -> None:
         """Runs separately, so that a renewal that hangs cannot delay the notification."""
-        while await self._background.pause(self.valid_until - time.monotonic()):
-            if not self.is_held:
-                self._lose("it could not be renewed in time")
+        while (remaining := self.valid_until - NOTICE_PART * self.ttl - time.monotonic()) > 0:
+            if not await self._background.pause(remaining):
+                return
+        self._notify("it could not be renewed in time")
 
-    def _lose(self, reason: str) -> None:
-        self._background.stop()
-        if not self._is_over:
-            self._is_over = True
+    def _notify(self, reason: str) -> None:
+        if not self._is_notified:
+            self._is_notified = True
             self._on_loss()
             logger.warning("rast: the lock %r is lost: %s", self.key, reason)
 

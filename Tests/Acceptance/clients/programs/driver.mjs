@@ -3,6 +3,7 @@ import { createInterface } from 'node:readline';
 import { Rast, RastError } from 'rast-client';
 
 const clients = new Map();
+const locks = new Map();
 const releases = new Map();
 const camelCase = name => name.replace(/_(.)/g, (_, letter) => letter.toUpperCase());
 
@@ -26,14 +27,17 @@ async function run({ number, client, method, arguments: values, options }, repor
   options = Object.fromEntries(Object.entries(options).map(translate));
   const rast = clients.get(client);
   const hold = lock => new Promise(resolve => {
+    locks.set(number, lock);
     releases.set(number, resolve);
     report({ value: lock && { fence: lock.fence, guard: lock.guard } });
-    lock?.signal.addEventListener('abort', () => report({ value: { is_held: lock.isHeld } }));
+    lock?.signal.addEventListener('abort', () => report({ value: 'lost' }));
   });
   switch (method) {
     case 'connect':
       clients.set(number, new Rast(options));
       return clients.get(number).endpoints;
+    case 'is_held':
+      return locks.get(values[0]).isHeld;
     case 'release':
       return releases.get(values[0])('released');
     case 'watch':

@@ -8,6 +8,7 @@ import threading
 from rast import AsyncRast, Rast, RastError
 
 clients = {}
+locks = {}
 releases = {}
 output = threading.Lock()
 
@@ -39,6 +40,8 @@ def invoke(kind, number, client, method, arguments, options):
     if method == "connect":
         clients[number] = kind(**options)
         return clients[number].endpoints
+    if method == "is_held":
+        return locks[arguments[0]].is_held
     if method == "release":
         return releases[arguments[0]].set()
     return getattr(clients[client], method)(*arguments, **options)
@@ -47,7 +50,7 @@ def invoke(kind, number, client, method, arguments, options):
 def run_blocking(number, method, **command):
     def report_loss(lock):
         lock.lost.wait()
-        report(number, value={"is_held": lock.is_held})
+        report(number, value="lost")
     try:
         result = invoke(Rast, number, method=method, **command)
         if method in ("watch", "follow"):
@@ -56,6 +59,7 @@ def run_blocking(number, method, **command):
         elif method in ("lock", "register"):
             releases[number] = threading.Event()
             with result as lock:
+                locks[number] = lock
                 report(number, value=lock and {"fence": lock.fence, "guard": lock.guard})
                 if lock:
                     threading.Thread(target=report_loss, args=[lock], daemon=True).start()
@@ -69,7 +73,7 @@ def run_blocking(number, method, **command):
 async def run_async(number, method, **command):
     async def report_loss(lock):
         await lock.lost.wait()
-        report(number, value={"is_held": lock.is_held})
+        report(number, value="lost")
     try:
         result = invoke(AsyncRast, number, method=method, **command)
         if method in ("watch", "follow"):
@@ -78,6 +82,7 @@ async def run_async(number, method, **command):
         elif method in ("lock", "register"):
             releases[number] = asyncio.Event()
             async with result as lock:
+                locks[number] = lock
                 report(number, value=lock and {"fence": lock.fence, "guard": lock.guard})
                 monitor = lock and asyncio.create_task(report_loss(lock))
                 await releases[number].wait()

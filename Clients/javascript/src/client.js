@@ -22,12 +22,17 @@ const WAIT_MS_MAX = 600_000;
 export class Rast extends Settings {
   /** @type {Cluster} */
   [CLUSTER] = new Cluster(this);
+  #hasWarnedAboutBytes = false;
 
   /** @param {string} key @param {Abortable} options */
   async get(key, options = {}) {
     const entry = await this.entry(key, options);
-    if (entry?.value === null) throw new TypeError(`the value of ${JSON.stringify(key)} is not UTF-8: use entry()`);
-    return entry?.value ?? null;
+    if (!entry) return null;
+    if (entry.value === null && !this.#hasWarnedAboutBytes) {
+      this.#hasWarnedAboutBytes = true;
+      console.warn(`rast: the value of ${JSON.stringify(key)} is not UTF-8, so get() replaces some bytes: use entry()`);
+    }
+    return entry.value ?? new TextDecoder().decode(entry.data);
   }
 
   /** @param {string} key @param {Abortable} options */

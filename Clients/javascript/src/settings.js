@@ -79,7 +79,7 @@ function defaultEndpoints() {
   if (env.RAST_CONTEXT && !env.RAST_ENDPOINTS) {
     console.warn('rast: using 127.0.0.1, because RAST_CONTEXT applies only to commands: set RAST_ENDPOINTS');
   }
-  return env.RAST_ENDPOINTS || '127.0.0.1';
+  return env.RAST_ENDPOINTS || 'http://127.0.0.1:8001';
 }
 
 /** @param {string | string[]} endpoints @param {boolean} hasToken */

@@ -12,7 +12,7 @@ def keys_and_values_round_trip(site, rast):
     chance = random.Random(1)
     pieces = [*"/.%+?#&= \\\"'\n\r\t\0é\u2028\ufeff😀", "..", "%2F", "e\u0301", "9007199254740993"]
     generated = ["odd" + "".join(chance.choices(pieces, k=6)) for _ in range(12)]
-    for key in [".", "..", "/", "a/../b", "a//b/", "%2e", "\ufeffa", "__proto__", "é" * 512, *generated]:
+    for key in [".", "..", "/", "a/../b", "a//b/", "%", "%2e", "\ufeff", "\ufeffa", "__proto__", "é" * 512, *generated]:
         revision = rast.put(key, key, if_absent=True)
         equal(rast.get(key), key)
         equal([(each["key"], each["value"], each["revision"]) for each in rast.list(key)], [(key, key, revision)])
@@ -21,7 +21,12 @@ def keys_and_values_round_trip(site, rast):
         rast.put("bytes", data)
         entry = rast.entry("bytes")
         equal((entry["data"], entry["value"]), (data, text))
-    rast.start("get", "bytes").fails("argument")
+    rast.put("bytes", b"caf\xe9")
+    if rast.name == "javascript":
+        equal([rast.get("bytes"), rast.get("bytes")], ["caf\ufffd"] * 2)
+        equal(rast.driver.log.read_text().count("is not UTF-8"), 1)
+    else:
+        rast.start("get", "bytes").fails("argument")
     equal((rast.get("absent"), rast.entry("absent"), rast.delete("absent")), (None, None, False))
 
 
@@ -34,6 +39,8 @@ def counters_have_64_bits(site, rast):
         result = rast.transaction({"if": [{"key": key, "value": integer(2**63 - 1)}],
                                    "then": [{"add": {"key": key, "by": integer(-2**53 - 1)}}]})
         equal(result["results"][0]["add"]["value"], 2**63 - 2**53 - 2)
+        rast.delete(key)
+        equal(rast.add(key, integer(-2**63)), -2**63)
         rast.delete(key)
 
 

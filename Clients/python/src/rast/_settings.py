@@ -123,7 +123,7 @@ def _default_endpoints() -> str:
         return endpoints
     if os.environ.get("RAST_CONTEXT"):
         logger.warning("rast: using 127.0.0.1, because RAST_CONTEXT applies only to commands: set RAST_ENDPOINTS")
-    return "127.0.0.1"
+    return "http://127.0.0.1:8001"
 
 
 def _urls(endpoints: str | Sequence[str], uses_tls: bool, has_token: bool) -> list[str]:

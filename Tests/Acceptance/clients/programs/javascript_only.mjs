@@ -76,6 +76,11 @@ await test('the error for an unknown CA names the fix', () => {
   assert.match(String(stderr), /start Node.js with NODE_EXTRA_CA_CERTS/);
 });
 
+await test('a CA file does not change the default endpoint', () => {
+  delete process.env.RAST_ENDPOINTS;
+  assert.deepEqual(new Rast().endpoints, ['http://127.0.0.1:8001']);
+});
+
 await test('a token goes to another host only with TLS', () => {
   delete process.env.RAST_CACERT;
   const { endpoints } = new Rast({ endpoints: 'localhost,kv.invalid' });

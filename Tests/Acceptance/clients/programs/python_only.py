@@ -91,6 +91,10 @@ class PythonTests(unittest.TestCase):
             self.assertEqual(Rast("localhost,kv.invalid").endpoints,
                              ["http://localhost:8001", "https://kv.invalid:8001"])
 
+    def test_a_ca_file_does_not_change_the_default_endpoint(self):
+        with mock.patch.dict(os.environ, RAST_ENDPOINTS=""):
+            self.assertEqual(Rast().endpoints, ["http://127.0.0.1:8001"])
+
     def test_errors_can_cross_processes(self):
         self.assertTrue(pickle.loads(pickle.dumps(RastError("unreachable", "silent", True))).may_be_applied)
 

@@ -144,6 +144,8 @@ export class RetryPlan {
       });
     }
     if (SETTLING_CODES.includes(code)) this.isInDoubt = false;
+    // Some proxies have their own statuses for a lost response, such as 524.
+    if (reply.status >= 500 && !reply.fields().code) this.isInDoubt = this.#isWrite;
     return new RastError(String(code), String(detail));
   }
 

@@ -196,6 +196,10 @@ def errors_say_whether_a_write_may_be_applied(site, rast):
         ]:
             proxy.faults = itertools.chain([fault], itertools.repeat(refusal))
             assert site.token not in rast.start("put", "k", "v").fails("unauthorized", is_in_doubt)
+        proxy.faults = itertools.repeat((524, "the page of a proxy"))
+        rast.start("put", "k", "v").fails("524", may_be_applied=True)
+        proxy.faults = itertools.repeat((507, {"code": "store_full"}))
+        rast.start("put", "k", "v").fails("store_full")
 
 
 def a_watch_resumes_after_its_last_complete_event(site, rast):

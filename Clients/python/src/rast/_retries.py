@@ -139,6 +139,9 @@ class RetryPlan:
                 retry_after=float(retry_after) if reply.status == 429 and retry_after.isdecimal() else 0)
         if code in SETTLING_CODES:
             self.is_in_doubt = False
+        elif reply.status >= 500 and "code" not in problem:
+            # Some proxies have their own statuses for a lost response, such as 524.
+            self.is_in_doubt = self._is_write
         return RastError(code, detail)
 
     def delay_after(self, failure: NodeFailure, endpoint: str) -> float:

@@ -89,7 +89,7 @@ export async function exchange(settings, endpoint, { target, timeoutMs, method, 
 /** @param {{ code?: string, message: string }} error */
 function failureFrom({ code = '', message }) {
   if (UNKNOWN_CA_ERRORS.test(code)) {
-    const advice = "start Node.js with NODE_EXTRA_CA_CERTS set to the cluster's CA file";
+    const advice = "fetch ignores RAST_CACERT: start Node.js with NODE_EXTRA_CA_CERTS set to the cluster's CA file";
     return new NodeFailure(`${message} (${advice})`, { isTlsMismatch: true });
   }
   if (CERTIFICATE_ERRORS.test(code)) return new NodeFailure(message, { isTlsMismatch: true });

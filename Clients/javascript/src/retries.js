@@ -143,6 +143,9 @@ export class RetryPlan {
         retryAfterMs: reply.status === 429 ? 1000 * retryAfterSeconds : 0,
       });
     }
+    if (code === 'client_certificate_required') {
+      return new RastError(code, `${detail} (fetch ignores RAST_CERT: pass a fetch that presents the certificate)`);
+    }
     if (SETTLING_CODES.includes(code)) this.isInDoubt = false;
     // Some proxies have their own statuses for a lost response, such as 524.
     if (reply.status >= 500 && !reply.fields().code) this.isInDoubt = this.#isWrite;

@@ -55,8 +55,8 @@ def the_tests_of_each_language_pass(site, clients):
                      "--tls-client-ca", site.secrets.ca])
     mutual.wait_until_ready()
     site.output([site.python, "python_only.py"], MUTUAL_TLS_ENDPOINT=mutual.url(1))
+    site.output([site.node, "javascript_only.mjs"], MUTUAL_TLS_ENDPOINT=mutual.url(1))
     mutual.kill()
-    site.output([site.node, "javascript_only.mjs"])
 
 
 def the_go_guide_works_without_the_first_node(site, clients):

@@ -73,7 +73,11 @@ await test('logging a client does not print its token', () => {
 await test('the error for an unknown CA names the fix', () => {
   const program = "import('rast-client').then(({ Rast }) => new Rast({ timeoutMs: 300000 }).get('a'))";
   const { stderr } = spawnSync(process.execPath, ['-e', program], { env: { ...process.env, NODE_EXTRA_CA_CERTS: '' } });
-  assert.match(String(stderr), /start Node.js with NODE_EXTRA_CA_CERTS/);
+  assert.match(String(stderr), /ignores RAST_CACERT: start Node.js with NODE_EXTRA_CA_CERTS/);
+});
+
+await test('the error for a missing client certificate names the fix', async () => {
+  await assert.rejects(new Rast({ endpoints: process.env.MUTUAL_TLS_ENDPOINT }).get('a'), /ignores RAST_CERT: pass/);
 });
 
 await test('a CA file does not change the default endpoint', () => {

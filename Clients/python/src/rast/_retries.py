@@ -117,7 +117,8 @@ class RetryPlan:
             wait = max(self._wait_until - time.monotonic(), 0)
             query["wait"] = duration(wait)
             timeout += wait
-        target = f"{request.path}?{urlencode(query, quote_via=quote)}" if query else request.path
+        # Without `doseq`, a member of a string enumeration would be sent as its name.
+        target = f"{request.path}?{urlencode(query, doseq=True, quote_via=quote)}" if query else request.path
         return target, timeout + len(request.body or b"") / UPLOAD_BYTES_PER_SECOND
 
     def classify(self, reply: Reply) -> NodeFailure | RastError:

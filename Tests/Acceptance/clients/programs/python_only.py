@@ -1,6 +1,7 @@
 """Tests what only the Python package has: threads, forks, event loops and TLS files."""
 import asyncio
 import contextlib
+import enum
 import os
 import pickle
 import shutil
@@ -94,6 +95,20 @@ class PythonTests(unittest.TestCase):
     def test_a_ca_file_does_not_change_the_default_endpoint(self):
         with mock.patch.dict(os.environ, RAST_ENDPOINTS=""):
             self.assertEqual(Rast().endpoints, ["http://127.0.0.1:8001"])
+
+    def test_a_ttl_in_seconds_can_be_as_long_as_ten_years(self):
+        rast = Rast()
+        for seconds in (600.5, 30 * 86_400, 3650 * 86_400):
+            rast.put("python/session", "x", ttl=seconds)
+            self.assertAlmostEqual(rast.entry("python/session").ttl, seconds, delta=60)
+
+    def test_a_string_enumeration_is_a_prefix(self):
+        class Prefix(str, enum.Enum):
+            JOBS = "python/jobs/"
+
+        rast = Rast()
+        rast.put("python/jobs/1", "x")
+        self.assertEqual(rast.delete_prefix(Prefix.JOBS), 1)
 
     def test_errors_can_cross_processes(self):
         self.assertTrue(pickle.loads(pickle.dumps(RastError("unreachable", "silent", True))).may_be_applied)

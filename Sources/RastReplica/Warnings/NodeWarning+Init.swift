@@ -3,15 +3,22 @@
 extension NodeWarning {
     package var fittedToInit: NodeWarning {
         let update = "rast init DIR --update"
+        let apply = "rast apply DIR"
         let words = command?.split(separator: " ").dropFirst() ?? []
         let startsNode = words.starts(with: ["serve"])
-        let replacesNode = words.starts(with: ["members", "replace"])
         if code == .certificateExpires {
-            return advising("Renew all certificates. No restart is needed.", command: "\(update) --renew")
-        }
-        if code == .evenVoters && startsNode || code == .memberDown && replacesNode {
             return advising(
-                "\(step) List all hosts that the cluster should have.", command: "\(update) HOSTS")
+                "Renew all certificates. No restart is needed.", command: "\(update) --renew && \(apply)")
+        }
+        // `rast apply` would revert a change that is made with `rast members`.
+        if command != nil, [.evenVoters, .memberDown, .learnerBehind].contains(code) {
+            let sentence = step.hasSuffix(":") || step.hasSuffix(".") ? String(step.dropLast()) : step
+            return advising(
+                "\(sentence) (HOSTS is the complete new list of hosts):",
+                command: "\(update) HOSTS && \(apply)")
+        }
+        if [.memberNotStarted, .removed, .tokensDiffer].contains(code) {
+            return advising("Make the cluster match its directory:", command: apply)
         }
         guard startsNode else { return self }
         // The node's options name its peers already.

@@ -99,6 +99,7 @@ let package = Package(
             ],
             settings: deterministic),
         target("RastClientCore", ["RastJSON"], settings: deterministic),
+        target("RastApplyPlan", settings: deterministic),
         target("RastAPI", ["RastHTTP", "RastJSON", "RastKeyValue"], settings: deterministic),
         target("RastAccess", ["RastJSON", "RastHTTP", "RastKeyValue", "RastAPI"], settings: deterministic),
         target(
@@ -183,7 +184,7 @@ let package = Package(
             "RastCommands",
             [
                 "RastProgramSupport", "RastBlockingClient", "RastImportExport", "RastLoad", "RastSnapshot",
-                "RastSystem", "RastClientCore",
+                "RastSystem", "RastClientCore", "RastApplyPlan",
                 "RastWire", "RastJSON", "RastKeyValue", "RaftCore", "RastAccess", "RastTLS", "CRastLinux",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
             ], settings: common + [unoptimised]),
@@ -240,6 +241,7 @@ let package = Package(
             exclude: ["malformed.requests"]),
         tests("API", ["RastAPI", "RastHTTP", "RastJSON", "RastKeyValue", "TestSupport"]),
         tests("Access", ["RastAccess", "RastAPI", "RastHTTP", "RastKeyValue"]),
+        tests("ApplyPlan", ["RastApplyPlan", "TestSupport"]),
         tests("EtcdAPI", ["RastEtcdAPI", "RastAPI", "RastKeyValue"]),
         tests("System", ["RastSystem", "RastCollections", "CRastLinux", "TestSupport"]),
         tests("TLS", ["RastTLS"]),

@@ -12,10 +12,14 @@ package enum ClientCommands {
     ]
     package static let programs: Group = [ExecCommand.self, RegisterCommand.self, LockCommand.self]
     package static let cluster: Group = [
-        InitCommand.self, ContextCommand.self, StatusCommand.self, HealthCommand.self, UsageCommand.self,
+        ContextCommand.self, StatusCommand.self, HealthCommand.self, UsageCommand.self,
         QuotaCommand.self, MembersCommand.self, TransferLeaderCommand.self,
     ]
     package static let security: Group = [CertCommand.self, TokenCommand.self, WhoamiCommand.self]
     package static let data: Group = [ExportCommand.self, ImportCommand.self, BackupCommand.self]
     package static let testing: Group = [BenchCommand.self]
+
+    package static func deployment<Rules: ServeRules>(_: Rules.Type) -> Group {
+        [InitCommand<Rules>.self, ApplyCommand<Rules>.self]
+    }
 }

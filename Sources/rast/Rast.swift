@@ -38,7 +38,9 @@ struct Rast: ParsableCommand {
             CommandGroup(name: "Key", subcommands: ClientCommands.keys),
             CommandGroup(name: "Program", subcommands: ClientCommands.programs),
             CommandGroup(
-                name: "Cluster", subcommands: [DevCommand.self, ServeCommand.self] + ClientCommands.cluster),
+                name: "Cluster",
+                subcommands: [DevCommand.self, ServeCommand.self]
+                    + ClientCommands.deployment(ServeCommand.self) + ClientCommands.cluster),
             CommandGroup(name: "Security", subcommands: ClientCommands.security),
             CommandGroup(
                 name: "Data",

@@ -72,13 +72,13 @@ extension CLI {
             try shell.run("rast init prod a b c", 1, "not empty")
         }
 
-        @Test("production.md shows the printed commands")
-        func manual() throws {
-            let page = URL(filePath: #filePath).deletingLastPathComponent()
-                .appending(path: "../../docs/operations/production.md")
-            let shown = try String(contentsOf: page, encoding: .utf8).split(separator: "\n")
-            let printed = try ShellSession().run("rast init prod kv1 kv2 kv3", 0, "systemctl")
-            #expect(printed.split(separator: "\n").filter { !$0.hasPrefix("#") && !shown.contains($0) } == [])
+        @Test("a terminal gets only `rast apply`, and a script gets the commands for a manual installation")
+        func instructions() throws {
+            let shell = try ShellSession()
+            let shown = try shell.run("script -qec 'rast init prod kv1 kv2 kv3' /dev/null | grep '^[a-z(]'")
+            #expect(shown == "rast apply prod --package rast_*.deb\r\n")
+            try shell.run(
+                "rast init piped kv1 kv2 kv3", 0, "| ssh kv3", "systemctl enable", "\nrast context add")
         }
 
         @Test("wrong arguments write nothing")

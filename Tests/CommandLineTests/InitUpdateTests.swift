@@ -1,4 +1,4 @@
-// `rast init --update`: the files that it derives, and the steps that it prints.
+// `rast init --update`: the files that it derives, and its script, which calls `rast apply`.
 import Foundation
 import Testing
 
@@ -21,13 +21,8 @@ extension CLI {
                 .split(separator: "\n").filter { !$0.hasPrefix("#") }.map(String.init)
         }
 
-        /// The position of the first command with each part.
-        private func positions(of parts: [String], in commands: [String]) throws -> [Int] {
-            try parts.map { part in try #require(commands.firstIndex { $0.contains(part) }, "\(part)") }
-        }
-
         @Test(
-            "a replacement keeps secrets and the operator's options, joins before it stops, and happens once")
+            "a replacement keeps secrets and the operator's options, and happens once")
         func replacement() throws {
             try shell.run(
                 """
@@ -36,13 +31,7 @@ extension CLI {
                   echo clients >prod/node$n/clients.pem; echo EXTRA=1 >>prod/node$n/backup.env
                 done; edit prod/node2/rast.json '.["leader-priority"]=7'
                 """)
-            let order = try positions(
-                of: [
-                    "ssh -t kv5", "members replace 1 --id 4", "ssh -t kv2",
-                    "ssh -t kv1 'sudo systemctl disable",
-                ],
-                in: try commands("kv2 kv3 kv5"))
-            #expect(order == order.sorted())
+            #expect(try commands("kv2 kv3 kv5") == ["rast apply prod --yes"])
             #expect(
                 try shell.run("jq -r .peers prod/node*/rast.json | uniq -c | xargs")
                     == "3 2=https://kv2:8001,3=https://kv3:8001,4=https://kv5:8001\n")
@@ -80,7 +69,7 @@ extension CLI {
         @Test("a rename keeps id and key, and a renewal changes only certificates")
         func renaming() throws {
             try shell.run("rast init prod kv1 kv2 kv3 && cp -a prod before")
-            #expect(try commands("kv1 kv2=10.0.0.2:9000 kv3").contains { $0.contains("systemctl restart") })
+            #expect(try commands("kv1 kv2=10.0.0.2:9000 kv3") == ["rast apply prod --yes"])
             #expect(try commands("kv1 kv2=10.0.0.2:9000 kv3") == [])
             #expect(try shell.run("jq -r .listen prod/node2/rast.json") == "10.0.0.2:9000\n")
             try shell.run("cmp {before,prod}/node2/node2-key.pem && sums >sums")
@@ -104,7 +93,7 @@ extension CLI {
                   + {join: "https://kv1:8001", role: "voter"}' \
                   prod/node1/rast.json >prod/node4/rast.json
                 """, 0, "rast init prod/ --update")
-            #expect(try !commands("--replica far").contains { $0.contains("members") })
+            try shell.run("rast init prod --update --replica far", 0, "joins as a read replica")
             let voters = (1...4).map { "https://kv\($0):8001" }
             let peers = voters.enumerated().map { "\($0 + 1)=\($1)" }.joined(separator: ",")
             #expect(
@@ -167,7 +156,7 @@ extension CLI {
             try shell.run("rast init prod --renew", 2, "--update")
             try shell.run("rast init absent --update", 1, "no absent/admin")
             try shell.run("sums | diff before -")
-            try shell.run("rast token revoke backup --file prod/admin/tokens.json", 0, "ssh -t c")
+            try shell.run("rast token revoke backup --file prod/admin/tokens.json", 0, "rast apply prod")
             try shell.run("grep backup prod/node?/tokens.json", 1)
             try shell.run(
                 "rast token revoke root --file prod/node2/tokens.json; touch -d tomorrow prod/node2/*")
@@ -206,7 +195,7 @@ extension CLI {
             #expect(
                 try shell.run(#"grep -o 'of node.* gains the token "[a-z]*"' error"#)
                     == "of node2 gains the token \"prometheus\"\n")
-            try shell.run(#"eval "$(sed -n 's/.*before any step: //p' error)""#)
+            try shell.run(#"eval "$(sed -n 's/.*before you apply: //p' error)""#)
             try shell.run("grep prometheus prod/{admin,node?}/tokens.json", 1)
         }
 
@@ -219,9 +208,6 @@ extension CLI {
             let output = try shell.run(
                 #"""
                 set -e; exec 2>errors; trap 'kill -9 $(jobs -p)' EXIT; export RAST_CONTEXT=prod
-                ssh() { bash -c "${@: -1}"; }
-                sudo() { [ "$1" = chown ] || "$@"; }
-                export -f ssh sudo
                 start() { (cd prod/node1 && exec rast serve --config rast.json --data ../../data 2>>log) & }
                 target=\#(installFolder)
                 rast init prod 127.0.0.1:\#(port) --install-to $target >steps 2>/dev/null
@@ -237,7 +223,11 @@ extension CLI {
                 \#(preparation) >/dev/null
                 rast init prod --update --rotate-root >/dev/null
                 [ $target != . ] || until rast whoami &>/dev/null; do sleep 0.2; done
+                [ $target = . ] || sed -i '/^rast apply/s/$/ --no-ssh/' prod/admin/history/1/steps.sh
+                # Once the old token is revoked, only the new file lets an admin in.
+                rast whoami --token-file first/root.token &>/dev/null || cp prod/node1/tokens.json host
                 for run in 1 2; do bash prod/admin/history/1/steps.sh &>log || { cat log; exit 1; }; done
+                grep -q 'Nothing to do' log
                 { kill -9 $(jobs -p); wait; } 2>/dev/null
                 cp first/tokens.json host; cp first/tokens.json prod/node1
                 start
@@ -274,7 +264,9 @@ extension CLI {
                 rast get a; echo
                 rast get a --token-file old.token &>/dev/null || echo refused
                 rast members remove 2 >/dev/null
-                until rast status | grep -q 'rast init DIR --update HOSTS'; do sleep 0.2; done
+                until rast status | grep -q 'rast init DIR --update HOSTS && rast apply DIR'; do
+                  sleep 0.2
+                done
                 rast members add --url https://127.0.0.1:1 | grep -o 'rast init DIR --update'
                 """#)
             #expect(output == "0\n[2,3,4]\ncd prod/node4/\nkept\nrefused\nrast init DIR --update\n")

@@ -23,6 +23,11 @@ struct MembersClient {
         output = options.output
     }
 
+    init(_ client: ClusterClient) {
+        self.client = client
+        output = .text
+    }
+
     /// Adds all members to the endpoints, because the given one may be about to leave the cluster.
     mutating func discoverMembers() throws {
         learnEndpoints(from: try client.send(ClientRequest(.get, path: "/status")))

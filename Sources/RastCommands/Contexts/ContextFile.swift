@@ -35,7 +35,7 @@ package struct ContextFile {
         return (configured ?? environmentValue("HOME").map { "\($0)/.config" }).map { "\($0)/rast" }
     }
 
-    private static var path: String? { folder.map { "\($0)/contexts.json" } }
+    static var path: String? { folder.map { "\($0)/contexts.json" } }
 
     /// A service may have a home folder that it cannot enter. It has no contexts then.
     package static func read() throws(UsageError) -> ContextFile {

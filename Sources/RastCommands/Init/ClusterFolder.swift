@@ -3,15 +3,15 @@ internal import RastKeyValue
 internal import RastProgramSupport
 
 struct ClusterFolder: ~Copyable {
-    private let path: String
-    private let history: FolderHistory
+    let path: String
+    let history: FolderHistory
     /// Holds the lock that `rast cert` takes too.
     private let admin: CertificateFolder
 
     init(_ dir: String) throws {
         let path = ClusterLayout.normalized(folder: dir)
         guard !dir.isEmpty, CertificateFolder.exists("\(path)admin") else {
-            throw StartFailure("There is no \(path)admin: specify a folder that `rast init` has written.")
+            throw StartFailure("There is no \(path)admin: specify a directory created by `rast init`.")
         }
         let admin = try CertificateFolder("\(path)admin")
         history = try FolderHistory(of: path)
@@ -19,17 +19,22 @@ struct ClusterFolder: ~Copyable {
         self.admin = admin
     }
 
-    func update(hosts: [String], replicas: [String], renews: Bool, rotatesRoot: Bool) throws {
+    func update(
+        hosts: [String], replicas: [String], renews: Bool, rotatesRoot: Bool, rules: any ServeRules.Type
+    ) throws {
+        let layout = try ClusterLayout(reading: path)
+        try layout.checkOptions(by: rules)
+        let unlisted = Set(try ClusterRecord(of: layout).members ?? []).subtracting(layout.nodes.map(\.id))
         var update = try ClusterUpdate(
-            ClusterLayout(reading: path), hosts: hosts, replicas: replicas, pastIDs: history.pastIDs())
-        if rotatesRoot { try update.rotateRoot() }
+            layout, hosts: hosts, replicas: replicas, pastIDs: history.pastIDs(),
+            unremoved: history.formerNodes().filter { unlisted.contains($0.node.id) })
+        if rotatesRoot { try update.rotateRoot(formerNames: history.formerRoots().map(\.root.token.name)) }
         try update.deriveAll(renews: renews)
         if update.changes.isEmpty {
+            recordRevision()
             try writeLine("# Nothing has changed.")
-            if let record = try history.lastRecord() {
-                let file = KeySelection.pasted("\(record)/\(FolderHistory.stepsFile)")
-                try writeLine("# The steps of the last update are in \(file).")
-            }
+            try writeLine(
+                "# To apply edited options or earlier updates, run: rast apply \(layout.pastedFolder)")
         } else {
             try writeLine(try apply(update))
         }
@@ -38,6 +43,7 @@ struct ClusterFolder: ~Copyable {
 
     func undo() throws {
         let record = try history.undo()
+        recordRevision()
         try writeLine("The last update is undone. Its files are in \(record). No host was changed.")
     }
 
@@ -54,7 +60,7 @@ struct ClusterFolder: ~Copyable {
             var update = try ClusterUpdate(layout)
             try update.copyTokens(created: created)
             if update.changes.isEmpty { return }
-            printError("the nodes' folders have the new file too.\n\(try folder.apply(update))")
+            printError("the file was also copied to the nodes' folders.\n\(try folder.apply(update))")
             for warning in update.warnings { printError("warning: \(warning)") }
         } catch {
             printError("warning: the nodes' folders still have the old file. \(error)")
@@ -64,28 +70,29 @@ struct ClusterFolder: ~Copyable {
     /// Returns the report.
     private func apply(_ update: ClusterUpdate) throws -> String {
         let record = try history.nextRecord()
-        let steps = UpdateSteps.text(of: update, record: record)
-        var notes = [FolderHistory.stepsFile: "set -e\n\n\(steps)\n"]
-        if let (old, new) = update.rotation {
-            notes[UpdateSteps.oldRootFile] = String(decoding: TokenSet.text(of: [old]), as: UTF8.self)
-            notes[UpdateSteps.newRootFile] = String(decoding: TokenSet.text(of: [new]), as: UTF8.self)
-        }
-        try history.apply(update.changes, notes: notes)
+        let script = update.script(record: record)
+        try history.apply(update.changes, script: "set -e\n\n\(script)\n")
+        recordRevision()
         let summary = Self.summary(of: update.changes).map { "#   \($0)" }
         var lines = ["# Changed in \(KeySelection.pasted(path)):"] + summary
         lines.append("# The old files are in \(KeySelection.pasted("\(record)/old")).")
-        if update.plan.changesAddresses {
-            lines.append(
-                "# If the hosts are wrong, take this back before any step: "
-                    + "rast init \(KeySelection.pasted(path)) --undo"
-            )
-        }
-        if steps.isEmpty { return lines.joined(separator: "\n") }
         if !update.new.runsInPlace {
-            let file = KeySelection.pasted("\(record)/\(FolderHistory.stepsFile)")
-            lines.append("# Run the steps in order, and stop if one fails. This does both: bash \(file)")
+            lines.append(
+                "# The script below is also saved: bash \(KeySelection.pasted("\(record)/steps.sh"))")
         }
-        return (lines + ["", steps]).joined(separator: "\n")
+        return (lines + ["", script]).joined(separator: "\n")
+    }
+
+    /// `rast apply` records the revision too, but a deployment pipeline may discard its checkout.
+    private func recordRevision() {
+        do {
+            let layout = try ClusterLayout(reading: path)
+            var record = try ClusterRecord(of: layout)
+            try record.addRevision(of: layout)
+            try record.save()
+        } catch {
+            printError("warning: \(error)")
+        }
     }
 
     /// A line for each folder.

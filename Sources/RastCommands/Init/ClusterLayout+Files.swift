@@ -12,7 +12,7 @@ extension ClusterLayout {
         try createFolders(folder, mode: 0o755)
         guard try CertificateFolder(folder).isEmpty() else {
             throw StartFailure(
-                "\(folder) is not empty: specify a new folder, or change its cluster with --update. "
+                "\(folder) is not empty: specify a new directory, or change this one with --update. "
                     + "Nothing was changed.")
         }
         try createFolders(adminFolder, mode: 0o700)
@@ -34,6 +34,10 @@ extension ClusterLayout {
                 .refuse)
             try writeNode(node, backupToken: backupToken)
         }
+        var record = try ClusterRecord(of: self)
+        record.members = []
+        try record.addRevision(of: self)
+        try record.save()
     }
 
     private func writeNode(_ node: ClusterNode, backupToken: String) throws {

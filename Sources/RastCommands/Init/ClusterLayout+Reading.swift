@@ -16,7 +16,7 @@ extension ClusterLayout {
         }
         guard let first = files.first?.options else {
             throw StartFailure(
-                "\(folder) has no nodeN/rast.json: specify a folder that `rast init` has written.")
+                "\(folder) contains no nodeN/rast.json: specify a directory created by `rast init`.")
         }
         if let name = first["cluster-name"] {
             try checkClusterName(name, for: "\(files[0].path): \"cluster-name\"")
@@ -50,9 +50,9 @@ extension ClusterLayout {
         return hasNodes ? folder : nil
     }
 
-    private static func node(_ id: Int, _ options: NodeOptions, in path: String) throws -> ClusterNode {
+    static func node(_ id: Int, _ options: NodeOptions, in path: String) throws -> ClusterNode {
         guard options["id"] == "\(id)" else {
-            throw StartFailure("\(path) must have \"id\": \(id), as the name of its folder says.")
+            throw StartFailure("\(path) must contain \"id\": \(id), to match the name of its folder.")
         }
         let listed = try peers(of: options, in: path).first { $0.id == id }?.address
         let advertised = try options["advertise"].map { try address(ofURL: $0, in: path) }
@@ -82,7 +82,9 @@ extension ClusterLayout {
     private static func address(ofURL url: String, in path: String) throws -> HostPort {
         guard let endpoint = try? Endpoint(url), endpoint.isSecure,
             let found = try? address("\(HostPort(host: endpoint.host, port: endpoint.port))")
-        else { throw StartFailure("\(path): \(quoted(Array(url.utf8))) is not like https://HOST:PORT.") }
+        else {
+            throw StartFailure("\(path): \(quoted(Array(url.utf8))) must have the form https://HOST:PORT.")
+        }
         return found
     }
 }

@@ -21,7 +21,7 @@ struct ClusterLayout {
     /// A new cluster.
     init(folder: String, hosts: [String], name: String?, installFolder: String) throws(UsageError) {
         guard !folder.isEmpty, SocketAddress(ip: HostPort(folder)?.host ?? folder, port: 0) == nil else {
-            throw UsageError("A folder is expected before the hosts: rast init DIR HOST1 HOST2 HOST3")
+            throw UsageError("Specify a directory before the hosts: rast init DIR HOST1 HOST2 HOST3")
         }
         var nodes: [ClusterNode] = []
         for host in hosts.flatMap({ Notation.list($0) }) {
@@ -61,6 +61,8 @@ struct ClusterLayout {
     }
 
     var runsInPlace: Bool { installFolder == "." }
+    /// The folder as an argument of a suggested command.
+    var pastedFolder: String { KeySelection.pasted(folder == "/" ? folder : String(folder.dropLast())) }
     var adminFolder: String { "\(folder)admin" }
     var endpoints: String { nodes.map(\.url).joined(separator: ",") }
     /// The name of the context and of the scrape job.
@@ -76,7 +78,7 @@ struct ClusterLayout {
         var warnings: [String] = []
         let voters = nodes.count(where: \.isVoter)
         if voters < 3 {
-            warnings.append("a cluster of \(voters) stops if one node fails. List three hosts after DIR.")
+            warnings.append("a cluster of \(voters) cannot survive a node failure. Use three hosts.")
         } else if voters.isMultiple(of: 2) {
             warnings.append("\(voters) nodes tolerate no more failures than \(voters - 1).")
         }

@@ -16,8 +16,8 @@ internal import RastTLS
 /// All other options and lines belong to the operator, and stay. A new node gets those that most of the
 /// present nodes have.
 ///
-/// This type only reads. ``FolderHistory`` applies its ``changes``, and ``UpdateSteps`` turns them into
-/// commands. A file whose content stays is no change, so a second update finds nothing to do.
+/// This type only reads. ``FolderHistory`` applies its ``changes``. A file whose content stays is no change,
+/// so a second update finds nothing to do.
 struct ClusterUpdate {
     let old: ClusterLayout
     let plan: MemberPlan
@@ -26,12 +26,19 @@ struct ClusterUpdate {
     private(set) var warnings: [String] = []
     /// The name and hash of the admin token that ends, and its successor.
     private(set) var rotation: (old: AccessToken, new: AccessToken)?
+    private let returning: [FormerNode]
 
     private static let secondsPerDay: Int64 = 86_400
     private static let renewalWarningDays: Int64 = 30
 
     /// `pastIDs`: those of nodes that no longer have a folder.
-    init(_ old: ClusterLayout, hosts: [String] = [], replicas: [String] = [], pastIDs: [Int] = []) throws {
+    ///
+    /// `unremoved`: nodes that left the directory, but not the cluster. If their host is listed again, as
+    /// after a typo, they return with their id and files, because the host still holds their data.
+    init(
+        _ old: ClusterLayout, hosts: [String] = [], replicas: [String] = [], pastIDs: [Int] = [],
+        unremoved: [FormerNode] = []
+    ) throws {
         let issuedIDs = try names(inFolder: old.adminFolder).filter { $0.hasSuffix(".pem") }
             .compactMap { ClusterNode.id(inName: $0.dropLast(".pem".count)) }
         let folderIDs = try names(inFolder: old.folder).compactMap { ClusterNode.id(inName: $0) }
@@ -39,35 +46,42 @@ struct ClusterUpdate {
         var lastID = (usedIDs + issuedIDs + folderIDs).max() ?? 0
         // The operator may have begun to add a node by hand, with its certificate.
         var preparedIDs = issuedIDs.filter { $0 > usedIDs.max() ?? 0 }
-        plan = try MemberPlan(present: old.nodes, hosts: hosts, replicas: replicas) { address in
+        var returning: [FormerNode] = []
+        plan = try MemberPlan(present: old.nodes, hosts: hosts, replicas: replicas) { address, isVoter in
+            if let former = unremoved.last(where: { $0.node.address == address }),
+                isVoter || !former.node.isVoter
+            {
+                returning.append(former)
+                return former.node
+            }
             let prepared = preparedIDs.firstIndex { id in
                 (try? Certificate.all(inFile: "\(old.adminFolder)/node\(id).pem"))?.first?.hosts
                     .contains(address.host) == true
             }
-            if let prepared { return preparedIDs.remove(at: prepared) }
-            lastID += 1
-            return lastID
+            if prepared == nil { lastID += 1 }
+            let id = prepared.map { preparedIDs.remove(at: $0) } ?? lastID
+            return ClusterNode(id: id, address: address, isVoter: isVoter)
         }
+        self.returning = returning
         if !old.runsInPlace { try plan.checkHostsAreFree() }
         self.old = old
         new = old
         new.nodes = plan.nodes
     }
 
-    /// The names of the files that change in a node's folder.
-    func changedFiles(of node: ClusterNode) -> [String] {
-        let prefix = "\(node.name)/"
-        return changes.written.filter { $0.path.hasPrefix(prefix) }
-            .map { String($0.path.dropFirst(prefix.count)) }.sorted()
-    }
-
     /// Derives every file. `renews`: also certificates that fit their hosts are issued again.
     mutating func deriveAll(renews: Bool) throws {
         for node in plan.leaving {
-            // A node that runs in its folder needs its data there, until the steps have replaced it.
+            // A node that runs in its folder needs its data there, until it has left the cluster.
             let own = old.runsInPlace ? "\(node.name)/rast.json" : node.name
             let paths = [own, "admin/\(node.name).pem", "admin/\(node.name)-key.pem"]
             changes.removed += paths.filter { CertificateFolder.exists(old.folder + $0) }
+        }
+        for former in returning {
+            for file in try NodeFile.all(in: former.folder) {
+                try write(
+                    "\(former.node.name)/\(file.name)", file.bytes, mode: file.isExecutable ? 0o700 : 0o600)
+            }
         }
         // Nodes would refuse an invalid file.
         _ = try Certificate.all(inFile: "\(old.adminFolder)/ca.pem")
@@ -105,32 +119,28 @@ struct ClusterUpdate {
             let gaining = copies.filter { !$0.hashes.contains(token.hash) }.map { $0.name }
             if gaining.isEmpty { continue }
             let folders = gaining.joined(separator: ", ")
+            let name = (token.name.hasPrefix("-") ? "-- " : "") + KeySelection.pasted(token.name)
             let command =
-                "rast token revoke --file \(KeySelection.pasted(original)) \(lastArgument(token.name))"
+                "rast token revoke --file \(KeySelection.pasted(original)) \(name)"
             warn(
                 "the tokens file of \(folders) gains the token \(quoted(Array(token.name.utf8))). If you had "
-                    + "removed it there, run this before any step: \(command)")
+                    + "removed it there, run this before you apply: \(command)")
         }
     }
 
     /// Replaces the token of `root.token`. The new one has another name, because a revocation ends a name.
-    mutating func rotateRoot() throws {
+    mutating func rotateRoot(formerNames: [String]) throws {
         var tokens = try TokenFileEditor(path: "\(old.adminFolder)/tokens.json").read()
-        let text = String(decoding: try contents("admin/root.token") ?? [], as: UTF8.self)
-        let hash = Crypto.sha256(Array(text.filter { !$0.isWhitespace && $0 != "\u{FEFF}" }.utf8))
-        guard let index = tokens.firstIndex(where: { $0.hash == hash && $0.isAdmin }) else {
-            throw StartFailure(
-                "\(old.adminFolder)/root.token is no admin token of tokens.json: put the secret of "
-                    + "one there."
-            )
-        }
+        let current = try RootToken(inAdminFolder: old.adminFolder).token
         let date = Timestamp(seconds: Int(wallClockSeconds())).description.prefix("2000-01-01".count)
         var name = "root-\(date)"
-        while tokens.contains(where: { $0.name == name }) { name = "root-\(date)-\(randomDigits(bytes: 2))" }
+        while (tokens.map(\.name) + formerNames).contains(name) {
+            name = "root-\(date)-\(randomDigits(bytes: 2))"
+        }
         let secret = AccessToken.secret(from: Crypto.randomBytes)
         let token = AccessToken(name: name, hash: Crypto.sha256(secret), isAdmin: true)
-        rotation = (AccessToken(name: tokens[index].name, hash: hash), token)
-        tokens[index] = token
+        rotation = (current, token)
+        tokens = tokens.map { $0.hash == current.hash ? token : $0 }
         try write("admin/tokens.json", TokenSet.text(of: tokens), mode: 0o600)
         try write("admin/root.token", secret + [UInt8(ascii: "\n")], mode: 0o600)
     }
@@ -138,8 +148,9 @@ struct ClusterUpdate {
     // Certificates ------------------------------------------------------------------------------------------
 
     private mutating func deriveCertificate(of node: ClusterNode, at position: Int, renews: Bool) throws {
+        let folders = [old.adminFolder, old.nodeFolder(node.id)] + returning.map(\.folder)
         func existing(_ file: String) -> String? {
-            ["admin", node.name].map { "\(old.folder)\($0)/\(file)" }.first(where: CertificateFolder.exists)
+            folders.map { "\($0)/\(file)" }.first(where: CertificateFolder.exists)
         }
         let present = try existing("\(node.name).pem").flatMap { try Certificate.all(inFile: $0).first }
         let keyFile = existing("\(node.name)-key.pem")
@@ -147,7 +158,9 @@ struct ClusterUpdate {
         if let present, keyFile != nil, hosts == present.hosts, !renews {
             if present.expires < Int64(wallClockSeconds()) + Self.renewalWarningDays * Self.secondsPerDay {
                 let date = Certificate.dateText(present.expires)
-                warnings.append("the certificate of node \(node.id) ends on \(date): add --renew.")
+                warn(
+                    "the certificate of node \(node.id) expires on \(date). Renew it with "
+                        + "`rast init \(old.pastedFolder) --update --renew`.")
             }
             return
         }
@@ -178,7 +191,7 @@ struct ClusterUpdate {
     private mutating func checkValidity(of authority: Certificate, until end: Int64) throws {
         guard authority.expires < end else { return }
         let text =
-            "CA ends on \(Certificate.dateText(authority.expires)), and its certificates with it. Renew it "
+            "CA and its certificates expire on \(Certificate.dateText(authority.expires)). Renew the CA "
             + "with `rast cert create-ca \(KeySelection.pasted(old.adminFolder)) --force`, update with "
             + "--renew, and give clients the new ca.pem."
         guard authority.expires > Int64(wallClockSeconds()) else { throw StartFailure("The \(text)") }
@@ -191,7 +204,7 @@ struct ClusterUpdate {
         var options = node.options
         if options.entries.isEmpty {
             if old.nodes.contains(where: { $0.id == node.id }) {
-                warn("\(node.name)/rast.json was missing. If that node has left, list the present hosts.")
+                warn("\(node.name)/rast.json was missing. If that node has left, list the remaining hosts.")
             }
             options = new.initialOptions(of: node)
             let all = old.nodes.map(\.options.entries).filter { !$0.isEmpty }
@@ -267,7 +280,7 @@ struct ClusterUpdate {
         let original = "admin/\(file)"
         let copy = "\(node.name)/\(file)"
         guard let bytes = try contents(original) else {
-            return try write(original, try fileContents(old.folder + copy), mode: mode)
+            return try write(original, try contents(copy) ?? fileContents(old.folder + copy), mode: mode)
         }
         // Overwriting an edited copy could bring back a token that was removed there.
         if let edited = regularFileStatus(old.folder + copy)?.st_mtim,
@@ -290,6 +303,7 @@ struct ClusterUpdate {
 
     private mutating func write(_ path: String, _ bytes: [UInt8], mode: mode_t) throws {
         guard try contents(path) != bytes else { return }
+        changes.written.removeAll { $0.path == path }
         changes.written.append(FolderChanges.NewFile(path: path, bytes: bytes, mode: mode))
     }
 

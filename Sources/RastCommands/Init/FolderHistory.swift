@@ -25,7 +25,7 @@ struct FolderChanges {
 /// | `paths` | a line `+PATH` for each installed file or folder, and `-PATH` for each removed one |
 /// | `new/PATH` | the new version, until it is installed |
 /// | `old/PATH` | the version that it has replaced or removed |
-/// | `steps.sh` | the commands that remain for the operator |
+/// | `steps.sh` | a script that calls `rast apply` |
 ///
 /// The record is called `3.part` while all new versions are written, which is where a full disk shows. Only
 /// then do renames move the old versions in and the new ones out. At last the record is renamed to `3`.
@@ -37,26 +37,19 @@ struct FolderChanges {
 struct FolderHistory {
     /// Ends with a slash.
     private let folder: String
-    private var root: String { "\(folder)admin/history" }
-
-    static let stepsFile = "steps.sh"
+    var root: String { "\(folder)admin/history" }
 
     /// Takes back an update that was interrupted.
     init(of folder: String) throws {
         self.folder = folder
         for record in try records() where record.hasSuffix(".part") {
             try takeBack(record)
-            printError("an interrupted update was taken back.")
+            printError("an interrupted update was rolled back.")
         }
     }
 
     /// The folder that the next update gets.
     func nextRecord() throws -> String { "\(root)/\((try records().last.flatMap(Self.number) ?? 0) + 1)" }
-
-    /// The folder of the last update, unless that was taken back.
-    func lastRecord() throws -> String? {
-        try records().last.flatMap { Int($0) }.map { "\(root)/\($0)" }
-    }
 
     /// The ids of nodes that have left, or whose update was taken back.
     func pastIDs() throws -> [Int] {
@@ -65,13 +58,12 @@ struct FolderHistory {
         }
     }
 
-    /// `notes` are further files of the record, by their names.
-    func apply(_ changes: FolderChanges, notes: [String: String]) throws {
+    func apply(_ changes: FolderChanges, script: String) throws {
         let record = try nextRecord()
         let draft = "\(record).part"
         do {
             try createFolders(draft, mode: 0o700)
-            for (name, text) in notes { try AtomicFile.replace("\(draft)/\(name)", with: text, mode: 0o600) }
+            try AtomicFile.replace("\(draft)/steps.sh", with: script, mode: 0o600)
             try stage(changes, in: draft)
             for (path, isInstalled) in try paths(of: draft) {
                 if CertificateFolder.exists(folder + path) {
@@ -149,7 +141,7 @@ struct FolderHistory {
     }
 
     /// In the order of their numbers.
-    private func records() throws -> [String] {
+    func records() throws -> [String] {
         try names(inFolder: root).compactMap { name in Self.number(name).map { ($0, name) } }
             .sorted { $0.0 < $1.0 }.map(\.1)
     }

@@ -15,13 +15,15 @@ struct MemberPlan {
     ///   - present: the nodes of the folder.
     ///   - hosts: all hosts, each as `HOST` or `OLD=NEW`. Without any, the present ones stay.
     ///   - replicas: further hosts, which do not vote.
-    ///   - newID: gives the id for a host that joins.
+    ///   - newNode: creates the node for a host that joins, as a voter or not.
     /// - Throws: for hosts that are not valid, or that leave no voter.
-    init(present: [ClusterNode], hosts: [String], replicas: [String], newID: (HostPort) -> Int) throws {
+    init(
+        present: [ClusterNode], hosts: [String], replicas: [String], newNode: (HostPort, Bool) -> ClusterNode
+    ) throws {
         let named = hosts.flatMap { Notation.list($0) }
         if named.isEmpty, !hosts.isEmpty { throw UsageError("HOST must not be empty.") }
         if named.isEmpty { nodes = present }
-        for text in named { try add(text, isVoter: true, present, newID) }
+        for text in named { try add(text, isVoter: true, present, newNode) }
         for text in replicas.flatMap({ Notation.list($0) }) {
             let address = try ClusterLayout.address(text)
             let known = (nodes + present).first { $0.address == address }
@@ -29,7 +31,7 @@ struct MemberPlan {
                 throw UsageError("--replica expects a new host, and \(address) is a voter.")
             }
             if !nodes.contains(where: { $0.address == address }) {
-                try add(text, isVoter: false, present, newID)
+                try add(text, isVoter: false, present, newNode)
             }
         }
         try ClusterLayout.check(nodes.map(\.address))
@@ -39,16 +41,6 @@ struct MemberPlan {
     }
 
     var changesAddresses: Bool { !(renamed.isEmpty && joining.isEmpty && leaving.isEmpty) }
-
-    /// The voter whose place a new voter takes. They are paired in order.
-    func predecessor(of node: ClusterNode) -> ClusterNode? {
-        zip(joining.filter(\.isVoter), leaving.filter(\.isVoter)).first { $0.0.id == node.id }?.1
-    }
-
-    /// The nodes that leave without a successor.
-    var removed: [ClusterNode] {
-        leaving.filter { old in !joining.contains { predecessor(of: $0)?.id == old.id } }
-    }
 
     /// A host has one installation folder and one service. The steps for a second node there would overwrite
     /// the files of the first, and those for a leaving node would stop its successor.
@@ -68,7 +60,7 @@ struct MemberPlan {
     }
 
     private mutating func add(
-        _ text: String, isVoter: Bool, _ present: [ClusterNode], _ newID: (HostPort) -> Int
+        _ text: String, isVoter: Bool, _ present: [ClusterNode], _ newNode: (HostPort, Bool) -> ClusterNode
     ) throws {
         let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
         let addresses = try parts.map { try ClusterLayout.address(String($0)) }
@@ -88,7 +80,7 @@ struct MemberPlan {
             let known = present.map { "\($0.address)" }.joined(separator: ", ")
             throw UsageError("No node is at \(addresses[0]). The hosts are \(known).")
         case (nil, nil):
-            node = ClusterNode(id: newID(address), address: address, isVoter: isVoter)
+            node = newNode(address, isVoter)
             joining.append(node)
         }
         if nodes.contains(where: { $0.id == node.id }) {

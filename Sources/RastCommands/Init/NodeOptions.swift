@@ -17,7 +17,11 @@ struct NodeOptions: Equatable {
     init() {}
 
     init(file path: String) throws(StartFailure) {
-        let file = JSONFile(try fileContents(path, limit: (1, "options")), name: path)
+        try self.init(try fileContents(path, limit: (1, "options")), from: path)
+    }
+
+    init(_ text: [UInt8], from path: String) throws(StartFailure) {
+        let file = JSONFile(text, name: path)
         if let error = file.syntaxError { throw StartFailure(error) }
         guard case .object(let members)? = JSONValue(file.text)?.variant else {
             throw StartFailure("\(path) must be a JSON object of options.")
@@ -58,6 +62,14 @@ struct NodeOptions: Equatable {
     /// Keeps the form of a list that has these items already.
     mutating func setList(_ name: String, to items: [String]) {
         if list(name) != items { self[name] = items.isEmpty ? nil : items.joined(separator: ",") }
+    }
+
+    /// The options that only one side has, or whose values differ.
+    func names(differingFrom other: NodeOptions) -> [String] {
+        (entries + other.entries).map(\.name).filter {
+            list($0) != other.list($0) || self[$0] != other[$0]
+                || value($0)?.boolean != other.value($0)?.boolean
+        }
     }
 
     var text: [UInt8] {

@@ -11,6 +11,8 @@ struct TokensClient {
 
     init(_ options: ClientOptions) throws { client = try options.client() }
 
+    init(_ client: ClusterClient) { self.client = client }
+
     /// Returns the secret; nil for a certificate's token.
     mutating func create(_ token: AccessToken) throws -> String? {
         var request = ClientRequest(.post, path: "/cluster/tokens")

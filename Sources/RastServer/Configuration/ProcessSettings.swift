@@ -69,6 +69,8 @@ extension NodeConfiguration {
         Flag("--disk-reserve", \.diskReserveBytes),
     ]
 
+    package static var reloadableFlags: [String] { reloadable.map(\.name) }
+
     /// The flags with another value in `new`: those that a running node takes over, and those that need a
     /// restart.
     package func changes(to new: NodeConfiguration) -> (reloaded: [String], restart: [String]) {

@@ -123,9 +123,7 @@ struct ServeCommand: ParsableCommand {
     func run() throws {
         if let parent { try die(with: parent) }
         let configuration = try checked()
-        guard let form = LogFormat(rawValue: logFormat) else {
-            throw UsageError("--log-format expects text or json, not \"\(logFormat)\".")
-        }
+        let form = try checkedLogFormat()
         try configuration.checkListenName()
         if check {
             for warning in try checkCredentials(of: configuration) { printError("warning: \(warning)") }
@@ -156,7 +154,14 @@ struct ServeCommand: ParsableCommand {
         return address
     }
 
-    private func checked() throws(UsageError) -> RastServer.NodeConfiguration {
+    func checkedLogFormat() throws(UsageError) -> LogFormat {
+        guard let form = LogFormat(rawValue: logFormat) else {
+            throw UsageError("--log-format expects text or json, not \"\(logFormat)\".")
+        }
+        return form
+    }
+
+    func checked() throws(UsageError) -> RastServer.NodeConfiguration {
         let address = try Self.listenAddress(listen, for: "--listen")
         var url: BaseURL?
         if let advertise { url = try BaseURL(advertise, for: "--advertise") }

@@ -45,6 +45,19 @@ enum ServeOptions {
         return all
     }
 
+    /// The options of a file as arguments, regardless of this process's environment.
+    static func arguments(inFile path: String) throws(UsageError) -> [String] {
+        var arguments: [String] = []
+        for case (let name, let value?) in try file(path, of: "The file") {
+            if !flags.contains(name) {
+                arguments.append("--\(name)=\(value)")
+            } else if try isOn(value, for: name) {
+                arguments.append("--\(name)")
+            }
+        }
+        return arguments
+    }
+
     private static func isGiven(_ name: String, in arguments: [String]) -> Bool {
         arguments.contains { $0 == "--\(name)" || $0.hasPrefix("--\(name)=") }
     }

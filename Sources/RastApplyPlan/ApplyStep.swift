@@ -1,0 +1,72 @@
+// The steps of `rast apply`, and their lines in the plan.
+
+package enum ApplyStep: Equatable, Sendable, CustomStringConvertible {
+    case update(DesiredCluster.Node, HostUpdate)
+    case addMember(DesiredCluster.Node)
+    case removeMember(DesiredCluster.Node)
+    case stop(DesiredCluster.Node)
+    case rotateRoot
+    case saveContext
+    case awaitLeader
+    /// With `--no-ssh`, somebody else starts the node.
+    case awaitStart(DesiredCluster.Node)
+    case awaitReady(DesiredCluster.Node)
+
+    package var isWait: Bool {
+        switch self {
+        case .awaitLeader, .awaitStart, .awaitReady: true
+        case .update, .addMember, .removeMember, .stop, .rotateRoot, .saveContext: false
+        }
+    }
+
+    /// Whether the step may only run if it was part of a confirmed plan.
+    var isDestructive: Bool {
+        switch self {
+        case .removeMember, .stop, .rotateRoot: true
+        case .update(_, let update): update.adoptsData || update.causesOutage
+        case .addMember, .saveContext, .awaitLeader, .awaitStart, .awaitReady: false
+        }
+    }
+
+    package var description: String {
+        switch self {
+        case .update(let node, let update): "\(node.host): \(update.summary(for: node))"
+        case .addMember(let node): "Add \(node) as a \(node.isVoter ? "voter" : "read replica")"
+        case .removeMember(let node): "Remove \(node) from the cluster"
+        case .stop(let node): "\(node.host): stop and disable node \(node.id), keeping its data and backups"
+        case .rotateRoot: "Activate the current root token, and revoke all earlier ones"
+        case .saveContext: "Save the endpoints in your context"
+        case .awaitLeader: "Wait for a leader"
+        case .awaitStart(let node): "Wait for \(node) to be started at \(node.url)"
+        case .awaitReady(let node): "Wait until \(node) is ready"
+        }
+    }
+}
+
+/// All changes to one host. They form a single step, because a renamed node's new certificate takes the node
+/// out of service just like the restart that follows.
+package struct HostUpdate: Equatable, Sendable {
+    package enum Activation: String, Sendable { case reload, restart, start }
+
+    package var activation: Activation
+    package var packageVersion: String?
+    package var files: [String]
+    package var editedFiles: [String]
+    package var enablesUnits: Bool
+    package var adoptsData: Bool
+    /// A cluster of one or two voters has no quorum while a voter restarts.
+    package var causesOutage = false
+
+    fileprivate func summary(for node: DesiredCluster.Node) -> String {
+        var parts: [String] = []
+        if adoptsData { parts.append("adopt the existing data") }
+        if let packageVersion { parts.append("install rast \(packageVersion)") }
+        let names = files.map {
+            editedFiles.contains($0) ? "\($0) (edited on the host, a backup is kept)" : $0
+        }
+        if !names.isEmpty { parts.append("copy \(names.joined(separator: ", "))") }
+        if enablesUnits { parts.append("enable the service and backups") }
+        parts.append("\(activation.rawValue) node \(node.id)")
+        return parts.joined(separator: "; ") + (causesOutage ? " (the cluster is briefly unavailable)" : "")
+    }
+}

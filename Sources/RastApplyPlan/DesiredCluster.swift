@@ -1,0 +1,38 @@
+// The cluster that a directory from `rast init` describes, as far as the planner needs to know it.
+
+package struct DesiredCluster: Sendable {
+    package struct Node: Equatable, Sendable, CustomStringConvertible {
+        package var id: Int
+        package var host: String
+        /// The URL for peers. Unlike the URL for clients, it is unique among the members.
+        package var url: String
+        package var isVoter: Bool
+
+        package init(id: Int, host: String, url: String, isVoter: Bool) {
+            self.id = id
+            self.host = host
+            self.url = url
+            self.isVoter = isVoter
+        }
+
+        package var description: String { "node \(id) (\(host))" }
+    }
+
+    /// The directory's path, quoted for use in suggested commands.
+    package var path: String
+    package var nodes: [Node] = []
+    /// The nodes of all earlier versions of the directory, oldest first. A renamed node has multiple entries.
+    package var formerNodes: [Node] = []
+    /// The current revision of the directory, and all earlier ones.
+    package var revisions: [String] = []
+    /// Whether the cluster is known to have had a leader.
+    package var hasRun = false
+    /// False with `--no-ssh`.
+    package var managesHosts = true
+
+    package init(path: String) { self.path = path }
+
+    package var voters: [Node] { nodes.filter(\.isVoter) }
+
+    package func node(_ id: Int) -> Node? { nodes.first { $0.id == id } }
+}

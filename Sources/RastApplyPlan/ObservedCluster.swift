@@ -1,0 +1,114 @@
+// The state of a cluster and its hosts, as `rast apply` observes it before each step.
+
+package struct ObservedCluster: Sendable {
+    package enum Availability: Equatable, Sendable {
+        /// The leader has reported the members.
+        case serving
+        /// No node is ready, not even when its own host asks it.
+        case down
+        /// A node is ready, but a firewall, a certificate or a token keeps the operator from seeing the
+        /// members. Without them, there is no way to tell whether a restart is safe.
+        case inaccessible
+    }
+
+    package struct Member: Equatable, Sendable {
+        package var id: Int
+        /// The URL for peers.
+        package var url: String
+        package var role: Role
+        /// The leader reports the member as healthy, and the member itself reports that it is ready.
+        package var isReady: Bool
+
+        package init(id: Int, url: String, role: Role, isReady: Bool) {
+            self.id = id
+            self.url = url
+            self.role = role
+            self.isReady = isReady
+        }
+    }
+
+    package enum Role: Sendable {
+        case voter, replica
+        /// A learner that the leader promotes once it has caught up.
+        case rising
+    }
+
+    package var availability = Availability.down
+    package var clusterID: String?
+    package var leader: Int?
+    package var members: [Member] = []
+    /// The nodes that respond at their address in the directory, and advertise that address.
+    package var responding: [Int] = []
+    /// The nodes that respond that they were removed from the cluster.
+    package var removed: [Int] = []
+    /// An earlier root token still works, or the cluster has not recorded its revocation.
+    package var needsRootRotation = false
+    package var isContextCurrent = true
+    /// The hosts that ssh has reached, by name.
+    package var hosts: [String: ObservedHost] = [:]
+    /// The error for each host that ssh has not reached.
+    package var sshErrors: [String: String] = [:]
+
+    package init() {}
+
+    package func member(_ id: Int) -> Member? { members.first { $0.id == id } }
+
+    /// Whether the node is a ready member at its address, and votes if it should.
+    package func isSettled(_ node: DesiredCluster.Node) -> Bool {
+        guard let member = member(node.id) else { return false }
+        return member.isReady && member.url == node.url && (member.role == .voter || !node.isVoter)
+    }
+}
+
+package struct ObservedHost: Sendable {
+    /// Where the installed configuration comes from.
+    package enum Origin: Sendable {
+        /// This directory, or a copy of it.
+        case directory
+        /// There is no configuration, or it has no peers, like the package's default.
+        case standalone
+        case otherCluster
+    }
+
+    package struct StoredData: Equatable, Sendable {
+        package var cluster: String
+        package var node: Int
+        package var path: String
+        /// A restored backup has a snapshot. A node that was merely started too early has none.
+        package var hasSnapshot = false
+        /// The directory specifies a different path, where the node would start empty.
+        package var isMisplaced = false
+
+        package init(cluster: String, node: Int, path: String) {
+            self.cluster = cluster
+            self.node = node
+            self.path = path
+        }
+    }
+
+    package var origin = Origin.standalone
+    /// The revision of the directory that last changed this host.
+    package var revision: String?
+    package var configuredID: Int?
+    package var data: StoredData?
+    package var hasBackups = false
+
+    package var hasProgram = false
+    /// The version in `--package`, unless it is already installed.
+    package var missingPackage: String?
+    /// The files that are missing or differ from the directory's.
+    package var changedFiles: [String] = []
+    /// The changed files whose content on the host does not come from the directory.
+    package var editedFiles: [String] = []
+    package var hasOtherPeers = false
+
+    package var isRunning = false
+    /// Whether both the service and the backup timer are enabled.
+    package var isEnabled = false
+    /// An option differs that cannot be reloaded, or an interrupted step still owes the restart.
+    package var needsRestart = false
+    /// An interrupted step still owes the reload.
+    package var needsReload = false
+
+    package init() {}
+}

@@ -1,0 +1,42 @@
+// Describes the differences that remain when no further step is safe.
+
+extension StepChooser {
+    var problems: [String] {
+        let unknown = state.members.filter { !isKnown($0) }.map {
+            "Member \($0.id) at \($0.url) is unknown to \(desired.path), and is left alone. Use the latest "
+                + "copy of the directory, or remove the member with `rast members remove \($0.id)`."
+        }
+        let leaving = leavingMembers.map {
+            "\($0.host): node \($0.id) remains a member until the other nodes are ready."
+        }
+        return unknown + desired.nodes.compactMap(problem) + leaving
+    }
+
+    var notes: [String] {
+        retiredNodes.compactMap { node in
+            guard state.sshErrors[node.host] != nil else { return nil }
+            return "\(node.host) is unreachable, so the removed node \(node.id) cannot be stopped. If the "
+                + "host comes back, run `rast apply \(desired.path)` again."
+        }
+    }
+
+    private func problem(of node: Node) -> String? {
+        if let error = state.sshErrors[node.host] {
+            return "\(node.host) is unreachable: \(error)\nIf the name is wrong or the machine is lost, "
+                + "correct the hosts with `rast init \(desired.path) --update HOSTS`."
+        }
+        let subject = "\(node.host): node \(node.id)"
+        guard let member = state.member(node.id), isKnown(member) else {
+            guard state.removed.contains(node.id) else { return "\(subject) cannot be added yet." }
+            return "\(subject) was removed from the cluster. Use the latest copy of the directory, or add "
+                + "the node again with `rast members add`."
+        }
+        if pendingUpdate(of: node) != nil {
+            return "\(subject) cannot restart, because too few other voters are ready to keep the quorum."
+        }
+        if !node.isVoter, member.role != .replica {
+            return "\(subject) should be a read replica. Demote it with `rast members demote \(node.id)`."
+        }
+        return state.isSettled(node) ? nil : "\(subject) is not ready at \(node.url)."
+    }
+}

@@ -1,0 +1,78 @@
+// Everything that `rast apply` reads from a cluster's directory.
+internal import RastApplyPlan
+internal import RastProgramSupport
+internal import RastSystem
+
+struct ClusterDescription {
+    let layout: ClusterLayout
+    let formerNodes: [ClusterNode]
+    let root: RootToken
+    let earlierRoots: [FormerRoot]
+    /// The hashes of the nodes' files in all versions of the directory.
+    let knownHashes: Set<String>
+    let reloadableOptions: [String]
+    /// Includes the current revision, which may not be saved yet.
+    let record: ClusterRecord
+    private(set) var desired: DesiredCluster
+    private var filesByID: [Int: [NodeFile]] = [:]
+
+    init(_ folder: borrowing ClusterFolder, usesSSH: Bool, rules: any ServeRules.Type) throws {
+        let layout = try ClusterLayout(reading: folder.path)
+        try layout.checkOptions(by: rules)
+        try Self.checkDerivedFiles(of: layout)
+        let root = try RootToken(inAdminFolder: layout.adminFolder)
+        let former = try folder.history.formerNodes()
+        var record = try ClusterRecord(of: layout)
+        try record.addRevision(of: layout)
+        self.layout = layout
+        self.root = root
+        self.record = record
+        formerNodes = former.map(\.node)
+        earlierRoots = try folder.history.formerRoots().filter { $0.root.secret != root.secret }
+        reloadableOptions = rules.reloadableOptions
+
+        desired = DesiredCluster(path: layout.pastedFolder)
+        desired.nodes = layout.nodes.map(\.planned)
+        for node in former.map(\.node.planned) where !desired.formerNodes.contains(node) {
+            desired.formerNodes.append(node)
+        }
+        desired.revisions = record.revisions
+        desired.managesHosts = usesSSH && !layout.runsInPlace
+        var known: [NodeFile] = []
+        if desired.managesHosts {
+            for node in layout.nodes { filesByID[node.id] = try NodeFile.all(in: layout.nodeFolder(node.id)) }
+            known = try folder.history.nodeFolders().flatMap { try NodeFile.all(in: $0.path) }
+        }
+        knownHashes = Set((known + filesByID.values.joined()).map(\.hash))
+        if desired.managesHosts, Set(layout.nodes.map(\.address.host)).count < layout.nodes.count {
+            throw StartFailure("Multiple nodes share a host. Start them yourself, and use --no-ssh.")
+        }
+    }
+
+    var revision: String { record.revisions.last ?? "" }
+
+    func files(of node: ClusterNode) -> [NodeFile] { filesByID[node.id] ?? [] }
+
+    func node(_ planned: DesiredCluster.Node) -> ClusterNode {
+        guard let node = layout.nodes.first(where: { $0.id == planned.id }) else {
+            preconditionFailure("only the directory's nodes are updated or added")
+        }
+        return node
+    }
+
+    /// Otherwise a token that was deleted from the original file would stay valid on the hosts.
+    private static func checkDerivedFiles(of layout: ClusterLayout) throws {
+        var update = try ClusterUpdate(layout)
+        try update.deriveAll(renews: false)
+        if let file = update.changes.written.first {
+            throw StartFailure(
+                "\(layout.folder)\(file.path) does not match the rest of the directory. Run "
+                    + "`rast init \(layout.pastedFolder) --update` first.")
+        }
+        for warning in update.warnings { printError("warning: \(warning)") }
+    }
+}
+
+extension ClusterNode {
+    var planned: DesiredCluster.Node { .init(id: id, host: address.host, url: peerURL, isVoter: isVoter) }
+}

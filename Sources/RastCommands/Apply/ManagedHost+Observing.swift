@@ -1,0 +1,121 @@
+// Reads a host's files, service state and data identity, without changing them.
+internal import RastApplyPlan
+internal import RastClientCore
+internal import RastProgramSupport
+
+extension ManagedHost {
+    /// A member that has a leader does not use these options.
+    private static let peerOptions = ["peers", "join", "role"]
+    /// The service's working directory.
+    private static let stateFolder = "/var/lib/rast"
+
+    /// `node` is the node that the host should run; nil for a former host.
+    func observe(for node: ClusterNode?) throws(StartFailure) -> ObservedHost {
+        var host = try serviceState()
+        let options = try installedOptions()
+        let stamp = try shell.words("cat \(Self.stampFile) 2>/dev/null || true")
+        host.revision = stamp.first
+        host.configuredID = options["id"].flatMap { Int($0) }
+        let hasOurCA = try hashes(of: ["ca.pem"]).contains { $0.map(directory.knownHashes.contains) == true }
+        if hasOurCA || host.revision.map(directory.desired.revisions.contains) == true {
+            host.origin = .directory
+        } else if !options.list("peers").isEmpty || !options.list("join").isEmpty {
+            host.origin = .otherCluster
+        }
+        host.data = try data(at: (node?.options ?? options)["data"])
+        guard let node else { return host }
+        if host.data == nil, options["data"] != node.options["data"] {
+            host.data = try data(at: options["data"])
+            host.data?.isMisplaced = true
+        }
+        let files = directory.files(of: node)
+        for (file, hash) in zip(files, try hashes(of: files.map(\.name))) where hash != file.hash {
+            host.changedFiles.append(file.name)
+            guard let hash, !stamp.contains(hash), !directory.knownHashes.contains(hash) else { continue }
+            host.editedFiles.append(file.name)
+        }
+        let changed = node.options.names(differingFrom: options)
+        host.hasOtherPeers = changed.contains(where: Self.peerOptions.contains)
+        if !changed.allSatisfy((Self.peerOptions + directory.reloadableOptions).contains) {
+            host.needsRestart = true
+        }
+        return host
+    }
+
+    /// Asks the node from its own host, where no firewall is in the way.
+    func isNodeReady() throws(StartFailure) -> Bool {
+        let options = try installedOptions()
+        guard let id = options["id"].flatMap({ Int($0) }),
+            let node = try? ClusterLayout.node(id, options, in: shell.host)
+        else { return false }
+        let probe = "rast health --ready --endpoints \(shellWord(node.url)) --timeout 2s"
+        // The certificate for clients may come from a public CA.
+        let either = "\(probe) --cacert \(installed("ca.pem")) || \(probe)"
+        return try shell.words("if { \(either); } >/dev/null 2>&1; then echo ready; fi") == ["ready"]
+    }
+
+    private func serviceState() throws(StartFailure) -> ObservedHost {
+        let facts = try shell.words(
+            """
+            command -v systemctl >/dev/null || { echo 'The host has no systemd: use --no-ssh.'; exit 1; }
+            set +e
+            exec 2>/dev/null
+            command -v rast >/dev/null && echo program
+            systemctl is-active --quiet rast && echo running
+            systemctl is-enabled --quiet rast && case $(systemctl is-enabled rast-backup.timer) in
+                masked) echo enabled ;;
+                enabled) systemctl is-active --quiet rast-backup.timer && echo enabled ;;
+            esac
+            for action in reload restart; do
+                pending=$(cat \(Self.pendingPrefix).$action) && [ "$pending" = \(Self.invocationID) ] &&
+                    echo $action
+            done
+            [ -z "$(ls /var/lib/rast-backups)" ] || echo backups
+            """)
+        var host = ObservedHost()
+        host.hasProgram = facts.contains("program")
+        host.isRunning = facts.contains("running")
+        host.isEnabled = facts.contains("enabled")
+        host.needsReload = facts.contains("reload")
+        host.needsRestart = facts.contains("restart")
+        host.hasBackups = facts.contains("backups")
+        return host
+    }
+
+    /// A missing or invalid file has no options, so all of them count as changed.
+    private func installedOptions() throws(StartFailure) -> NodeOptions {
+        let path = "\(ClusterLayout.packageFolder)/rast.json"
+        let text = try shell.run("[ ! -e \(path) ] || cat \(path)")
+        return (try? NodeOptions(text, from: path)) ?? NodeOptions()
+    }
+
+    /// Nil for a missing file.
+    private func hashes(of names: [String]) throws(StartFailure) -> [String?] {
+        let hashes = try shell.words(
+            """
+            for file in \(names.map(installed).joined(separator: " ")); do
+                if [ -f "$file" ]; then sha256sum <"$file"; else echo missing; fi
+            done
+            """
+        ).filter { $0 != "-" }
+        guard hashes.count == names.count else {
+            throw StartFailure("Unexpected output from sha256sum: \(hashes.joined(separator: " "))")
+        }
+        return hashes.map { $0 == "missing" ? nil : $0 }
+    }
+
+    private func data(at option: String?) throws(StartFailure) -> ObservedHost.StoredData? {
+        let path = option.map { $0.hasPrefix("/") ? $0 : "\(Self.stateFolder)/\($0)" } ?? Self.stateFolder
+        let folder = shellWord(path)
+        let text = try shell.run("[ ! -e \(folder)/rast.json ] || cat \(folder)/rast.json")
+        if text.isEmpty { return nil }
+        let shown = KeySelection.pasted(path)
+        guard let identity = JSONValue(text), let cluster = identity["cluster"]?.bytes,
+            let node = identity["node"]?.number
+        else { throw StartFailure("\(shown)/rast.json is corrupted, so the owner of the data is unknown.") }
+        var data = ObservedHost.StoredData(
+            cluster: printable(cluster), node: Int(clamping: node), path: shown)
+        data.hasSnapshot = try !shell.run("ls \(folder)/snapshot 2>/dev/null || true").isEmpty
+        return data
+    }
+}

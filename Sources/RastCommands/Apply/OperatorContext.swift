@@ -1,0 +1,49 @@
+// Keeps the endpoints of the operator's context in line with the cluster's directory.
+internal import RastProgramSupport
+
+struct OperatorContext {
+    /// The saved context that points to a current or former node.
+    private(set) var existing: ClusterContext?
+    /// Nil if there is no place for contexts, or if the name is used for other endpoints, such as a proxy.
+    private(set) var wanted: ClusterContext?
+    /// Whether a context was set up for this very directory, which is the last step of a manual installation.
+    let usesDirectory: Bool
+
+    init(_ directory: ClusterDescription) throws {
+        let layout = directory.layout
+        let file = try ContextFile.read()
+        let admin = resolvedPath(layout.adminFolder) ?? layout.adminFolder
+        let urls = (layout.nodes + directory.formerNodes).map(\.url)
+        let authority = try fileContents("\(admin)/ca.pem")
+        // A mistyped or former host may belong to another cluster, whose context must not be redirected.
+        let own = file.contexts.filter { context in
+            guard context.endpoints.contains(where: urls.contains) else { return false }
+            return context.name == layout.shortName
+                || context.caFile.flatMap { try? fileContents($0) } == authority
+        }
+        usesDirectory = own.contains { $0.caFile.flatMap(resolvedPath) == "\(admin)/ca.pem" }
+        existing =
+            own.first { $0.name == layout.shortName } ?? own.first { $0.name == file.current } ?? own.first
+        wanted = existing
+        if existing == nil, ContextFile.path != nil,
+            !file.contexts.contains(where: { $0.name == layout.shortName })
+        {
+            wanted = ClusterContext(
+                name: layout.shortName, endpoints: [], tokenFile: "\(admin)/root.token",
+                caFile: "\(admin)/ca.pem")
+        }
+        wanted?.endpoints = layout.nodes.map(\.url)
+    }
+
+    var isCurrent: Bool { wanted?.endpoints.sorted() == existing?.endpoints.sorted() }
+
+    mutating func save() throws {
+        guard let wanted else { return }
+        try ContextFile.change { file in
+            file.contexts.removeAll { $0.name == wanted.name }
+            file.contexts = (file.contexts + [wanted]).sorted { $0.name < $1.name }
+        }
+        if existing == nil { printLine("    Use it with: rast --context \(shellWord(wanted.name)) status") }
+        existing = wanted
+    }
+}

@@ -1,0 +1,162 @@
+// The loop of `rast apply`: observe, plan, execute one step, and repeat.
+internal import RastApplyPlan
+internal import RastProgramSupport
+internal import RastSystem
+
+struct Reconciler {
+    let directory: ClusterDescription
+    /// The time that a running node gets to become ready.
+    let timeoutNanoseconds: UInt64
+    var probe: ClusterProbe
+    var fleet: HostFleet
+    var context: OperatorContext
+    private var record: ClusterRecord
+    private var desired: DesiredCluster
+
+    init(_ directory: ClusterDescription, package: [UInt8]?, timeoutNanoseconds: UInt64) throws {
+        self.directory = directory
+        self.timeoutNanoseconds = timeoutNanoseconds
+        let context = try OperatorContext(directory)
+        self.context = context
+        probe = try ClusterProbe(directory, context: context.existing)
+        fleet = HostFleet(directory, package: package)
+        record = directory.record
+        desired = directory.desired
+        desired.hasRun = record.members.map { !$0.isEmpty } ?? context.usesDirectory
+    }
+
+    mutating func showPlan() throws {
+        let plan = try ApplyPlan(desired, try observe())
+        if plan.steps.isEmpty { return try finish(plan, hasChanged: false) }
+        show(plan, isRevised: false)
+        if !plan.problems.isEmpty {
+            throw StartFailure("The plan cannot make the cluster match \(desired.path).")
+        }
+    }
+
+    mutating func apply(asks: Bool) throws {
+        var progress = ApplyProgress()
+        var isConfirmed = false
+        while true {
+            let observed = try observe()
+            if observed.availability == .serving { recordMembers(of: observed) }
+            let plan = try ApplyPlan(desired, observed)
+            guard let step = plan.steps.first else { return try finish(plan, hasChanged: isConfirmed) }
+            if progress.needsConfirmation(plan) {
+                show(plan, isRevised: isConfirmed)
+                if asks { try askForConfirmation() }
+                // The directory must know a revision before any host does.
+                if desired.managesHosts { try record.save() }
+                progress.confirm(plan)
+                isConfirmed = true
+                // The cluster may have changed while the question was open.
+                if asks { continue }
+            }
+            try progress.begin(step)
+            printLine("==> \(step)")
+            do {
+                try execute(step, observed)
+            } catch let failure as any CommandFailure {
+                throw ApplyFailure(description: "\(failure)\n\(retryAdvice)", exitStatus: failure.exitStatus)
+            }
+        }
+    }
+
+    private var retryAdvice: String {
+        "Fix the cause, and run the same `rast apply` command again to continue."
+    }
+
+    /// The members are observed last, because ssh can take long and a restart relies on their health.
+    private mutating func observe() throws -> ObservedCluster {
+        if desired.managesHosts { for node in desired.nodes { fleet.connect(to: node.host) } }
+        var hosts = ObservedCluster()
+        try fleet.observe(into: &hosts)
+        var observed = probe.observe()
+        observed.hosts = hosts.hosts
+        observed.sshErrors = hosts.sshErrors
+        if desired.managesHosts, let host = unobservedFormerHost(in: observed) {
+            fleet.connect(to: host)
+            return try observe()
+        }
+        if observed.availability == .down, try fleet.hasReadyNode(in: observed) {
+            observed.availability = .inaccessible
+        }
+        if observed.availability == .serving {
+            observed.needsRootRotation = try RootRotation(probe: probe).isNeeded()
+        }
+        observed.isContextCurrent = context.isCurrent
+        return observed
+    }
+
+    /// Most former hosts are long gone, or were typos. ssh only connects to those that may still run a node.
+    private func unobservedFormerHost(in observed: ObservedCluster) -> String? {
+        directory.formerNodes.last { node in
+            let host = node.address.host
+            guard desired.node(node.id) == nil, observed.hosts[host] == nil, observed.sshErrors[host] == nil
+            else { return false }
+            // A renamed node may already have been found under another name.
+            if observed.hosts.values.contains(where: { $0.origin == .directory && $0.configuredID == node.id }
+            ) {
+                return false
+            }
+            if let member = observed.member(node.id) { return member.url == node.peerURL }
+            // A cluster that was never seen may have run on any former host.
+            let seen = record.members ?? []
+            let wasMember = seen.isEmpty ? observed.availability == .down : seen.contains(node.id)
+            return wasMember || probe.answers[node.url] != nil
+        }?.address.host
+    }
+
+    /// A read-only directory can still verify a cluster.
+    private mutating func recordMembers(of observed: ObservedCluster) {
+        let members = observed.members.map(\.id).sorted()
+        guard record.members != members else { return }
+        record.members = members
+        desired.hasRun = true
+        do {
+            try record.save()
+        } catch {
+            printError("warning: \(error)")
+        }
+    }
+
+    private func show(_ plan: ApplyPlan, isRevised: Bool) {
+        let purpose = plan.createsCluster ? ", which creates a new, empty cluster" : ""
+        printLine(isRevised ? "\nThe plan has changed:" : "Plan for \(desired.path)\(purpose):")
+        for step in plan.steps { printLine("  \(step)") }
+        if !plan.problems.isEmpty {
+            printLine("These problems will remain:\n\(Self.indented(plan.problems))")
+        }
+        printLine("")
+    }
+
+    private func askForConfirmation() throws {
+        guard TerminalQuestion.isPossible else {
+            throw UsageError("Add --yes to apply this plan without a terminal.")
+        }
+        guard TerminalQuestion.ask("Apply this plan?", default: false) else {
+            throw StartFailure("The plan was not applied.")
+        }
+    }
+
+    private func finish(_ plan: ApplyPlan, hasChanged: Bool) throws {
+        for note in plan.notes { printError("note: \(note)") }
+        guard plan.problems.isEmpty else {
+            throw StartFailure(
+                "The cluster does not match \(desired.path) yet:\n\(Self.indented(plan.problems))\n"
+                    + retryAdvice
+            )
+        }
+        let subject = desired.managesHosts ? "The cluster matches" : "The members and root token match"
+        try writeLine("\(hasChanged ? "Done." : "Nothing to do.") \(subject) \(desired.path).")
+    }
+
+    static func indented(_ items: [String]) -> String {
+        items.map { "  " + $0.replacing("\n", with: "\n    ") }.joined(separator: "\n")
+    }
+}
+
+struct ApplyFailure: CommandFailure {
+    let description: String
+    let exitStatus: Int32
+}

@@ -1,0 +1,45 @@
+// Finds the nodes and root tokens of earlier versions of a directory, which the cluster may still have.
+internal import RastProgramSupport
+
+struct FormerNode {
+    let node: ClusterNode
+    /// The folder in the history that contains its files.
+    let folder: String
+}
+
+struct FormerRoot {
+    let root: RootToken
+    /// The rotation that created the token was undone, so the cluster has probably never seen it.
+    let wasUndone: Bool
+}
+
+extension FolderHistory {
+    /// All earlier versions of the nodes' folders, oldest first. Each contains only the replaced files.
+    func nodeFolders() throws -> [(id: Int, path: String)] {
+        try versions().flatMap { version in
+            try names(inFolder: version).compactMap { name in
+                ClusterNode.id(inName: name).map { ($0, "\(version)/\(name)") }
+            }
+        }
+    }
+
+    /// Skips invalid options, which an undo may have moved here. No node can have run with them.
+    func formerNodes() throws -> [FormerNode] {
+        try nodeFolders().compactMap { id, folder in
+            let path = "\(folder)/rast.json"
+            let node = try? ClusterLayout.node(id, NodeOptions(file: path), in: path)
+            return node.map { FormerNode(node: $0, folder: folder) }
+        }
+    }
+
+    func formerRoots() throws -> [FormerRoot] {
+        try versions().filter { CertificateFolder.exists("\($0)/admin/root.token") }.map {
+            FormerRoot(root: try RootToken(inAdminFolder: "\($0)/admin"), wasUndone: $0.hasSuffix("/new"))
+        }
+    }
+
+    /// An update that was undone may have been applied first, so its files count too.
+    private func versions() throws -> [String] {
+        try records().map { "\(root)/\($0)/\($0.hasSuffix(".undone") ? "new" : "old")" }
+    }
+}

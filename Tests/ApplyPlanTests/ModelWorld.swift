@@ -1,0 +1,179 @@
+// A model of machines and their cluster. It executes any step, however harmful.
+import RastApplyPlan
+
+struct ModelMachine: Equatable {
+    var names: [String]
+    var isUp = true
+    var version: Int?
+    var installed: ModelFiles?
+    var revision: String?
+    var isEdited = false
+    /// The files that the process uses; nil if it is stopped.
+    var running: ModelFiles?
+    /// A node that has started is only ready once time has passed.
+    var isStarting = false
+    var data: ObservedHost.StoredData?
+}
+
+/// Time only passes during waits, which is the worst case for a planner that forgets one.
+struct ModelWorld: Equatable {
+    var machines: [ModelMachine] = []
+    /// Their `isReady` is computed for each observation.
+    var members: [ObservedCluster.Member] = []
+    var cluster: String?
+    var foundings = 0
+    var importedRoots: Set<Int> = []
+    var revokedRoots: Set<Int> = []
+    var context: [Node] = []
+    /// The operator can use ssh, but not the API.
+    var hasFirewall = false
+
+    /// A node of this version starts, but never becomes ready.
+    static let brokenVersion = -1
+
+    func index(of host: String) -> Int? { machines.firstIndex { $0.isUp && $0.names.contains(host) } }
+
+    private func isListening(_ machine: ModelMachine) -> Bool {
+        machine.isUp && machine.running.map { machine.names.contains($0.node.host) } == true
+    }
+
+    private func isWorking(_ member: ObservedCluster.Member) -> Bool {
+        machines.contains {
+            $0.running?.node.id == member.id && $0.data?.node == member.id && $0.data?.cluster == cluster
+                && isListening($0) && !$0.isStarting && $0.version != Self.brokenVersion
+        }
+    }
+
+    var voters: [ObservedCluster.Member] { members.filter { $0.role == .voter } }
+    var workingVoters: Int { voters.count(where: isWorking) }
+    var hasQuorum: Bool { 2 * workingVoters > voters.count }
+
+    /// Includes the files of machines that are down, because they may come back.
+    var validRoots: Set<Int> {
+        importedRoots.union(machines.compactMap(\.running?.root)).subtracting(revokedRoots)
+    }
+
+    // Observing ---------------------------------------------------------------------------------------------
+
+    func observe(_ directory: ModelDirectory, package: Int?) -> ObservedCluster {
+        var observed = ObservedCluster()
+        let desired = directory.desired
+        for node in desired.formerNodes + desired.nodes where desired.managesHosts {
+            guard let index = index(of: node.host) else {
+                observed.sshErrors[node.host] = "No route to host"
+                continue
+            }
+            observed.hosts[node.host] = observe(machines[index], directory.files(of: node), package: package)
+        }
+        observed.isContextCurrent = context == desired.nodes
+        guard hasQuorum else { return observed }
+        guard !hasFirewall, validRoots.contains(where: { $0 <= directory.root }) else {
+            observed.availability = .inaccessible
+            return observed
+        }
+        observed.availability = .serving
+        observed.clusterID = cluster
+        observed.leader = voters.first(where: isWorking)?.id
+        observed.members = members.map {
+            .init(id: $0.id, url: $0.url, role: $0.role, isReady: isWorking($0))
+        }
+        let listening = machines.filter(isListening).compactMap(\.running?.node)
+        observed.responding = listening.filter(desired.nodes.contains).map(\.id)
+        observed.needsRootRotation = !revokedRoots.isSuperset(of: 0..<directory.root)
+        return observed
+    }
+
+    private func observe(_ machine: ModelMachine, _ files: ModelFiles, package: Int?) -> ObservedHost {
+        var host = ObservedHost()
+        host.origin = machine.installed == nil ? .standalone : .directory
+        host.revision = machine.revision
+        host.configuredID = machine.installed?.node.id
+        host.data = machine.data
+        host.hasProgram = machine.version != nil
+        if let package, package != machine.version { host.missingPackage = "\(package)" }
+        if machine.installed != files || machine.isEdited { host.changedFiles = ["tokens.json"] }
+        if machine.isEdited { host.editedFiles = ["tokens.json"] }
+        host.hasOtherPeers = machine.installed?.peers != files.peers
+        host.isRunning = machine.running != nil
+        host.isEnabled = host.isRunning
+        host.needsRestart = machine.running?.needsRestart(for: files) ?? false
+        host.needsReload = machine.running != machine.installed
+        return host
+    }
+
+    // Executing ---------------------------------------------------------------------------------------------
+
+    /// Returns false if the step fails. With `isCutShort`, an update installs the files and does no more.
+    mutating func execute(_ step: ApplyStep, _ directory: ModelDirectory, isCutShort: Bool) -> Bool {
+        if step.isWait { passTime() }
+        switch step {
+        case .update(let node, let update):
+            guard let index = index(of: node.host) else { return false }
+            machines[index].revision = directory.desired.revisions.last
+            machines[index].installed = directory.files(of: node)
+            machines[index].isEdited = false
+            if !isCutShort { activate(index, update, directory.files(of: node)) }
+        case .addMember(let node):
+            members.append(
+                .init(id: node.id, url: node.url, role: node.isVoter ? .rising : .replica, isReady: false))
+        case .removeMember(let node): members.removeAll { $0.id == node.id }
+        case .stop(let node):
+            guard let index = index(of: node.host) else { return false }
+            machines[index].running = nil
+            machines[index].revision = directory.desired.revisions.last
+        case .rotateRoot:
+            importedRoots.insert(directory.root)
+            if !isCutShort { revokedRoots.formUnion(0..<directory.root) }
+        case .saveContext: context = directory.desired.nodes
+        case .awaitLeader: return observe(directory, package: nil).availability == .serving
+        case .awaitStart(let node): return observe(directory, package: nil).responding.contains(node.id)
+        case .awaitReady(let node): return observe(directory, package: nil).isSettled(node)
+        }
+        return true
+    }
+
+    private mutating func activate(_ index: Int, _ update: HostUpdate, _ files: ModelFiles) {
+        if let version = update.packageVersion { machines[index].version = Int(version) }
+        if update.activation != .reload {
+            machines[index].running = files
+            machines[index].isStarting = true
+        } else if machines[index].running?.needsRestart(for: files) == false {
+            machines[index].running = files
+        }
+    }
+
+    mutating func passTime() {
+        let listening = machines.indices.filter { isListening(machines[$0]) }
+        for index in listening { machines[index].isStarting = false }
+        foundCluster(among: listening.filter { machines[$0].data == nil })
+        guard hasQuorum, let cluster else { return }
+        for index in listening where machines[index].version != Self.brokenVersion {
+            guard let node = machines[index].running?.node,
+                let member = members.firstIndex(where: { $0.id == node.id }),
+                machines[index].data != nil || members[member].url == node.url
+            else { continue }
+            machines[index].data =
+                machines[index].data ?? .init(cluster: cluster, node: node.id, path: "data")
+            members[member].url = node.url
+            if members[member].role == .rising { members[member].role = .voter }
+        }
+    }
+
+    /// Empty nodes found a cluster if all of their peers are empty too, and no leader calls them.
+    private mutating func foundCluster(among empty: [Int]) {
+        let files = empty.compactMap { machines[$0].running }
+            .filter { files in !(hasQuorum && members.contains { $0.id == files.node.id }) }
+        guard let peers = files.map(\.peers).first(where: { $0.allSatisfy(files.map(\.node).contains) })
+        else {
+            return
+        }
+        foundings += 1
+        let id = "cluster \(foundings)"
+        cluster = id
+        members = peers.map { .init(id: $0.id, url: $0.url, role: .voter, isReady: false) }
+        for index in empty {
+            guard let node = machines[index].running?.node, peers.contains(node) else { continue }
+            machines[index].data = .init(cluster: id, node: node.id, path: "data")
+        }
+    }
+}

@@ -1,0 +1,104 @@
+// Random edits of the directory, and faults of the machines.
+import RastApplyPlan
+import TestSupport
+
+extension Rehearsal {
+    enum Edit: CaseIterable {
+        case add, addReplica, remove, replace, replaceAll, mistype, rename
+        case renew, rotateRoot, reloadableOption, restartOption, upgrade
+    }
+
+    enum Fault: CaseIterable { case machineDown, machineBack, serviceStopped, handEdit, firewall }
+
+    mutating func anyNode() -> Node { directory.desired.nodes[random.below(directory.desired.nodes.count)] }
+
+    mutating func edit(_ chosen: Edit? = nil) {
+        let edit = chosen ?? Edit.allCases[random.below(Edit.allCases.count)]
+        let node = anyNode()
+        transcript.append("edit: \(edit)")
+        switch edit {
+        case .add: addHost()
+        case .addReplica: addHost(isVoter: false)
+        case .remove: if directory.desired.voters != [node] { directory.remove(node) }
+        case .replace: replace(node)
+        case .replaceAll: for node in directory.desired.nodes { replace(node) }
+        case .mistype:
+            let typo = newName("typo")
+            directory.remove(node)
+            directory.add(typo)
+        case .rename: rename(node, keepsOldName: true)
+        case .renew: directory.certificate += 1
+        case .rotateRoot: directory.root += 1
+        case .reloadableOption: directory.reloadableOption += 1
+        case .restartOption: directory.restartOption += 1
+        case .upgrade: package = package.map { $0 + 1 }
+        }
+    }
+
+    mutating func replace(_ node: Node) {
+        directory.remove(node)
+        addHost(isVoter: node.isVoter)
+    }
+
+    mutating func rename(_ node: Node, keepsOldName: Bool) {
+        guard let index = world.index(of: node.host) else { return }
+        let name = newName("db")
+        world.machines[index].names = (keepsOldName ? world.machines[index].names : []) + [name]
+        directory.rename(node, to: name)
+    }
+
+    /// Faults begin once a leader was seen. Before that, a host that is both unreachable and replaced is
+    /// indistinguishable from a corrected typo (decision 40).
+    mutating func injectFault() {
+        guard directory.desired.hasRun else { return }
+        let fault = Fault.allCases[random.below(Fault.allCases.count)]
+        let node = anyNode()
+        let index = random.below(world.machines.count)
+        transcript.append("fault: \(fault) \(world.machines[index].names)")
+        switch fault {
+        case .machineDown: world.machines[index].isUp = false
+        case .machineBack: for index in world.machines.indices { world.machines[index].isUp = true }
+        case .serviceStopped: if world.index(of: node.host) == index { world.machines[index].running = nil }
+        case .handEdit: world.machines[index].isEdited = world.machines[index].installed != nil
+        case .firewall: world.hasFirewall.toggle()
+        }
+    }
+
+    /// Does what only the operator can do: repairs machines and the network, and corrects typos. Nodes that
+    /// have left the directory are not started by `rast apply`, although the quorum may need them.
+    mutating func heal() {
+        transcript.append("heal")
+        world.hasFirewall = false
+        for (index, machine) in world.machines.enumerated() {
+            world.machines[index].isUp = true
+            guard let id = machine.data?.node, directory.desired.node(id) == nil, machine.running == nil,
+                world.members.contains(where: { $0.id == id })
+            else { continue }
+            world.machines[index].running = machine.installed
+        }
+        for node in directory.desired.nodes where node.host.hasPrefix("typo") { replace(node) }
+        world.passTime()
+    }
+
+    /// Edits, faults and interrupted runs in any order, and then one undisturbed run.
+    mutating func live(rounds: Int) throws {
+        for _ in 0..<rounds {
+            for _ in 0..<random.below(3) { edit() }
+            if random.happens(1, in: 2) { injectFault() }
+            if random.happens(1, in: 2) || !directory.desired.hasRun { world.passTime() }
+            let limit = random.happens(1, in: 3) ? 500 : 1 + random.below(10)
+            try apply(limit: limit, hasFaults: true)
+        }
+        heal()
+        try converge()
+    }
+
+    /// A matching cluster with a random past, and at least three voters.
+    static func established(seed: UInt64) throws -> Rehearsal {
+        var rehearsal = Rehearsal(seed: seed)
+        try rehearsal.live(rounds: 1)
+        while rehearsal.directory.desired.voters.count < 3 { rehearsal.addHost() }
+        try rehearsal.converge()
+        return rehearsal
+    }
+}

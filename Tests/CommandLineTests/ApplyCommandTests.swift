@@ -1,0 +1,98 @@
+// `rast apply` without real hosts. Tests/Acceptance/operations/try-apply covers ssh, sudo and systemd.
+import Foundation
+import Testing
+
+extension CLI {
+    @Suite("Applying a cluster's directory", .serialized)
+    struct ApplyCommands {
+        private let shell: ShellSession
+
+        init() throws {
+            shell = try ShellSession()
+            shell.profile = """
+                export HOME=$PWD XDG_CONFIG_HOME=$PWD RAST_SEGMENT_SIZE=1MiB PATH=$PWD/bin:$PATH
+                edit() { jq "$2" "$1" >edited && cat edited >"$1"; }
+                """
+            try shell.run(
+                #"""
+                mkdir bin && printf '#!/bin/sh\nprintf "No route\\033[2J" >&2; exit 255' >bin/ssh &&
+                chmod +x bin/ssh
+                """#)
+        }
+
+        @Test("unapplied typos and rotations converge in one run, and an outdated copy changes nothing")
+        func unappliedEdits() throws {
+            let hosts = try Ports.free(3).map { "127.0.0.1:\($0)" }
+            let output = try shell.run(
+                #"""
+                set -e; exec 2>errors; trap 'kill -9 $(jobs -p)' EXIT; export RAST_CONTEXT=prod
+                update() { rast init prod --update "$@" >steps; }
+                members() { rast members -o json --timeout 60s | jq -c '[.members[].id]'; }
+                rast init prod \#(hosts[0]) --install-to . >steps
+                eval "$(grep '^(cd' steps)"
+                rast apply prod --yes >log
+                mkdir -p copy/node1; cp -a prod/admin copy; cp -a prod/node1/*.* copy/node1
+                update \#(hosts[2])
+                update \#(hosts[0]) \#(hosts[1])
+                eval "$(grep '^(cd prod/node3' steps)"
+                rast apply prod --dry-run | grep -o 'Add node 3'
+                rast apply prod >log </dev/null || echo status $?
+                members
+                rast apply prod --yes >log
+                rast context list | grep -c \#(hosts[1])
+                rast apply copy --yes 2>&1 >log | grep -o 'Member 3'
+                members
+                for n in 1 2 3; do
+                  cp prod/admin/root.token old$n; update --rotate-root
+                  [ $n = 2 ] || rast apply prod --yes >log
+                done
+                for n in 1 2 3; do rast whoami --token-file old$n >log || echo $?; done | xargs
+                rast apply prod | grep -o 'Nothing to do'
+                """#)
+            #expect(
+                output.split(separator: "\n") == [
+                    "Add node 3", "status 2", "[1]", "1", "Member 3", "[1,3]", "1 1 1", "Nothing to do",
+                ])
+        }
+
+        @Test(
+            "an option that `rast serve` rejects stops both an update and a run",
+            arguments: [
+                "election_timeout", "election-timeout", "log-format", "open-metrics", "max-value-size",
+            ])
+        func invalidOption(name: String) throws {
+            let port = try Ports.free(1)[0]
+            try shell.run(
+                #"rast init prod 127.0.0.1:\#(port) && edit prod/node1/rast.json '.["\#(name)"]="x"'"#)
+            try shell.run("rast init prod --update --renew", 1, "prod/node1/rast.json", name)
+            try shell.run("rast apply prod --yes", 1, "prod/node1/rast.json", name)
+            try shell.run("[ ! -e prod/admin/history/1 ]")
+        }
+
+        @Test("a host that is listed again before it was removed keeps its id and files")
+        func relistedHost() throws {
+            try shell.run(
+                """
+                rast init prod a b c && edit prod/admin/history/cluster.json '.members=[1,2,3]' &&
+                echo own >prod/node3/own.pem && cp -a prod before &&
+                rast init prod --update a b typo && rast init prod --update a b c
+                """)
+            try shell.run("diff -r -x history before prod")
+        }
+
+        @Test("each failure names its cause and the next step")
+        func failures() throws {
+            try shell.run("rast init prod 127.0.0.1:\(try Ports.free(1)[0])")
+            let output = try shell.run(
+                "rast apply prod --yes", 1, "127.0.0.1 is unreachable: No route", "--update")
+            #expect(!output.contains("\u{1B}"))
+            try shell.run("rast apply prod --yes --no-ssh --timeout 100ms", 3, "cannot reach a leader")
+            try shell.run("rast apply prod --package absent.deb", 2, "absent.deb")
+            try shell.run("rast apply prod --package bin/ssh --no-ssh", 2, "--no-ssh")
+            try shell.run("rast apply absent", 1, "rast init")
+            try shell.run(
+                "echo >prod/admin/history/cluster.json; rast apply prod", 1, "cluster.json is corrupted")
+            try shell.run("rm prod/node1/ca.pem; rast apply prod", 1, "rast init prod --update")
+        }
+    }
+}

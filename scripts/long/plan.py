@@ -140,6 +140,8 @@ GROUPS = {
     "fuzz": [Command("fuzz", 90, "scripts/fuzz", ["setup"])],
     "packaging": [
         Command("package", 60, "Tests/Acceptance/packaging/try-package", ["root", "package"]),
+        acceptance("apply", 45, 'operations/try-apply --old "$OLD_PROGRAM"', "root", "package", "nftables",
+                   "old-program"),
         Command("containers", 60, "Tests/Acceptance/packaging/try-containers", ["root", "containers"],
                 # As in Swift's own image. The workflow builds the whole Dockerfile with each push.
                 omits=["Swift is installed in /usr"]),

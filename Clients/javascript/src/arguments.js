@@ -43,7 +43,8 @@ export function checkOptions(options, ...known) {
   for (const [given, value] of Object.entries(options)) {
     const name = known.find(each => each === given);
     if (!name) throw new TypeError(`unknown option '${given}': expected ${known.join(', ')}`);
-    if (value !== undefined) checkType(name, value, ...OPTION_TYPES[name]);
+    const label = name === 'ttl' ? "ttl (a duration such as '30s')" : name;
+    if (value !== undefined) checkType(label, value, ...OPTION_TYPES[name]);
     if (typeof value === 'number') checkRange(name, value, 0, Infinity);
   }
 }

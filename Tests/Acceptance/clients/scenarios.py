@@ -26,7 +26,7 @@ def keys_and_values_round_trip(site, rast):
         equal([rast.get("bytes"), rast.get("bytes")], ["caf\ufffd"] * 2)
         equal(rast.driver.log.read_text().count("is not UTF-8"), 1)
     else:
-        rast.start("get", "bytes").fails("argument")
+        assert "use entry()" in rast.start("get", "bytes").fails("argument")
     equal((rast.get("absent"), rast.entry("absent"), rast.delete("absent")), (None, None, False))
 
 

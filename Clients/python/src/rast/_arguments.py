@@ -21,7 +21,7 @@ def check_names(kind: str, names: Iterable[str], known: Collection[str]) -> None
 
 
 def check_seconds(name: str, value: float, minimum: float = 0, maximum: float = math.inf) -> None:
-    check_type(name, value, int, float)
+    check_type(f"{name} (in seconds)", value, int, float)
     if not minimum <= value <= maximum:
         raise ValueError(f"{name} must be between {minimum} and {maximum} seconds")
 

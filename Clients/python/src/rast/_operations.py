@@ -26,7 +26,12 @@ class Operations:
     async def get(self, key: str) -> str | None:
         """Returns the value as text, or None if the key is absent. Use `entry` for a value that is not UTF-8."""
         with ignoring("key_not_found"):
-            return (await self._cluster.send(Request("GET", key_path(key)))).body.decode()
+            reply = await self._cluster.send(Request("GET", key_path(key)))
+            try:
+                return reply.body.decode()
+            except UnicodeDecodeError as error:
+                error.reason = f"the value of {key!r} is not UTF-8: use entry()"
+                raise
         return None
 
     async def entry(self, key: str) -> Entry | None:

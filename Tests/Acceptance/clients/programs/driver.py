@@ -33,7 +33,7 @@ def report_error(number, error):
         report(number, code=error.code, text=str(error), may_be_applied=error.may_be_applied)
     else:
         code = "argument" if isinstance(error, (TypeError, ValueError)) else "crash"
-        report(number, code=code, text=repr(error), may_be_applied=False)
+        report(number, code=code, text=f"{error!r} {error}", may_be_applied=False)
 
 
 def invoke(kind, number, client, method, arguments, options):

@@ -50,6 +50,8 @@ extension ObservedCluster {
     /// Each case clears the condition under which its step is chosen, so planning terminates.
     fileprivate mutating func assumeSuccess(of step: ApplyStep, in desired: DesiredCluster) {
         switch step {
+        case .update(let node, let update) where update.isPartial:
+            hosts[node.host]?.changedFiles.removeAll(where: update.files.contains)
         case .update(let node, let update):
             hosts[node.host]?.assumeUpdated(for: node)
             guard update.activation != .reload else { return }

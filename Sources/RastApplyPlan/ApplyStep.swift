@@ -56,6 +56,9 @@ package struct HostUpdate: Equatable, Sendable {
     package var adoptsData: Bool
     /// A cluster of one or two voters has no quorum while a voter restarts.
     package var causesOutage = false
+    package var droppedOptions: [String] = []
+    /// Only ``files`` are installed. The other changes wait for a restart.
+    package var isPartial = false
 
     fileprivate func summary(for node: DesiredCluster.Node) -> String {
         var parts: [String] = []
@@ -65,6 +68,7 @@ package struct HostUpdate: Equatable, Sendable {
             editedFiles.contains($0) ? "\($0) (edited on the host, a backup is kept)" : $0
         }
         if !names.isEmpty { parts.append("copy \(names.joined(separator: ", "))") }
+        if !droppedOptions.isEmpty { parts.append("unset \(droppedOptions.joined(separator: ", "))") }
         if enablesUnits { parts.append("enable the service and backups") }
         parts.append("\(activation.rawValue) node \(node.id)")
         return parts.joined(separator: "; ") + (causesOutage ? " (the cluster is briefly unavailable)" : "")

@@ -48,13 +48,17 @@ struct SafetyChecks {
                     + "(revision \(revision)). Use that copy. If it is lost, delete /etc/rast/applied on "
                     + "each host.")
         }
-        // On a host that was set up by hand, unfamiliar credentials may well be newer than the directory's.
-        let credentials = ["tokens.json", "ca.pem", "node\(node.id).pem"]
-        guard let file = host.editedFiles.first(where: credentials.contains) else { return }
+        // On a host that was set up by hand, unfamiliar credentials or peers may be the newer ones.
+        var guarded = ["tokens.json", "ca.pem", "node\(node.id).pem"]
+        let knownIDs = (desired.nodes + desired.formerNodes).map(\.id)
+        if host.hasOtherPeers, observed.members.contains(where: { !knownIDs.contains($0.id) }) {
+            guarded.append("rast.json")
+        }
+        guard let file = host.editedFiles.first(where: guarded.contains) else { return }
         throw ApplyRefusal(
             .outdatedDirectory,
             "\(desired.path) may be outdated: it has never contained the \(file) that is on \(node.host). "
-                + "Use the latest copy of the directory. Otherwise, copy that file into its admin folder and "
+                + "Use the latest copy of the directory. Otherwise, copy that file into the directory and "
                 + "run `rast init \(desired.path) --update`, or delete the file on the host.")
     }
 
@@ -82,7 +86,7 @@ struct SafetyChecks {
             let wayOut =
                 desired.hasRun || observed.availability != .down
                 ? "If it is the wrong host, revert the update with \(undo)."
-                : "To grow a single node into a cluster, list its host first in `rast init`."
+                : "To grow a single node, create a new directory with `rast init`, and list its host first."
             throw ApplyRefusal(
                 .occupiedHost,
                 "\(node.host) holds the data of another cluster (as node \(data.node)). \(wayOut) \(discard)")

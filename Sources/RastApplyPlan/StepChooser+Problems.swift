@@ -9,12 +9,15 @@ extension StepChooser {
         let leaving = leavingMembers.map {
             "\($0.host): node \($0.id) remains a member until the other nodes are ready."
         }
-        return unknown + desired.nodes.compactMap(problem) + leaving
+        let unstopped = retiredNodes.filter { state.removed.contains($0.id) }.compactMap { node in
+            state.sshErrors[node.host].map { "The removed \(node) is running, and cannot be stopped: \($0)" }
+        }
+        return unknown + desired.nodes.compactMap(problem) + leaving + unstopped
     }
 
     var notes: [String] {
         retiredNodes.compactMap { node in
-            guard state.sshErrors[node.host] != nil else { return nil }
+            guard state.sshErrors[node.host] != nil, !state.removed.contains(node.id) else { return nil }
             return "\(node.host) is unreachable, so the removed node \(node.id) cannot be stopped. If the "
                 + "host comes back, run `rast apply \(desired.path)` again."
         }

@@ -11,7 +11,7 @@ struct StepChooser {
         switch state.availability {
         case .serving: whileServing
         case .down: whileDown
-        case .inaccessible: update(.reload, among: desired.nodes) ?? .awaitLeader
+        case .inaccessible: update(.reload, among: desired.nodes) ?? credentialsUpdate ?? .awaitLeader
         }
     }
 
@@ -24,7 +24,7 @@ struct StepChooser {
         if let step = repair ?? join { return step }
         // This also keeps a repeated rollout from moving past a node that it has broken.
         if let node = unsettledMembers.first { return .awaitReady(node) }
-        if let step = restart(among: memberNodes) { return step }
+        if let step = restart(among: memberNodes) ?? credentialsUpdate { return step }
         if !state.isContextCurrent, desired.nodes.contains(where: state.isSettled) { return .saveContext }
         if let node = leavingMembers.first(where: mayRemove) { return .removeMember(node) }
         if let node = retiredNodes.first(where: needsStop) { return .stop(node) }
@@ -49,10 +49,12 @@ struct StepChooser {
         guard let host = state.hosts[node.host], let activation = activation(of: node, on: host) else {
             return nil
         }
+        // The package's default options are not an edit.
+        let edited = host.editedFiles.filter { host.origin != .standalone || $0 != "rast.json" }
         return HostUpdate(
             activation: activation, packageVersion: host.missingPackage, files: host.changedFiles,
-            editedFiles: host.origin == .directory ? host.editedFiles : [], enablesUnits: !host.isEnabled,
-            adoptsData: host.data != nil && host.origin == .standalone)
+            editedFiles: edited, enablesUnits: !host.isEnabled,
+            adoptsData: host.data != nil && host.origin == .standalone, droppedOptions: host.droppedOptions)
     }
 
     private func activation(of node: Node, on host: ObservedHost) -> HostUpdate.Activation? {
@@ -68,6 +70,27 @@ struct StepChooser {
     private func update(_ activation: HostUpdate.Activation, among nodes: [Node]) -> ApplyStep? {
         for node in nodes {
             guard let update = pendingUpdate(of: node), update.activation == activation else { continue }
+            return .update(node, update)
+        }
+        return nil
+    }
+
+    /// Tokens and certificates need no restart, so they do not wait for one that is unsafe. The certificate
+    /// of a node that may have been renamed does wait, because it lacks the old name.
+    private var credentialsUpdate: ApplyStep? {
+        for node in desired.nodes {
+            guard let whole = pendingUpdate(of: node), whole.activation == .restart, !whole.adoptsData else {
+                continue
+            }
+            var names = ["tokens.json"]
+            if state.member(node.id)?.url == node.url {
+                names += ["ca.pem", "node\(node.id).pem", "node\(node.id)-key.pem"]
+            }
+            let files = whole.files.filter(names.contains)
+            if files.isEmpty { continue }
+            let update = HostUpdate(
+                activation: .reload, files: files, editedFiles: whole.editedFiles, enablesUnits: false,
+                adoptsData: false, isPartial: true)
             return .update(node, update)
         }
         return nil

@@ -142,6 +142,16 @@ struct GuaranteeTests {
         }
     }
 
+    @Test("a revoked root token is replaced even though a restart is pending")
+    func lockedOut() throws {
+        try withClusters { run, _, _ in
+            run.world.revokedRoots.insert(run.directory.root)
+            run.edit(.rotateRoot)
+            run.edit(.restartOption)
+            try run.converge()
+        }
+    }
+
     @Test("an unknown member is reported and kept")
     func unknownMember() throws {
         try withClusters { run, _, _ in

@@ -91,7 +91,10 @@ struct ModelWorld: Equatable {
         host.data = machine.data
         host.hasProgram = machine.version != nil
         if let package, package != machine.version { host.missingPackage = "\(package)" }
-        if machine.installed != files || machine.isEdited { host.changedFiles = ["tokens.json"] }
+        if machine.installed != files { host.changedFiles = ["rast.json"] }
+        if machine.installed?.root != files.root || machine.isEdited {
+            host.changedFiles.append("tokens.json")
+        }
         if machine.isEdited { host.editedFiles = ["tokens.json"] }
         host.hasOtherPeers = machine.installed?.peers != files.peers
         host.isRunning = machine.running != nil
@@ -110,8 +113,13 @@ struct ModelWorld: Equatable {
         case .update(let node, let update):
             guard let index = index(of: node.host) else { return false }
             machines[index].revision = directory.desired.revisions.last
-            machines[index].installed = directory.files(of: node)
             machines[index].isEdited = false
+            if update.isPartial {
+                machines[index].installed?.root = directory.root
+                machines[index].running?.root = directory.root
+                return true
+            }
+            machines[index].installed = directory.files(of: node)
             if !isCutShort { activate(index, update, directory.files(of: node)) }
         case .addMember(let node):
             members.append(

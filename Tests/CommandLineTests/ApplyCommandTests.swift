@@ -89,6 +89,8 @@ extension CLI {
             try shell.run("rast apply prod --yes --no-ssh --timeout 100ms", 3, "cannot reach a leader")
             try shell.run("rast apply prod --package absent.deb", 2, "absent.deb")
             try shell.run("rast apply prod --package bin/ssh --no-ssh", 2, "--no-ssh")
+            try shell.run("cp -a prod copy && rast init copy --update --rotate-root")
+            try shell.run("rm copy/admin/history/1/old/admin/root.token; rast apply copy", 1, "is missing")
             try shell.run("rast apply absent", 1, "rast init")
             try shell.run(
                 "echo >prod/admin/history/cluster.json; rast apply prod", 1, "cluster.json is corrupted")

@@ -26,7 +26,7 @@ struct ApplyCommand<Rules: ServeRules>: ParsableCommand {
     var dir: String
     @Option(help: .file("Also install this Debian package of rast on the hosts."), completion: .file())
     var package: String?
-    @Flag(help: "Show the plan without changing anything.")
+    @Flag(help: "Show the plan without changing anything. Exits with 0 if the plan can be applied.")
     var dryRun = false
     @Flag(help: "Do not ask for confirmation.")
     var yes = false

@@ -32,9 +32,8 @@ struct ClusterProbe {
     private static let changeNanoseconds: UInt64 = 30_000_000_000
 
     init(_ directory: ClusterDescription, context: ClusterContext?) throws {
-        let hasOwnClientTLS = directory.layout.nodes.contains { $0.options["tls-cert"] != nil }
         let ca =
-            hasOwnClientTLS
+            directory.layout.hasOwnClientTLS
             ? environmentValue("RAST_CACERT") ?? context?.caFile : "\(directory.layout.adminFolder)/ca.pem"
         let certificate = environmentValue("RAST_CERT")
         func credentials(_ root: RootToken) throws -> Credentials {
@@ -164,6 +163,13 @@ struct ClusterProbe {
 
     /// Fetches the leader's list of members, and returns the status of the node that has provided it.
     private mutating func fetchReports() -> NodeStatus? {
+        if Set(readyAnswers.compactMap(\.status?.clusterID)).count > 1 {
+            for (url, answer) in answers {
+                errors[url] = "the nodes form different clusters (\(answer.status?.clusterID ?? "none") here)"
+            }
+            reports = []
+            return nil
+        }
         for answer in readyAnswers {
             let result = ClusterClient.send(
                 .read("/cluster/members".utf8), to: answer.endpoint, timeoutNanoseconds: Self.probeNanoseconds

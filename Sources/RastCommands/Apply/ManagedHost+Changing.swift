@@ -6,19 +6,32 @@ extension ManagedHost {
     /// The package's default options must not replace the node's.
     private static let installPackage = "(umask 022; dpkg --force-confold --install rast.deb)"
 
+    /// The unit from the archive takes precedence over the package's, and would keep running the old program.
+    private static let checkUnit = """
+        case $(systemctl show --value -p ExecStart rast) in *path=/usr/local/bin/rast*)
+            echo 'rast was installed from the archive. Remove it from /usr/local, or omit --package.'
+            exit 1
+        esac
+        """
+
     /// Validates all files with the program that will read them, and then installs the changed ones.
     func perform(
         _ update: HostUpdate, of node: ClusterNode, files: [NodeFile], package: DebianPackage?
     ) throws(StartFailure) {
-        if let package { try unpack(package.bytes) }
+        if let package {
+            try shell.run(Self.checkUnit)
+            try unpack(package.bytes)
+        }
         // The package creates the user that owns the files. But it also restarts a running node, which must
         // find its new files by then.
         if package != nil, update.activation == .start { try shell.run(Self.installPackage) }
         try stage(files, of: node, checkedBy: package == nil ? "rast" : "package/usr/bin/rast")
         let marker = "\(Self.pendingPrefix).\(update.activation == .reload ? "reload" : "restart")"
         var script = ["before=\(Self.invocationID)", "echo \"$before\" >\(marker)"]
-        script.append(stampCommand(hashes: files.map(\.hash)))
-        script += files.flatMap { installCommands(for: $0, of: node) } + linkCommands
+        let selected = files.filter { !update.isPartial || update.files.contains($0.name) }
+        let keptHashes = update.isPartial ? ["\"$(cat \(Self.stampFile) 2>/dev/null)\""] : []
+        script.append(stampCommand(hashes: selected.map(\.hash) + keptHashes))
+        script += selected.flatMap { installCommands(for: $0, of: node) } + linkCommands
         if package != nil, update.activation != .start { script.append(Self.installPackage) }
         script.append(activationCommands(update.activation))
         script.append("rm -f \(marker)")
@@ -79,6 +92,10 @@ extension ManagedHost {
             // With the same name twice, cp makes a backup such as rast.json.~1~.
             "[ ! -f \(target) ] || [ -L \(target) ] || cp -pf --backup=numbered \(target) \(target)",
             "mv -T \(target).new \(target)",
+            "elif [ ! -L \(target) ]; then",
+            // A manual installation may have left the file unreadable for the node.
+            "chown \(owner) \(target)",
+            "chmod \(isPublic ? "a" : "u")+r \(target)",
             "fi",
         ]
     }

@@ -35,6 +35,8 @@ extension ManagedHost {
             host.editedFiles.append(file.name)
         }
         let changed = node.options.names(differingFrom: options)
+        let kept = node.options.entries.map(\.name) + Self.peerOptions
+        host.droppedOptions = changed.filter { !kept.contains($0) }.map { printable(Array($0.utf8)) }
         host.hasOtherPeers = changed.contains(where: Self.peerOptions.contains)
         if !changed.allSatisfy((Self.peerOptions + directory.reloadableOptions).contains) {
             host.needsRestart = true

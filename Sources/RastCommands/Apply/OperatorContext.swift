@@ -6,8 +6,6 @@ struct OperatorContext {
     private(set) var existing: ClusterContext?
     /// Nil if there is no place for contexts, or if the name is used for other endpoints, such as a proxy.
     private(set) var wanted: ClusterContext?
-    /// Whether a context was set up for this very directory, which is the last step of a manual installation.
-    let usesDirectory: Bool
 
     init(_ directory: ClusterDescription) throws {
         let layout = directory.layout
@@ -21,7 +19,6 @@ struct OperatorContext {
             return context.name == layout.shortName
                 || context.caFile.flatMap { try? fileContents($0) } == authority
         }
-        usesDirectory = own.contains { $0.caFile.flatMap(resolvedPath) == "\(admin)/ca.pem" }
         existing =
             own.first { $0.name == layout.shortName } ?? own.first { $0.name == file.current } ?? own.first
         wanted = existing
@@ -30,7 +27,8 @@ struct OperatorContext {
         {
             wanted = ClusterContext(
                 name: layout.shortName, endpoints: [], tokenFile: "\(admin)/root.token",
-                caFile: "\(admin)/ca.pem")
+                caFile: layout.hasOwnClientTLS
+                    ? environmentValue("RAST_CACERT").flatMap(resolvedPath) : "\(admin)/ca.pem")
         }
         wanted?.endpoints = layout.nodes.map(\.url)
     }

@@ -18,6 +18,11 @@ extension Reconciler {
                 update.activation == .reload ? directory.files(of: node) : startFiles(of: node, observed)
             let package = update.packageVersion == nil ? nil : fleet.package
             try onHost(of: planned) { try $0.perform(update, of: node, files: files, package: package) }
+            // If the restart takes the cluster down, the next plan would restart the others without waiting.
+            if update.activation == .restart, observed.member(node.id)?.role == .voter {
+                printLine("==> \(ApplyStep.awaitReady(planned))")
+                try execute(.awaitReady(planned), observed)
+            }
         case .stop(let node): try onHost(of: node) { try $0.stop() }
         case .addMember(let planned):
             let node = directory.node(planned)

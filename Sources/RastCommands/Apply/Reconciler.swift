@@ -22,7 +22,8 @@ struct Reconciler {
         fleet = HostFleet(directory, package: package)
         record = directory.record
         desired = directory.desired
-        desired.hasRun = record.members.map { !$0.isEmpty } ?? context.usesDirectory
+        // For an older directory, a context is the only sign that its cluster was installed.
+        desired.hasRun = record.members.map { !$0.isEmpty } ?? (context.existing != nil)
     }
 
     mutating func showPlan() throws {

@@ -20,20 +20,22 @@ final class RemoteShell {
 
     /// It is random, so that no file on a host contains it.
     private static let marker = "@rast-\(randomDigits(bytes: 8))@"
+    /// The marker as a shell word that does not contain it, because sudo quotes a command that it denies.
+    private static let splitMarker = "@\"\"\(marker.dropFirst())"
     private static let progressSeconds: Int32 = 10
     /// The lines are joined, because some login shells reject a line break within quotes.
     private static let loop = """
         umask 077; PATH=$PATH:/usr/local/bin:/usr/sbin:/sbin;
         work=$(mktemp -d /var/lib/rast-apply.XXXXXX) && cd $work || exit;
         trap "rm -rf $work" EXIT; trap exit HUP INT PIPE TERM;
-        echo \(marker)0@;
+        echo \(splitMarker)0@;
         while read -r size name; do
         head -c $size >$name && [ $(wc -c <$name) = $size ] || exit;
         status=0;
         if [ $name = script ]; then
         flock -o /run/rast-apply.lock sh -e script </dev/null >output 2>&1; status=$?; cat output;
         fi;
-        echo \(marker)$status@;
+        echo \(splitMarker)$status@;
         done
         """.replacing("\n", with: " ")
     private static let becomeRoot = """

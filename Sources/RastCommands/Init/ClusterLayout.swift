@@ -63,6 +63,8 @@ struct ClusterLayout {
     var runsInPlace: Bool { installFolder == "." }
     /// The folder as an argument of a suggested command.
     var pastedFolder: String { KeySelection.pasted(folder == "/" ? folder : String(folder.dropLast())) }
+    /// Whether clients get a certificate that may come from another CA.
+    var hasOwnClientTLS: Bool { nodes.contains { $0.options["tls-cert"] != nil } }
     var adminFolder: String { "\(folder)admin" }
     var endpoints: String { nodes.map(\.url).joined(separator: ",") }
     /// The name of the context and of the scrape job.

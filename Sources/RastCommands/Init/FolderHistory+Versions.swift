@@ -33,7 +33,16 @@ extension FolderHistory {
     }
 
     func formerRoots() throws -> [FormerRoot] {
-        try versions().filter { CertificateFolder.exists("\($0)/admin/root.token") }.map {
+        for record in try records().filter({ Int($0) != nil }).map({ "\(root)/\($0)" }) {
+            guard try paths(of: record).contains(where: { $0.path == "admin/root.token" }),
+                !CertificateFolder.exists("\(record)/old/admin/root.token")
+            else { continue }
+            throw StartFailure(
+                "\(record)/old/admin/root.token is missing, so its revocation cannot be verified. Restore "
+                    + "it, or revoke that token with `rast token revoke NAME` and delete the file's line "
+                    + "from \(record)/paths.")
+        }
+        return try versions().filter { CertificateFolder.exists("\($0)/admin/root.token") }.map {
             FormerRoot(root: try RootToken(inAdminFolder: "\($0)/admin"), wasUndone: $0.hasSuffix("/new"))
         }
     }

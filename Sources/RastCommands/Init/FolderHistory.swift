@@ -128,7 +128,7 @@ struct FolderHistory {
     }
 
     /// Empty for a record that was interrupted before its first rename.
-    private func paths(of record: String) throws -> [(path: String, isInstalled: Bool)] {
+    func paths(of record: String) throws -> [(path: String, isInstalled: Bool)] {
         guard CertificateFolder.exists("\(record)/paths") else { return [] }
         let text = String(decoding: try fileContents("\(record)/paths"), as: UTF8.self)
         return try text.split(whereSeparator: \.isNewline).map { line in

@@ -50,9 +50,10 @@ class Operator:
             if "==> " in text and not observation_seconds:
                 observation_seconds = time.monotonic() - answered_at
             planned = len(re.findall(r"^  (?!Wait|Save)\S", output, re.M))
-            if interrupts and output.count("==> ") > int(fraction * planned):
+            begun = len(re.findall(r"==> (?!Wait)\w{2}", output))
+            if interrupts and begun > int(fraction * planned):
                 # Each step takes at least one observation, and the run must not finish before the signal.
-                if output.count("==> ") < planned - 1:
+                if begun < planned - 1:
                     time.sleep(self.random.uniform(0, min(observation_seconds, 2)))
                 os.write(terminal, b"\x03")
                 interrupts = False

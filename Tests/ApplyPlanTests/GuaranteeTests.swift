@@ -178,7 +178,7 @@ struct GuaranteeTests {
         try withClusters { run, node, _ in
             run.directory.remove(node)
             run.world.hasFirewall = true
-            var progress = ApplyProgress()
+            var progress = RunGuard()
             progress.confirm(try run.plan())
             run.world.hasFirewall = false
             let revised = try run.plan()
@@ -192,7 +192,7 @@ struct GuaranteeTests {
 
     @Test("a step without effect is not repeated")
     func noProgress() throws {
-        var progress = ApplyProgress()
+        var progress = RunGuard()
         try progress.begin(.rotateRoot)
         #expect(throws: ApplyRefusal.self) { try progress.begin(.rotateRoot) }
     }

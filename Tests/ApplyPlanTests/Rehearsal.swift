@@ -51,7 +51,7 @@ struct Rehearsal {
     mutating func apply(limit: Int = 500, hasFaults: Bool = false) throws -> Outcome {
         directory.addRevision()
         transcript.append("apply \(directory.desired.nodes)")
-        var progress = ApplyProgress()
+        var progress = RunGuard()
         do {
             for number in 1...limit {
                 if hasFaults, random.happens(1, in: 15) { injectFault() }

@@ -36,7 +36,7 @@ struct Reconciler {
     }
 
     mutating func apply(asks: Bool) throws {
-        var progress = ApplyProgress()
+        var progress = RunGuard()
         var isConfirmed = false
         while true {
             let observed = try observe()

@@ -1,6 +1,6 @@
 // Decides whether one run of `rast apply` may continue with its latest plan.
 
-package struct ApplyProgress: Sendable {
+package struct RunGuard: Sendable {
     private var confirmed: [ApplyStep]?
     private var executed: [ApplyStep] = []
 

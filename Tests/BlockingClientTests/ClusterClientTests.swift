@@ -347,7 +347,8 @@ struct ClusterClientTests {
         let failure = try #require(errorAfterRetries(write("x"), in: client))
         #expect(failure.exitStatus == 3)
         #expect(failure.description.contains("http://127.0.0.1:\(port): Connection refused; "))
-        #expect(failure.description.contains("http://nowhere.invalid:1: its name "))
+        let reasons = ["cannot resolve the host name", "its name was not resolved in time"]
+        #expect(reasons.contains { failure.description.contains("http://nowhere.invalid:1: \($0)") })
         #expect(failure.description.contains("--endpoints or RAST_ENDPOINTS"))
         #expect(!failure.description.contains("\n"))
     }

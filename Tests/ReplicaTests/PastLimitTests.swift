@@ -162,7 +162,7 @@ struct PastLimitTests {
         }
         net.advance(1_500)
         let news = net.members[leader].replica.clusterWarnings.map(\.message)
-        #expect(news.contains { $0.hasSuffix("To keep more, free some disk space.") })
+        #expect(news.contains { $0.hasSuffix("To keep more versions, free some disk space.") })
     }
 
     @Test("versions and history do not count toward the limit of the store")

@@ -370,7 +370,7 @@ extension CLI {
                 try shell.run("\(job) sh -c ./missing", 127)
                 #expect(try shell.run("\(job) echo one; \(job) echo two") == "one\n")
                 try shell.start("rast lock k --hold 1s -- sh -c 'echo ready; exec sleep 99'", until: "ready")
-                try shell.run("await eval 'rast lock k --hold 1s --quiet-if-held -- false 2>&1 | grep hang'")
+                try shell.run("await eval 'rast lock k --hold 1s --quiet-if-held -- false 2>&1 | grep stuck'")
             }
         }
 

@@ -88,6 +88,8 @@ GROUPS = {
     "operations": [
         Command("workflow", 5, ".build-tools/actionlint/bin/actionlint", ["actionlint", "setup"]),
         acceptance("upgrade", 10, 'operations/try-upgrade --old "$OLD_PROGRAM"', "old-program"),
+        acceptance("apply", 35, 'operations/try-apply --old "$OLD_PROGRAM"', "root", "package", "nftables",
+                   "old-program"),
         # The script writes beside itself.
         Command("record", 5, 'cp Tests/Releases/record "$TMPDIR" && "$TMPDIR/record" "$PROGRAM" trial',
                 ["setup", "program"]),
@@ -140,8 +142,6 @@ GROUPS = {
     "fuzz": [Command("fuzz", 90, "scripts/fuzz", ["setup"])],
     "packaging": [
         Command("package", 60, "Tests/Acceptance/packaging/try-package", ["root", "package"]),
-        acceptance("apply", 45, 'operations/try-apply --old "$OLD_PROGRAM"', "root", "package", "nftables",
-                   "old-program"),
         Command("containers", 60, "Tests/Acceptance/packaging/try-containers", ["root", "containers"],
                 # As in Swift's own image. The workflow builds the whole Dockerfile with each push.
                 omits=["Swift is installed in /usr"]),

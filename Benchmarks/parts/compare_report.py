@@ -5,16 +5,20 @@ import statistics
 from parts import report
 from parts.comparisons import Target, Test
 
-COLOURS = {"rast": "#d9480f", "rast, at a follower": "#ffa94d", "etcd": "#1c7ed6", "nginx": "#adb5bd"}
+COLOURS = {"rast": "#d9480f", "etcd": "#1c7ed6", "nginx": "#adb5bd"}
+COLUMNS = {
+    "rate": "Requests/s", "p50_ms": "p50 (ms)", "p99_ms": "p99 (ms)", "cpu_us": "CPU per request (µs)",
+    "memory_mb": "Memory (MB)"}
+RATIOS = {"rate": "Throughput ratio", "p99_ms": "p99 ratio", "cpu_us": "CPU ratio"}
 
 
 def overall(target: Target, figure: str) -> float:
-    """The mean rate or CPU time of all rounds, or their median latency.
+    """The mean rate or CPU time of all rounds, or their median latency or memory usage.
 
     Only some rounds contain a snapshot or a garbage collection, so a median would hide that cost.
     """
     values = [getattr(one, figure) for one in target.rounds]
-    if figure == "rate":
+    if figure.endswith("rate"):
         return statistics.fmean(values)
     if figure == "cpu_us":
         return statistics.fmean(values, weights=[one.rate for one in target.rounds])
@@ -27,8 +31,13 @@ def ratio(rast: Target, other: Target, figure: str) -> str:
     ratios = [ours / theirs for ours, theirs in pairs if theirs]
     if other is rast or not ratios:
         return ""
-    middle, low, high = map(report.rounded, (overall(rast, figure) / overall(other, figure), min(ratios), max(ratios)))
-    return f"{middle} ({low}–{high})"
+    return f"{overall(rast, figure) / overall(other, figure):.2f} ({min(ratios):.2f}–{max(ratios):.2f})"
+
+
+def with_range(target: Target, figure: str) -> str:
+    values = [getattr(one, figure) for one in target.rounds]
+    middle, low, high = map(report.rounded, (overall(target, figure), min(values), max(values)))
+    return middle if low == high else f"{middle} ({low}–{high})"
 
 
 def table(tests: list[Test]) -> str:
@@ -36,11 +45,17 @@ def table(tests: list[Test]) -> str:
     for test in tests:
         rast = test.targets[0]
         for target in test.targets:
-            figures = [report.rounded(overall(target, figure)) for figure in ("rate", "p50_ms", "p99_ms", "cpu_us")]
-            ratios = [ratio(rast, target, figure) for figure in ("rate", "cpu_us")]
+            figures = [with_range(target, figure) for figure in COLUMNS]
+            ratios = [ratio(rast, target, figure) for figure in RATIOS]
             rows.append([test.title if target is rast else "", target.name, *figures, *ratios])
-    head = ["request", "server", "a second", "p50, ms", "p99, ms", "CPU, µs"]
-    return report.markdown([*head, "rast's rate against it", "rast's CPU against it"], rows)
+    return report.markdown(["Request", "Server", *COLUMNS.values(), *RATIOS.values()], rows) if rows else ""
+
+
+def conflicts(tests: list[Test]) -> str:
+    rows = [
+        [target.name, with_range(target, "write_rate"), with_range(target, "conflict_rate")]
+        for test in tests for target in test.targets if overall(target, "conflict_rate")]
+    return report.markdown(["Server", "Successful compare-and-swaps/s", "Conflicts/s"], rows) if rows else ""
 
 
 def errors(tests: list[Test]) -> list[str]:

@@ -2,22 +2,37 @@
 import dataclasses
 import sys
 from collections.abc import Callable
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 from parts import contenders
 from parts.load import Result
 
-FAILURES = ("refused", "broken", "late", "without the value", "unexpected handshakes")
+FAILURES = ("refused", "broken", "late", "without the value", "unexpected handshakes", "nodes did not compact")
+Item = TypeVar("Item")
 
 
 class Figures(NamedTuple):
-    """One round of a target. `cpu` is the time of all nodes for a request."""
+    """One round of a target. CPU time is the total of all nodes per request, and memory that of the largest node."""
 
     rate: float
     p50_ms: float
     p99_ms: float
     cpu_us: float
+    memory_mb: float
+    write_rate: float
+    conflict_rate: float
+    # The share of one core that the load generator used, or 0 if it is unknown.
+    client_load: float
     problems: list[str]
+
+    def summary(self) -> str:
+        parts = [f"{self.rate:,.0f}/s", f"p99 {self.p99_ms:.1f} ms", f"{self.cpu_us:.1f} µs of CPU"]
+        parts.append(f"{self.memory_mb:,.0f} MB")
+        if self.conflict_rate:
+            parts += [f"{self.write_rate:,.0f} updates/s", f"{self.conflict_rate:,.0f} conflicts/s"]
+        if self.client_load:
+            parts.append(f"client at {self.client_load:.0%} of a core")
+        return ", ".join([*parts, *(f"ERROR: {problem}" for problem in self.problems)])
 
 
 @dataclasses.dataclass
@@ -47,6 +62,7 @@ def measure(target: Target, is_write: bool) -> Figures:
     contender.find_leader()
     leader, revision, cpu = contender.leader, contender.counter(), contender.cpu_seconds()
     result = target.load()
+    memory = max(contender.resident_bytes())
     # A snapshot that the load has caused belongs to its cost, and must not slow the next target.
     cpu = contender.settled_cpu_seconds() - cpu
     requests = result["requests"]
@@ -56,19 +72,29 @@ def measure(target: Target, is_write: bool) -> Figures:
     contender.find_leader()
     if contender.leader != leader:
         problems.append("the leader changed")
-    if is_write and revision is not None and (applied := contender.counter() - revision) < requests:
-        problems.append(f"{requests} responses, but only {applied} writes applied")
-    rate = requests / result["microseconds"] * 1e6
-    return Figures(rate, result["p50"] / 1e3, result["p99"] / 1e3, cpu / requests * 1e6, problems)
+    writes, conflicts = result.get("writes", requests), result.get("conflicts", 0)
+    if is_write and revision is not None:
+        applied = contender.counter() - revision
+        # Only load.c counts every write. kube-apiserver also writes on its own.
+        if applied < writes or (applied > writes and "writes" in result):
+            problems.append(f"{writes} writes acknowledged, but {applied} applied")
+    seconds = result["microseconds"] / 1e6
+    return Figures(
+        rate=requests / seconds, p50_ms=result["p50"] / 1e3, p99_ms=result["p99"] / 1e3, cpu_us=cpu / requests * 1e6,
+        memory_mb=memory / 1e6, write_rate=writes / seconds, conflict_rate=conflicts / seconds,
+        client_load=result.get("client_cpu", 0) / result["microseconds"], problems=problems)
+
+
+def rotated(items: list[Item], round_number: int) -> list[Item]:
+    """Each round starts with a different item, so that a drift in the machine's speed affects all of them."""
+    first = round_number % len(items)
+    return items[first:] + items[:first]
 
 
 def run_rounds(tests: list[Test], rounds: int) -> None:
     for number in range(rounds):
         for test in tests:
-            # Each round starts with another target.
-            first = number % len(test.targets)
-            for target in test.targets[first:] + test.targets[:first]:
+            for target in rotated(test.targets, number):
                 figures = measure(target, test.is_write)
                 target.rounds.append(figures)
-                outcome = ", ".join([f"{figures.rate:,.0f}/s", f"{figures.cpu_us:.1f} µs", *figures.problems])
-                say(f"round {number + 1}: {test.title}: {target.name}: {outcome}")
+                say(f"round {number + 1}: {test.title}: {target.name}: {figures.summary()}")

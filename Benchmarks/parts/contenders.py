@@ -95,6 +95,11 @@ class Contender:
         """Resident memory of each node."""
         return [process.resident_bytes() for process in self.processes.values()]
 
+    def metrics(self, index: int) -> dict[str, float]:
+        """A node's metrics that have no labels."""
+        text = self.call(index, "GET", "/metrics", timeout=60)[2].decode()
+        return {name: float(value) for name, value in re.findall(r"^(\w+) (\S+)$", text, re.MULTILINE)}
+
     def is_answering(self, index, path, needle=b""):
         try:
             status, _, body = self.call(index, "GET", path, timeout=1.0)
@@ -182,6 +187,10 @@ class Rast(Contender):
     def counter(self):
         return self.ask("GET", "/status")["store"]["revision"]
 
+    def is_evicting(self) -> bool:
+        """Whether the leader has recently dropped old versions to stay within its budget."""
+        return bool(self.is_answering(self.leader, "/status", b'"versions_dropped"'))
+
     def snapshot_names(self, index: int) -> set[str]:
         return set(os.listdir(os.path.join(self.folder, str(index + 1), "snapshot")))
 
@@ -192,6 +201,10 @@ class Rast(Contender):
         wait_for("removal of the old snapshot", lambda: len(self.snapshot_names(index)) == 1)
 
 
+class Baseline(Rast):
+    name = "baseline"
+
+
 class SingleNode(Rast):
     nodes = 1
 
@@ -199,8 +212,9 @@ class SingleNode(Rast):
 class Etcd(Contender):
     name = "etcd"
 
-    def __init__(self, folder, binary):
+    def __init__(self, folder, binary, options=()):
         super().__init__(folder)
+        self.options = options
         self.binary = os.path.abspath(shutil.which(binary))
         self.ports = [free_port() for _ in range(self.nodes)]
         self.peer_ports = [free_port() for _ in range(self.nodes)]
@@ -234,7 +248,7 @@ class Etcd(Contender):
             index,
             [self.binary, "--name", f"n{index}", "--data-dir", os.path.join(self.folder, str(index))]
             + ["--listen-client-urls", own, "--advertise-client-urls", own, "--listen-peer-urls", peer]
-            + ["--initial-advertise-peer-urls", peer, "--initial-cluster", cluster, "--log-level=error"],
+            + ["--initial-advertise-peer-urls", peer, "--initial-cluster", cluster, "--log-level=error", *self.options],
         )
 
     def is_ready(self, index):

@@ -1,18 +1,21 @@
 // Sends requests for many keys to a server on 127.0.0.1, over gRPC, HTTP/2 or HTTP/1.1. Run by parts/load.py.
 //
-//     load port=8001 transport=gRPC operation=put keys=1000 value=100 connections=8 streams=32 seconds=5
+//     load port=8001 transport=gRPC operation=put shape=short keys=1000 value=100 connections=8 streams=32 seconds=5
 //
 // Common load generators repeat one body, and so one key of gRPC. Real clients cost so much processor time that they
 // would limit the rate on a small machine. This program has one thread, and knows just enough of each protocol.
 //
-// Each connection keeps `streams` requests in flight. Key N is `svc/team-FOLDER/key-N`, in one of 1,000 folders.
+// Each connection keeps `streams` requests in flight. load_keys.h defines the key shapes. The operations are:
 //
 //     put, get   one key, drawn uniformly. The load ends after `seconds`. `rate` limits the requests a second
+//     mixed      reads over gRPC with skewed popularity. Half of them are followed by a compare-and-swap on the
+//                revision that was read. A conflict is not retried, or all streams would pile up on the hottest keys
 //     fill       transactions over gRPC that write each key once
 //     update     such transactions with `updates` puts in all, of keys that are drawn uniformly
 //
 // Prints a JSON object, with times in microseconds. A response counts as refused unless its status is 200 and it has a
-// body, which gRPC omits for an error. `shortest` is the size of the smallest body.
+// body, which gRPC omits for an error. `shortest` is the size of the smallest body. Conflicts are included in the
+// latencies, but not in `requests` or `writes`.
 #define _GNU_SOURCE
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
@@ -26,7 +29,10 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { folders = 1000, key_bytes = 24, keys_max = 10000000, value_max = 8000 };
+#include "load_keys.h"
+#include "load_protobuf.h"
+
+enum { value_max = 8000, grpc_head = 5, body_start_max = 256 };
 // etcd allows 128 operations in a transaction. Each message must also fit into one frame.
 enum { transaction_puts_max = 100, frame_max = 16384, frame_head = 9, request_head_max = 256 };
 enum { input_max = 1 << 18, receive_window = 1 << 28, buckets = 1 << 22, bucket_us = 10 };
@@ -35,12 +41,25 @@ enum { END_STREAM = 1, ACK = 1, END_HEADERS = 4 };
 // Entries of HPACK's static table.
 enum { AUTHORITY = 1, METHOD_GET = 2, METHOD_POST = 3, PATH = 4, SCHEME_HTTP = 6, STATUS_200 = 8, CONTENT_TYPE = 31 };
 enum { INDEXED = 0x80 };
+// Field numbers and constants of etcd's messages.
+enum { REQUEST_KEY = 1, PUT_VALUE = 2, OP_RANGE = 1, OP_PUT = 2, TXN_COMPARE = 1, TXN_SUCCESS = 2, TXN_FAILURE = 3 };
+enum { COMPARE_TARGET = 2, COMPARE_KEY = 3, COMPARE_MOD_REVISION = 6, TARGET_MOD = 2 };
+enum { RANGE_KVS = 2, KV_MOD_REVISION = 3, TXN_SUCCEEDED = 2 };
+
+// The state that a stream of the mixed load keeps between a read and its update.
+struct controller {
+    long key;
+    // The revision that the update expects, or 0 while reading.
+    uint64_t revision;
+    uint8_t body_start[body_start_max];
+};
 
 // A request in flight, or a free place for one if `id` is 0.
 struct stream {
     uint32_t id;
     long sent_at, body_bytes;
     bool is_ok;
+    struct controller *controller;
 };
 
 struct connection {
@@ -53,8 +72,9 @@ struct connection {
 };
 
 static enum { GRPC, HTTP2, HTTP1 } transport;
-static enum { PUT, GET, FILL, UPDATE } operation;
-static long key_count, value_bytes, stream_count, puts_total, puts_sent, sent, succeeded, refused;
+static enum { PUT, GET, MIXED, FILL, UPDATE } operation;
+static enum shape shape;
+static long key_count, value_bytes, stream_count, puts_total, puts_sent, sent, succeeded, writes, conflicts, refused;
 static long shortest = INT32_MAX;
 static uint32_t histogram[buckets];
 static char **words;
@@ -75,7 +95,7 @@ static const char *option(const char *name) {
 static int choice(const char *name, const char *names[]) {
     int index = 0;
     while (names[index] && strcmp(names[index], option(name))) index++;
-    if (!names[index]) fail("the transport or the operation is unknown");
+    if (!names[index]) fail("the transport, operation or shape is unknown");
     return index;
 }
 
@@ -92,45 +112,52 @@ static uint8_t *write_number(uint8_t *out, uint32_t number, int bytes) {
     return out;
 }
 
-static uint8_t *write_key(uint8_t *out, long number) {
-    return out + sprintf((char *)out, "svc/team-%03ld/key-%07ld", number % folders, number);
-}
+static uint8_t *write_key(uint8_t *out, long number) { return out + format_key((char *)out, shape, number); }
 
 static uint8_t *write_value(uint8_t *out) {
     memset(out, 'a' + sent % 26, value_bytes);
     return out + value_bytes;
 }
 
-// The tag and the length of a protobuf field of less than 16 KiB.
-static uint8_t *write_field_head(uint8_t *out, int field, long length) {
-    *out++ = field << 3 | 2;
-    if (length > 127) *out++ = length | 0x80;
-    *out++ = length > 127 ? length >> 7 : length;
-    return out;
+static uint8_t *write_range(uint8_t *out, long key) { return wrap_field(out, REQUEST_KEY, write_key(out, key)); }
+
+static uint8_t *write_put(uint8_t *out, long key) {
+    out = wrap_field(out, REQUEST_KEY, write_key(out, key));
+    return wrap_field(out, PUT_VALUE, write_value(out));
 }
 
-static long field_bytes(long length) { return (length > 127 ? 3 : 2) + length; }
-
-// A RangeRequest or a PutRequest.
-static uint8_t *write_key_request(uint8_t *out, long number) {
-    out = write_key(write_field_head(out, 1, key_bytes), number);
-    return operation == GET ? out : write_value(write_field_head(out, 2, value_bytes));
+// The TxnRequest with which kube-apiserver updates an object: write it if it is unchanged, and otherwise read it.
+static uint8_t *write_swap(uint8_t *start, long key, uint64_t revision) {
+    uint8_t *out = write_integer_field(start, COMPARE_TARGET, TARGET_MOD);
+    out = wrap_field(out, COMPARE_KEY, write_key(out, key));
+    out = wrap_field(start, TXN_COMPARE, write_integer_field(out, COMPARE_MOD_REVISION, revision));
+    out = wrap_field(out, TXN_SUCCESS, wrap_field(out, OP_PUT, write_put(out, key)));
+    return wrap_field(out, TXN_FAILURE, wrap_field(out, OP_RANGE, write_range(out, key)));
 }
 
-// A TxnRequest. etcd refuses one that writes a key twice.
+// A TxnRequest with many puts. etcd refuses one that writes a key twice.
 static uint8_t *write_transaction(uint8_t *out) {
-    long put_bytes = field_bytes(key_bytes) + field_bytes(value_bytes), numbers[transaction_puts_max];
-    long fitting = (frame_max - 5) / field_bytes(field_bytes(put_bytes));
-    for (int count = 0; count < transaction_puts_max && count < fitting && count < key_count;) {
-        numbers[count] = operation == FILL ? puts_sent : lrand48() % key_count;
+    enum { field_heads_max = 12 };
+    const uint8_t *last_start = out + frame_max - grpc_head - (field_heads_max + key_max + value_bytes);
+    long numbers[transaction_puts_max];
+    for (int count = 0; count < transaction_puts_max && out <= last_start && count < key_count;) {
+        numbers[count] = operation == FILL ? puts_sent : uniform_key(key_count);
         int first = 0;
         while (numbers[first] != numbers[count]) first++;
         if (first < count) continue;
-        out = write_field_head(write_field_head(out, 2, field_bytes(put_bytes)), 2, put_bytes);
-        out = write_key_request(out, numbers[count++]);
+        out = wrap_field(out, TXN_SUCCESS, wrap_field(out, OP_PUT, write_put(out, numbers[count++])));
         if (++puts_sent == puts_total) break;
     }
     return out;
+}
+
+static uint8_t *write_message(uint8_t *out, struct controller *controller) {
+    if (operation == PUT) return write_put(out, uniform_key(key_count));
+    if (operation == GET) return write_range(out, uniform_key(key_count));
+    if (operation >= FILL) return write_transaction(out);
+    if (controller->revision) return write_swap(out, controller->key, controller->revision);
+    controller->key = skewed_key(key_count);
+    return write_range(out, controller->key);
 }
 
 static uint8_t *write_string(uint8_t *out, const char *text) {
@@ -157,26 +184,33 @@ static void queue_window_update(struct connection *link, uint32_t bytes) {
     queue_frame(link, WINDOW_UPDATE, 0, 0, &(uint32_t){htonl(bytes)}, 4);
 }
 
-static void queue_grpc(struct connection *link, uint32_t id) {
-    static const char *paths[] = {
-        "/etcdserverpb.KV/Put", "/etcdserverpb.KV/Range", "/etcdserverpb.KV/Txn", "/etcdserverpb.KV/Txn"};
+static bool is_read(const struct stream *stream) {
+    return operation == GET || (operation == MIXED && !stream->controller->revision);
+}
+
+static const char *grpc_path(const struct stream *stream) {
+    if (is_read(stream)) return "/etcdserverpb.KV/Range";
+    return operation == PUT ? "/etcdserverpb.KV/Put" : "/etcdserverpb.KV/Txn";
+}
+
+static void queue_grpc(struct connection *link, struct stream *stream) {
     uint8_t head[request_head_max], body[frame_max], *out = head;
     *out++ = INDEXED | METHOD_POST;
     *out++ = INDEXED | SCHEME_HTTP;
-    out = write_header(write_header(out, PATH, paths[operation]), AUTHORITY, "localhost");
+    out = write_header(write_header(out, PATH, grpc_path(stream)), AUTHORITY, "localhost");
     out = write_header(out, CONTENT_TYPE, "application/grpc");
     *out++ = 0;
     out = write_string(write_string(out, "te"), "trailers");
-    queue_frame(link, HEADERS, END_HEADERS, id, head, out - head);
-    out = operation >= FILL ? write_transaction(body + 5) : write_key_request(body + 5, lrand48() % key_count);
+    queue_frame(link, HEADERS, END_HEADERS, stream->id, head, out - head);
+    out = write_message(body + grpc_head, stream->controller);
     body[0] = 0;
-    write_number(body + 1, out - body - 5, 4);
-    queue_frame(link, DATA, END_STREAM, id, body, out - body);
+    write_number(body + 1, out - body - grpc_head, 4);
+    queue_frame(link, DATA, END_STREAM, stream->id, body, out - body);
 }
 
 static void queue_http2(struct connection *link, uint32_t id) {
     uint8_t head[request_head_max], body[value_max], path[64] = "/kv/", *out = head;
-    write_key(path + 4, lrand48() % key_count);
+    write_key(path + 4, uniform_key(key_count));
     if (operation == GET) *out++ = INDEXED | METHOD_GET;
     else out = write_header(out, METHOD_GET, "PUT");
     *out++ = INDEXED | SCHEME_HTTP;
@@ -187,7 +221,7 @@ static void queue_http2(struct connection *link, uint32_t id) {
 
 static void queue_http1(struct connection *link) {
     uint8_t *out = mempcpy(link->output_end, operation == GET ? "GET /kv/" : "PUT /kv/", 8);
-    out = (uint8_t *)stpcpy((char *)write_key(out, lrand48() % key_count), " HTTP/1.1\r\nHost: localhost\r\n");
+    out = (uint8_t *)stpcpy((char *)write_key(out, uniform_key(key_count)), " HTTP/1.1\r\nHost: localhost\r\n");
     if (operation == GET) out = mempcpy(out, "\r\n", 2);
     else out = write_value(out + sprintf((char *)out, "Content-Length: %ld\r\n\r\n", value_bytes));
     link->output_end = out;
@@ -198,10 +232,10 @@ static void send_requests(struct connection *link, long allowed) {
     long now = now_us();
     for (struct stream *stream = link->streams; link->in_flight < stream_count; stream++) {
         if (sent >= allowed || (operation >= FILL && puts_sent == puts_total)) break;
-        if (link->send_window < (operation >= FILL ? frame_max : value_bytes + request_head_max)) break;
+        if (link->send_window < (operation >= FILL ? frame_max : value_bytes + 3 * key_max + request_head_max)) break;
         if (stream->id) continue;
-        *stream = (struct stream){.id = link->next_id, .sent_at = now};
-        if (transport == GRPC) queue_grpc(link, stream->id);
+        *stream = (struct stream){.id = link->next_id, .sent_at = now, .controller = stream->controller};
+        if (transport == GRPC) queue_grpc(link, stream);
         if (transport == HTTP2) queue_http2(link, stream->id);
         if (transport == HTTP1) queue_http1(link);
         link->next_id += 2;
@@ -213,17 +247,50 @@ static void send_requests(struct connection *link, long allowed) {
     link->output_end = link->output;
 }
 
+enum outcome { READ, WRITTEN, CONFLICT, REFUSED };
+
+// Interprets a response of the mixed load, and decides whether the stream's next request is an update.
+static enum outcome advance_controller(struct controller *controller, long body_bytes) {
+    long kept = body_bytes < body_start_max ? body_bytes : body_start_max;
+    struct reader reader = {controller->body_start + grpc_head, controller->body_start + kept};
+    if (controller->revision) {
+        controller->revision = 0;
+        if (seek_field(&reader, TXN_SUCCEEDED)) return WRITTEN;
+        return body_bytes > value_bytes ? CONFLICT : REFUSED;
+    }
+    if (seek_field(&reader, RANGE_KVS) <= (uint64_t)value_bytes) return REFUSED;
+    uint64_t revision = seek_field(&reader, KV_MOD_REVISION);
+    if (drand48() < 0.5) controller->revision = revision;
+    return revision ? READ : REFUSED;
+}
+
+static enum outcome take_outcome(struct stream *stream) {
+    if (!stream->is_ok || !stream->body_bytes) return REFUSED;
+    if (operation == MIXED) return advance_controller(stream->controller, stream->body_bytes);
+    return is_read(stream) ? READ : WRITTEN;
+}
+
 static void finish(struct connection *link, struct stream *stream) {
     stream->id = 0;
     link->in_flight--;
-    if (!stream->is_ok || !stream->body_bytes) {
+    enum outcome outcome = take_outcome(stream);
+    if (outcome == REFUSED) {
         refused++;
         return;
     }
     long bucket = (now_us() - stream->sent_at) / bucket_us;
     histogram[bucket < buckets ? bucket : buckets - 1]++;
     if (stream->body_bytes < shortest) shortest = stream->body_bytes;
-    succeeded++;
+    if (outcome == WRITTEN) writes++;
+    if (outcome == CONFLICT) conflicts++;
+    else succeeded++;
+}
+
+static void take_data(struct stream *stream, const uint8_t *payload, long bytes) {
+    long room = body_start_max - stream->body_bytes;
+    if (operation == MIXED && room > 0)
+        memcpy(stream->controller->body_start + stream->body_bytes, payload, bytes < room ? bytes : room);
+    stream->body_bytes += bytes;
 }
 
 static uint32_t read_number(const uint8_t *in, int bytes) {
@@ -249,7 +316,7 @@ static size_t take_frame(struct connection *link, const uint8_t *in, size_t avai
         if (stream->id != id) continue;
         if (type == HEADERS && bytes && payload[0] == (INDEXED | STATUS_200)) stream->is_ok = true;
         if (type == RST_STREAM) stream->is_ok = false;
-        if (type == DATA) stream->body_bytes += bytes;
+        if (type == DATA) take_data(stream, payload, bytes);
         if (type == RST_STREAM || ((type == DATA || type == HEADERS) && flags & END_STREAM)) finish(link, stream);
         break;
     }
@@ -287,6 +354,8 @@ static void open_connection(struct connection *link, int queue) {
     setsockopt(link->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
     epoll_ctl(queue, EPOLL_CTL_ADD, link->fd, &(struct epoll_event){.events = EPOLLIN, .data.ptr = link});
     link->streams = calloc(stream_count, sizeof *link->streams);
+    for (int index = 0; index < stream_count; index++)
+        link->streams[index].controller = calloc(1, sizeof(struct controller));
     link->input = malloc(input_max);
     // The acknowledgements of the input's frames are at most as large as those frames.
     link->output = link->output_end = malloc(input_max + stream_count * (frame_max + request_head_max));
@@ -298,14 +367,15 @@ static void open_connection(struct connection *link, int queue) {
 
 static long percentile(int percent) {
     long bucket = 0;
-    for (long seen = 0; seen * 100 < succeeded * percent; bucket++) seen += histogram[bucket];
+    for (long seen = 0; seen * 100 < (succeeded + conflicts) * percent; bucket++) seen += histogram[bucket];
     return bucket * bucket_us;
 }
 
 static void read_options(char **arguments) {
     words = arguments;
     transport = choice("transport", (const char *[]){"gRPC", "HTTP/2", "HTTP/1.1", NULL});
-    operation = choice("operation", (const char *[]){"put", "get", "fill", "update", NULL});
+    operation = choice("operation", (const char *[]){"put", "get", "mixed", "fill", "update", NULL});
+    shape = choice("shape", (const char *[]){"short", "registry", NULL});
     key_count = atol(option("keys"));
     value_bytes = atol(option("value"));
     stream_count = atol(option("streams"));
@@ -313,7 +383,8 @@ static void read_options(char **arguments) {
     if (key_count < 1 || key_count > keys_max) fail("expects 1 to 10,000,000 keys");
     if (value_bytes < 1 || value_bytes > value_max) fail("expects values of 1 to 8,000 bytes");
     if (stream_count < 1 || (transport == HTTP1 && stream_count > 1)) fail("the number of streams is wrong");
-    if (operation >= FILL && transport != GRPC) fail("transactions need gRPC");
+    if (operation >= MIXED && transport != GRPC) fail("transactions need gRPC");
+    if (shape == REGISTRY && transport != GRPC) fail("registry keys need gRPC");
 }
 
 int main(int count, char **arguments) {
@@ -329,7 +400,7 @@ int main(int count, char **arguments) {
     while (true) {
         long now = now_us();
         bool is_over = operation >= FILL ? puts_sent == puts_total : now - began >= duration;
-        if (is_over && succeeded + refused == sent) break;
+        if (is_over && succeeded + conflicts + refused == sent) break;
         if (now - answered_at > 60000000) fail("no response for 60 s");
         long allowed = is_over ? 0 : rate ? (now - began) * rate / 1000000 : INT64_MAX;
         for (int index = 0; index < link_count; index++) {
@@ -341,7 +412,8 @@ int main(int count, char **arguments) {
         for (int index = 0; index < ready_count; index++) receive(ready[index].data.ptr);
         if (ready_count > 0) answered_at = now;
     }
-    printf("{\"requests\":%ld,\"microseconds\":%ld,\"p50\":%ld,\"p99\":%ld,\"refused\":%ld,\"shortest\":%ld}\n",
+    printf("{\"requests\":%ld,\"microseconds\":%ld,\"p50\":%ld,\"p99\":%ld,\"refused\":%ld,\"shortest\":%ld,",
            succeeded, now_us() - began, percentile(50), percentile(99), refused, shortest);
+    printf("\"writes\":%ld,\"conflicts\":%ld,\"client_cpu\":%ld}\n", writes, conflicts, (long)clock());
     return 0;
 }

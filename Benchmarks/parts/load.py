@@ -4,8 +4,10 @@ from typing import Literal, NamedTuple
 from parts import programs
 
 Transport = Literal["gRPC", "HTTP/2", "HTTP/1.1"]
+Shape = Literal["short", "registry"]
 # The numbers of `requests` that succeeded and of failures, and the `microseconds`, `p50` and `p99` that they took.
 Result = dict[str, int]
+# The length of a short key.
 KEY_BYTES = 24
 
 
@@ -14,12 +16,13 @@ class Keys(NamedTuple):
 
     number: int
     value_bytes: int
+    shape: Shape = "short"
 
     def run(self, port: int, transport: Transport, operation: str, **options: float) -> Result:
         words = [f"{name}={value}" for name, value in options.items()]
         result: Result = programs.run(
             "load", f"port={port}", f"transport={transport}", f"operation={operation}", f"keys={self.number}",
-            f"value={self.value_bytes}", *words)
+            f"value={self.value_bytes}", f"shape={self.shape}", *words)
         return result
 
     def require(self, port: int, transport: Transport, operation: str, **options: float) -> Result:

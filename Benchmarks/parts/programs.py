@@ -9,7 +9,7 @@ from typing import Any
 from lib.cluster import ROOT, die_with_parent
 
 LIBRARIES: dict[str, list[str]] = {
-    "load": [], "fanout": ["-lpthread"], "handshakes": ["-lssl", "-lcrypto", "-lpthread"]}
+    "load": ["-lm"], "fanout": ["-lpthread"], "handshakes": ["-lssl", "-lcrypto", "-lpthread"]}
 
 
 @functools.cache

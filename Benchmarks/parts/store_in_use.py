@@ -1,118 +1,181 @@
-"""The default suite of `compare`: rates, memory and starts of stores with many keys and a full budget of versions."""
+"""The suites `store` and `registry` of `compare`, which measure stores with many keys and a full version history."""
 import argparse
 import os
-import re
+import time
+from typing import NamedTuple
 
+from parts import compaction
 from parts import contenders
 from parts import report
-from parts.comparisons import Target, Test, say
-from parts.load import Keys, Result, Transport
+from parts.comparisons import Target, Test, rotated, say
+from parts.load import Keys, Result, Shape, Transport
 
-IN_FLIGHT = 256
-GRPC_CONNECTIONS = 8
-# Updates must last long enough to pay for their snapshots. The other loads have a steady cost, so they can be shorter.
-STEADY_SHARE = 0.25
 QUIET_RATE = 1_000
+# The largest quota that etcd recommends. Long rounds or large values would exceed the default of 2 GiB.
+ETCD_QUOTA = f"--quota-backend-bytes={8 << 30}"
+Store = contenders.Rast | contenders.Etcd
+
+
+class Load(NamedTuple):
+    title: str
+    operation: str
+    transport: Transport = "gRPC"
+    connections: int = 8
+    in_flight: int = 256
+    via_follower: bool = False
+    single_key: bool = False
+
+    def run(self, keys: Keys, server: contenders.Contender, seconds: float, rate: int = 0) -> Result:
+        port = server.port if self.transport == "HTTP/1.1" else server.http2_port()
+        return keys.run(
+            server.ports[server.follower] if self.via_follower else port, self.transport, self.operation,
+            connections=self.connections, streams=self.in_flight // self.connections, seconds=seconds, rate=rate)
+
+
+LOADS = {
+    "put": Load("gRPC Put, 8 connections", "put"),
+    "get": Load("gRPC Range, 8 connections", "get"),
+    "mixed": Load("Skewed reads and compare-and-swap", "mixed"),
+    "follower-put": Load("gRPC Put, via a follower", "put", via_follower=True),
+    "follower-get": Load("gRPC Range, via a follower", "get", via_follower=True),
+    "one-key-put": Load("gRPC Put, single key", "put", single_key=True),
+    "one-key-get": Load("gRPC Range, single key", "get", single_key=True),
+    "serial-put": Load("gRPC Put, one at a time", "put", connections=1, in_flight=1),
+    "http2-put": Load("HTTP/2 PUT, 1 connection", "put", "HTTP/2", connections=1),
+    "http2-get": Load("HTTP/2 GET, 1 connection", "get", "HTTP/2", connections=1),
+    "http1-put": Load("HTTP/1.1 PUT, 256 connections", "put", "HTTP/1.1", connections=256),
+    "http1-get": Load("HTTP/1.1 GET, 256 connections", "get", "HTTP/1.1", connections=256),
+}
+RESTARTS = {
+    "busy-restart": "Restart after {seconds:g} s of updates at full speed (s)",
+    "quiet-restart": f"Restart after {{seconds:g}} s at {QUIET_RATE:,} updates/s (s)",
+    "snapshot-restart": "Restart from a fresh snapshot with no log to replay (s)",
+}
+
+
+def needs_nginx(arguments: argparse.Namespace) -> bool:
+    return any(LOADS[name].transport != "gRPC" for name in arguments.loads if name in LOADS)
 
 
 class StoreInUse:
+    shape: Shape = "short"
+    default_loads = "put,get"
+    known_loads = [*LOADS, *RESTARTS]
+
     def __init__(self, arguments: argparse.Namespace, folder: str) -> None:
         self.arguments = arguments
-        self.keys = Keys(arguments.keys, arguments.value)
-        self.one_key = Keys(1, arguments.value)
-        self.rast = contenders.Rast(folder, arguments.rast)
-        self.empty = contenders.Rast(os.path.join(folder, "one-key"), arguments.rast)
-        self.etcd = contenders.Etcd(folder, arguments.etcd)
+        self.keys = Keys(arguments.keys, arguments.value, self.shape)
+        self.one_key = Keys(1, arguments.value, self.shape)
+        self.rasts = self.rast_clusters(folder)
+        self.one_key_rasts = self.rast_clusters(os.path.join(folder, "one-key"))
+        self.stores: list[Store] = [*self.rasts]
+        if not arguments.no_etcd:
+            self.stores.append(contenders.Etcd(folder, arguments.etcd, [ETCD_QUOTA]))
         self.nginx = contenders.Nginx(folder)
-        self.stores: list[contenders.Contender] = [self.rast, self.etcd]
+        # The measurements other than throughput, by title and store.
+        self.figures: dict[str, dict[str, list[float]]] = {}
         self.title = f"Requests per second with {arguments.keys:,} keys; all nodes and the client on one machine"
+
+    def rast_clusters(self, folder: str) -> list[contenders.Rast]:
+        clusters = [contenders.Rast(folder, self.arguments.rast)]
+        if self.arguments.baseline:
+            clusters.append(contenders.Baseline(folder, self.arguments.baseline))
+        return clusters
 
     @staticmethod
     def missing(arguments: argparse.Namespace) -> list[str | None]:
-        return [contenders.Etcd.missing(arguments.etcd), contenders.Nginx.missing()]
+        return [
+            contenders.Rast.missing(arguments.baseline) if arguments.baseline else None,
+            None if arguments.no_etcd else contenders.Etcd.missing(arguments.etcd, ", or pass --no-etcd"),
+            contenders.Nginx.missing() if needs_nginx(arguments) else None]
 
     def start(self) -> list[Test]:
-        for store in self.stores:
-            say(f"filling {store.name}")
-            store.start()
-            self.keys.fill(store.port, self.arguments.updates)
-            store.settled_cpu_seconds()
-        self.empty.start()
-        self.one_key.fill(self.empty.port)
-        self.nginx.start()
-        return [
-            self.over_grpc("Put", "put"), self.over_grpc("Range", "get"),
-            self.over_http("HTTP/2", "put", 1), self.over_http("HTTP/2", "get", 1),
-            self.over_http("HTTP/1.1", "put", IN_FLIGHT), self.over_http("HTTP/1.1", "get", IN_FLIGHT),
-            Test("gRPC Put, one at a time", True, is_charted=False, targets=[
-                self.target(store.name, store, "gRPC", "put", 1, in_flight=1) for store in self.stores])]
+        uses_one_key = [name in LOADS and LOADS[name].single_key for name in self.arguments.loads]
+        if not all(uses_one_key):
+            for store in self.stores:
+                self.fill(store)
+        if any(uses_one_key):
+            for store in self.one_key_rasts:
+                store.start()
+                self.one_key.fill(store.port)
+        if needs_nginx(self.arguments):
+            self.nginx.start()
+        return [self.test(LOADS[name], seconds) for name, seconds in self.arguments.loads.items() if name in LOADS]
 
-    def over_grpc(self, method: str, operation: str) -> Test:
-        targets = [
-            self.target("rast", self.rast, "gRPC", operation, GRPC_CONNECTIONS),
-            self.target("rast, at a follower", self.rast, "gRPC", operation, GRPC_CONNECTIONS, at_follower=True),
-            self.target("rast with one key", self.empty, "gRPC", operation, GRPC_CONNECTIONS),
-            self.target("etcd", self.etcd, "gRPC", operation, GRPC_CONNECTIONS)]
-        return Test(f"gRPC {method}, {GRPC_CONNECTIONS} connections", operation == "put", targets)
+    def fill(self, store: Store) -> None:
+        began = time.monotonic()
+        store.start()
+        store.settled_cpu_seconds()
+        self.record("Memory usage of the largest node when empty (MB)", store, max(store.resident_bytes()) / 1e6)
+        self.keys.fill(store.port, self.arguments.updates)
+        store.settled_cpu_seconds()
+        say(f"filled {store.name} in {time.monotonic() - began:.0f} s")
+        self.record("Memory usage of the largest node after the warm-up (MB)", store, max(store.resident_bytes()) / 1e6)
+        if isinstance(store, contenders.Rast):
+            history = store.metrics(store.leader)["rast_versions_memory_bytes"]
+            self.record("Version history size after the warm-up (MiB)", store, history / (1 << 20))
+            if not store.is_evicting():
+                say(f"WARNING: the warm-up did not fill the history of {store.name}; increase --keys or --updates")
 
-    def over_http(self, transport: Transport, operation: str, connections: int) -> Test:
-        targets = [self.target(one.name, one, transport, operation, connections) for one in (self.rast, self.nginx)]
-        title = f"{transport} {operation.upper()}, {connections} connection{'s' if connections > 1 else ''}"
-        return Test(title, operation == "put", targets)
+    def test(self, load: Load, seconds: float) -> Test:
+        servers: list[contenders.Contender] = [*self.stores]
+        if load.single_key:
+            servers = [*self.one_key_rasts]
+        elif load.transport != "gRPC":
+            servers = [*self.rasts, self.nginx]
+        targets = [self.target(load, server, seconds) for server in servers]
+        return Test(load.title, load.operation != "get", targets, is_charted=load.in_flight > 1 and not load.single_key)
 
-    def target(
-        self, name: str, server: contenders.Contender, transport: Transport, operation: str, connections: int,
-        in_flight: int = IN_FLIGHT, at_follower: bool = False,
-    ) -> Target:
-        keys = self.one_key if server is self.empty else self.keys
-        causes_snapshots = operation == "put" and server in self.stores and in_flight > 1
-        seconds = self.arguments.seconds * (1 if causes_snapshots else STEADY_SHARE)
+    def target(self, load: Load, server: contenders.Contender, seconds: float) -> Target:
+        keys = self.one_key if load.single_key else self.keys
 
-        def load() -> Result:
-            port = server.port if transport == "HTTP/1.1" else server.http2_port()
-            result = keys.run(
-                server.ports[server.follower] if at_follower else port, transport, operation, connections=connections,
-                streams=in_flight // connections, seconds=seconds)
+        def run() -> Result:
+            result = load.run(keys, server, seconds)
             # nginx stores nothing, and returns a short constant.
-            lacks_value = operation == "get" and server is not self.nginx and result["shortest"] < keys.value_bytes
+            lacks_value = load.operation == "get" and server is not self.nginx and result["shortest"] < keys.value_bytes
             return result | {"without the value": int(lacks_value)}
 
-        return Target(name, server, load)
+        # A single writer replaces too few revisions to justify a compaction in every round.
+        needs_compaction = load.operation != "get" and load.in_flight > 1 and not self.arguments.no_compaction
+        if isinstance(server, contenders.Etcd) and needs_compaction:
+            etcd = server
+            return Target(etcd.name, etcd, lambda: compaction.run_during(etcd, run))
+        return Target(server.name, server, run)
 
-    def update(self, store: contenders.Contender, seconds: float, rate: int = 0) -> None:
+    def record(self, title: str, store: Store, figure: float) -> None:
+        self.figures.setdefault(title, {}).setdefault(store.name, []).append(figure)
+        say(f"{title}: {store.name}: {figure:.2f}")
+
+    def measure_restart(self, name: str, store: Store, seconds: float) -> None:
         store.find_leader()
-        self.keys.require(
-            store.port, "gRPC", "put", connections=GRPC_CONNECTIONS, streams=IN_FLIGHT // GRPC_CONNECTIONS,
-            seconds=seconds, rate=rate)
-
-    def start_after_updates(self, store: contenders.Contender, seconds: float, rate: int = 0) -> float:
-        self.update(store, seconds, rate)
-        took = store.restart(store.follower)
-        say(f"a follower of {store.name} starts in {took:.1f} s")
-        return took
-
-    def versions_megabytes(self) -> float:
-        metrics = self.rast.call(self.rast.leader, "GET", "/metrics")[2].decode()
-        return float(re.findall(r"^rast_versions_memory_bytes (\S+)", metrics, re.MULTILINE)[0]) / (1 << 20)
+        if name == "snapshot-restart":
+            if not isinstance(store, contenders.Rast):
+                return
+            store.take_snapshot(store.follower)
+        elif LOADS["put"].run(self.keys, store, seconds, QUIET_RATE if name == "quiet-restart" else 0)["refused"]:
+            raise SystemExit(f"compare: {store.name} rejected updates before the restart")
+        self.record(RESTARTS[name].format(seconds=seconds), store, store.restart(store.follower))
+        store.settled_cpu_seconds()
 
     def further_figures(self) -> str:
-        """Measures memory and starts. It comes after the rates, because a restarted node has a fresh heap."""
-        arguments, rast = self.arguments, self.rast
-        memory = [report.rounded(max(store.resident_bytes()) / 1e6) for store in self.stores]
-        rows = [["memory of the largest node, MB", *memory]]
-        rows.append(["kept versions, MiB", report.rounded(self.versions_megabytes()), ""])
-        starts: dict[str, list[float]] = {store.name: [] for store in self.stores}
-        for _ in range(arguments.rounds):
-            for store in self.stores:
-                starts[store.name].append(self.start_after_updates(store, arguments.busy))
-        busy = map(report.cell, starts.values())
-        rows.append([f"start after {arguments.busy:g} s of updates at the full rate, s", *busy])
-        quiet = self.start_after_updates(rast, arguments.quiet, QUIET_RATE)
-        rast.take_snapshot(rast.follower)
-        alone = rast.restart(rast.follower)
-        rows.append([f"start after {arguments.quiet:g} s of {QUIET_RATE:,} updates a second, s", f"{quiet:.1f}", ""])
-        rows.append(["start from a new snapshot alone, s", f"{alone:.1f}", ""])
-        return report.markdown(["figure", "rast", "etcd"], rows)
+        """Measures restarts. They come after the other loads, because a restarted node has a fresh heap."""
+        for name, seconds in self.arguments.loads.items():
+            if name in RESTARTS:
+                for number in range(self.arguments.rounds):
+                    for store in rotated(self.stores, number):
+                        self.measure_restart(name, store, seconds)
+        names = [store.name for store in self.stores]
+        rows = [
+            [title, *(report.cell(figures[name]) if name in figures else "" for name in names)]
+            for title, figures in self.figures.items()]
+        return report.markdown(["Measurement", *names], rows) if rows else ""
 
     def versions(self) -> list[str]:
-        return [f"rast {self.rast.version()}", self.etcd.version(), self.nginx.version()]
+        stores = [f"{one.name} {one.version()}" if one in self.rasts else one.version() for one in self.stores]
+        return [*stores, self.nginx.version()] if needs_nginx(self.arguments) else stores
+
+
+class Registry(StoreInUse):
+    shape = "registry"
+    default_loads = "mixed"
+    known_loads = [*(name for name, load in LOADS.items() if load.transport == "gRPC"), *RESTARTS]

@@ -17,6 +17,8 @@ package struct ApplyPlan: Sendable {
     package let notes: [String]
     package let createsCluster: Bool
 
+    package static let restoreGuide = "docs/operations/production.md#restore-a-backup"
+
     package init(_ desired: DesiredCluster, _ observed: ObservedCluster) throws(ApplyRefusal) {
         let checks = SafetyChecks(desired: desired, observed: observed)
         try checks.run()

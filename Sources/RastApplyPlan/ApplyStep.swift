@@ -19,6 +19,13 @@ package enum ApplyStep: Equatable, Sendable, CustomStringConvertible {
         }
     }
 
+    /// The host to leave out if the step fails; nil if the run must stop. A failed reload leaves the node
+    /// running, whereas the cause of a failed start could take down the other nodes too.
+    package var hostToSkipOnFailure: String? {
+        guard case .update(let node, let update) = self, update.activation == .reload else { return nil }
+        return node.host
+    }
+
     /// Whether the step may only run if it was part of a confirmed plan.
     var isDestructive: Bool {
         switch self {
@@ -43,13 +50,31 @@ package enum ApplyStep: Equatable, Sendable, CustomStringConvertible {
     }
 }
 
+package struct PackageChange: Equatable, Sendable, CustomStringConvertible {
+    package var version: String
+    package var installed: String?
+    package var isDowngrade: Bool
+
+    package init(to version: String, from installed: String?, isDowngrade: Bool = false) {
+        self.version = version
+        self.installed = installed
+        self.isDowngrade = isDowngrade
+    }
+
+    package var description: String {
+        guard let installed else { return "install rast \(version)" }
+        if installed == version { return "reinstall rast \(version)" }
+        return "\(isDowngrade ? "DOWNGRADE" : "upgrade") rast from \(installed) to \(version)"
+    }
+}
+
 /// All changes to one host. They form a single step, because a renamed node's new certificate takes the node
 /// out of service just like the restart that follows.
 package struct HostUpdate: Equatable, Sendable {
     package enum Activation: String, Sendable { case reload, restart, start }
 
     package var activation: Activation
-    package var packageVersion: String?
+    package var packageChange: PackageChange?
     package var files: [String]
     package var editedFiles: [String]
     package var enablesUnits: Bool
@@ -57,20 +82,25 @@ package struct HostUpdate: Equatable, Sendable {
     /// A cluster of one or two voters has no quorum while a voter restarts.
     package var causesOutage = false
     package var droppedOptions: [String] = []
+    package var hasChangedSinceStart = false
+    /// The node starts with the current voters as additional peers. With only itself in `peers`, it would
+    /// found a new cluster if the leader failed at that moment.
+    package var joinsAsSoleVoter = false
     /// Only ``files`` are installed. The other changes wait for a restart.
     package var isPartial = false
 
     fileprivate func summary(for node: DesiredCluster.Node) -> String {
         var parts: [String] = []
         if adoptsData { parts.append("adopt the existing data") }
-        if let packageVersion { parts.append("install rast \(packageVersion)") }
+        if let packageChange { parts.append(packageChange.description) }
         let names = files.map {
             editedFiles.contains($0) ? "\($0) (edited on the host, a backup is kept)" : $0
         }
         if !names.isEmpty { parts.append("copy \(names.joined(separator: ", "))") }
         if !droppedOptions.isEmpty { parts.append("unset \(droppedOptions.joined(separator: ", "))") }
         if enablesUnits { parts.append("enable the service and backups") }
-        parts.append("\(activation.rawValue) node \(node.id)")
+        let reason = hasChangedSinceStart ? ", which is older than its installed options or program" : ""
+        parts.append("\(activation.rawValue) node \(node.id)\(reason)")
         return parts.joined(separator: "; ") + (causesOutage ? " (the cluster is briefly unavailable)" : "")
     }
 }

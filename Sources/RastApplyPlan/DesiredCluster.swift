@@ -27,6 +27,12 @@ package struct DesiredCluster: Sendable {
     package var revisions: [String] = []
     /// Whether the cluster is known to have had a leader.
     package var hasRun = false
+    /// The nodes that this copy of the directory has started, or seen as members.
+    package var startedNodes: [Int] = []
+    /// The directory comes from a release that did not record whether its cluster has run.
+    package var hasUnknownPast = false
+    /// The name of the operator's context for these hosts, quoted for use in suggested commands.
+    package var context: String?
     /// False with `--no-ssh`.
     package var managesHosts = true
 

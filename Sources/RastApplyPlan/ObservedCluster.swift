@@ -46,8 +46,8 @@ package struct ObservedCluster: Sendable {
     package var isContextCurrent = true
     /// The hosts that ssh has reached, by name.
     package var hosts: [String: ObservedHost] = [:]
-    /// The error for each host that ssh has not reached.
-    package var sshErrors: [String: String] = [:]
+    /// The hosts that cannot be managed for the rest of this run, by name.
+    package var failures: [String: HostFailure] = [:]
 
     package init() {}
 
@@ -57,6 +57,26 @@ package struct ObservedCluster: Sendable {
     package func isSettled(_ node: DesiredCluster.Node) -> Bool {
         guard let member = member(node.id) else { return false }
         return member.isReady && member.url == node.url && (member.role == .voter || !node.isVoter)
+    }
+}
+
+package enum HostFailure: Error, Sendable {
+    /// ssh cannot connect or log in.
+    case unreachable(String)
+    /// The host is up, but sudo or another command has failed.
+    case failed(String)
+
+    package func summary(for host: String) -> String {
+        switch self {
+        case .unreachable(let error): "\(host) is unreachable: \(error)"
+        case .failed(let error): "\(host): \(error)"
+        }
+    }
+
+    func advice(for host: String, in desired: DesiredCluster) -> String {
+        guard case .unreachable = self else { return summary(for: host) }
+        return "\(summary(for: host))\nIf the name is wrong or the machine is lost, correct the hosts with "
+            + "`rast init \(desired.path) --update HOSTS`."
     }
 }
 
@@ -94,9 +114,9 @@ package struct ObservedHost: Sendable {
     package var hasBackups = false
 
     package var hasProgram = false
-    /// The version in `--package`, unless it is already installed.
-    package var missingPackage: String?
-    /// The files that are missing or differ from the directory's.
+    /// Nil without `--package`, or if that package is already installed.
+    package var missingPackage: PackageChange?
+    /// The files that are missing, differ from the directory's, or are unreadable for the node.
     package var changedFiles: [String] = []
     /// The changed files whose content on the host does not come from the directory.
     package var editedFiles: [String] = []
@@ -109,6 +129,9 @@ package struct ObservedHost: Sendable {
     package var isEnabled = false
     /// An option differs that cannot be reloaded, or an interrupted step still owes the restart.
     package var needsRestart = false
+    /// Someone else has changed the options or the program since the node started. A node does not report
+    /// its options, so only a restart ensures that they are in force.
+    package var hasChangedSinceStart = false
     /// An interrupted step still owes the reload.
     package var needsReload = false
 

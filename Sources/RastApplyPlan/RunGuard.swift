@@ -2,6 +2,7 @@
 
 package struct RunGuard: Sendable {
     private var confirmed: [ApplyStep]?
+    private var mayCreateCluster = false
     private var executed: [ApplyStep] = []
 
     /// An election can make a step necessary again. A node that keeps crashing must not cause an endless run.
@@ -12,10 +13,14 @@ package struct RunGuard: Sendable {
     /// A later plan can contain new removals, for example once a cluster that was down shows its members.
     package func needsConfirmation(_ plan: ApplyPlan) -> Bool {
         guard let confirmed else { return !plan.steps.allSatisfy(\.isWait) }
+        if plan.createsCluster, !mayCreateCluster { return true }
         return plan.steps.contains { $0.isDestructive && !confirmed.contains($0) }
     }
 
-    package mutating func confirm(_ plan: ApplyPlan) { confirmed = (confirmed ?? []) + plan.steps }
+    package mutating func confirm(_ plan: ApplyPlan) {
+        confirmed = (confirmed ?? []) + plan.steps
+        mayCreateCluster = plan.createsCluster
+    }
 
     /// - Throws: if the step has already run without effect.
     package mutating func begin(_ step: ApplyStep) throws(ApplyRefusal) {

@@ -6,12 +6,6 @@ struct SafetyChecks {
     let desired: DesiredCluster
     let observed: ObservedCluster
 
-    /// Voters that all start empty found a new cluster.
-    var createsCluster: Bool {
-        desired.managesHosts && observed.availability == .down
-            && reached(desired.voters).allSatisfy { $0.host.data == nil }
-    }
-
     func run() throws(ApplyRefusal) {
         for (node, host) in reached(desired.nodes + desired.formerNodes) where isOurs(host) {
             try checkRevision(of: host, for: node)
@@ -29,11 +23,11 @@ struct SafetyChecks {
         }
     }
 
-    private func reached(_ nodes: [Node]) -> [(node: Node, host: ObservedHost)] {
+    func reached(_ nodes: [Node]) -> [(node: Node, host: ObservedHost)] {
         nodes.compactMap { node in observed.hosts[node.host].map { (node, $0) } }
     }
 
-    private func isOurs(_ host: ObservedHost) -> Bool {
+    func isOurs(_ host: ObservedHost) -> Bool {
         host.origin == .directory || host.data != nil && host.data?.cluster == observed.clusterID
     }
 
@@ -123,30 +117,5 @@ struct SafetyChecks {
             "The hosts hold data of different clusters (\(list)). Stop rast on the hosts with the unwanted "
                 + "data, and move their data directories aside. After a restore, keep only the restored data."
         )
-    }
-
-    /// Covers a new cluster, and the adoption of data that did not come from this directory.
-    private func checkFirstStart() throws(ApplyRefusal) {
-        let withData = reached(desired.voters).map(\.host).filter { $0.data != nil }
-        if withData.contains(where: isOurs) { return }
-        // An unreachable host may hold the real data.
-        for node in desired.voters {
-            guard let error = observed.sshErrors[node.host] else { continue }
-            throw ApplyRefusal(
-                .unreachableHost,
-                "\(node.host) is unreachable: \(error)\nThe cluster cannot start without it. If the name is "
-                    + "wrong, correct the hosts with `rast init \(desired.path) --update HOSTS`.")
-        }
-        if withData.contains(where: { $0.data?.hasSnapshot == true }) { return }
-        let ours = reached(desired.nodes + desired.formerNodes).filter { isOurs($0.host) }
-        guard desired.hasRun || ours.contains(where: { $0.host.data != nil || $0.host.hasBackups }) else {
-            return
-        }
-        throw ApplyRefusal(
-            .missingData,
-            "This cluster has run before, but none of its voters' hosts holds its data. Start the previous "
-                + "nodes if they still exist, or restore a backup with `rast restore`: see "
-                + "docs/operations/production.md#restore-a-backup. For a new, empty cluster, create a new "
-                + "directory with `rast init`.")
     }
 }

@@ -9,25 +9,29 @@ extension StepChooser {
         let leaving = leavingMembers.map {
             "\($0.host): node \($0.id) remains a member until the other nodes are ready."
         }
-        let unstopped = retiredNodes.filter { state.removed.contains($0.id) }.compactMap { node in
-            state.sshErrors[node.host].map { "The removed \(node) is running, and cannot be stopped: \($0)" }
+        let unstopped = retiredNodes.filter(mayBeRunning).compactMap { node in
+            state.failures[node.host].map {
+                "\($0.summary(for: node.host))\nThe removed node \(node.id) was not stopped."
+            }
         }
         return unknown + desired.nodes.compactMap(problem) + leaving + unstopped
     }
 
     var notes: [String] {
         retiredNodes.compactMap { node in
-            guard state.sshErrors[node.host] != nil, !state.removed.contains(node.id) else { return nil }
+            guard case .unreachable = state.failures[node.host], !mayBeRunning(node) else { return nil }
             return "\(node.host) is unreachable, so the removed node \(node.id) cannot be stopped. If the "
                 + "host comes back, run `rast apply \(desired.path)` again."
         }
     }
 
+    private func mayBeRunning(_ node: Node) -> Bool {
+        if case .failed = state.failures[node.host], desired.startedNodes.contains(node.id) { return true }
+        return state.removed.contains(node.id)
+    }
+
     private func problem(of node: Node) -> String? {
-        if let error = state.sshErrors[node.host] {
-            return "\(node.host) is unreachable: \(error)\nIf the name is wrong or the machine is lost, "
-                + "correct the hosts with `rast init \(desired.path) --update HOSTS`."
-        }
+        if let failure = state.failures[node.host] { return failure.advice(for: node.host, in: desired) }
         let subject = "\(node.host): node \(node.id)"
         guard let member = state.member(node.id), isKnown(member) else {
             guard state.removed.contains(node.id) else { return "\(subject) cannot be added yet." }

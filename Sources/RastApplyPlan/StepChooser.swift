@@ -33,6 +33,9 @@ struct StepChooser {
 
     /// There is no quorum to protect, and a leader may need several updated hosts, so nothing waits.
     private var whileDown: ApplyStep {
+        // The former nodes of an unfinished installation could still found a cluster of their own.
+        let isEmpty = (desired.nodes + desired.formerNodes).allSatisfy { state.hosts[$0.host]?.data == nil }
+        if isEmpty, let node = retiredNodes.first(where: needsStop) { return .stop(node) }
         let withData = desired.nodes.filter { state.hosts[$0.host]?.data != nil }
         for nodes in [withData, desired.nodes] {
             for activation in [HostUpdate.Activation.reload, .start, .restart] {
@@ -52,17 +55,24 @@ struct StepChooser {
         // The package's default options are not an edit.
         let edited = host.editedFiles.filter { host.origin != .standalone || $0 != "rast.json" }
         return HostUpdate(
-            activation: activation, packageVersion: host.missingPackage, files: host.changedFiles,
+            activation: activation, packageChange: host.missingPackage, files: host.changedFiles,
             editedFiles: edited, enablesUnits: !host.isEnabled,
-            adoptsData: host.data != nil && host.origin == .standalone, droppedOptions: host.droppedOptions)
+            adoptsData: host.data != nil && host.origin == .standalone, droppedOptions: host.droppedOptions,
+            hasChangedSinceStart: host.hasChangedSinceStart, joinsAsSoleVoter: joinsAsSoleVoter(node))
+    }
+
+    private func joinsAsSoleVoter(_ node: Node) -> Bool {
+        state.availability == .serving && desired.voters == [node] && state.hosts[node.host]?.data == nil
     }
 
     private func activation(of node: Node, on host: ObservedHost) -> HostUpdate.Activation? {
         guard host.isRunning else { return .start }
         let mustMove = state.member(node.id).map { $0.url != node.url } ?? false
         // A node with a leader learns its peers from the log. Other nodes depend on their options.
-        let needsPeers = host.hasOtherPeers && (state.availability == .down || host.data == nil)
+        let usesPeers = state.availability == .down || host.data == nil && !joinsAsSoleVoter(node)
+        let needsPeers = host.hasOtherPeers && usesPeers
         if host.needsRestart || host.missingPackage != nil || needsPeers { return .restart }
+        if host.hasChangedSinceStart { return .restart }
         if mustMove, !state.responding.contains(node.id) { return .restart }
         return host.changedFiles.isEmpty && host.isEnabled && !host.needsReload ? nil : .reload
     }
@@ -206,7 +216,7 @@ struct StepChooser {
                 let isEmpty = state.hosts[node.host].map { $0.data == nil } ?? false
                 if isEmpty, node.url != member.url, member.role != .voter { return former }
             } else if desired.nodes.contains(where: {
-                $0.url == member.url && state.sshErrors[$0.host] == nil
+                $0.url == member.url && state.failures[$0.host] == nil
             }) {
                 return former
             }

@@ -78,6 +78,19 @@ struct GuaranteeTests {
         }
     }
 
+    @Test("a failed reload fails the run after the other hosts are updated")
+    func failedReload() throws {
+        try withClusters { run, node, machine in
+            run.world.machines[machine].failsToReload = true
+            run.edit(.renew)
+            let outcome = try run.apply()
+            #expect(outcome == .incomplete)
+            #expect(run.transcript.last == "\(node.host): The reload failed.")
+            let renewed = run.world.machines.count { $0.running?.certificate == run.directory.certificate }
+            #expect(renewed == run.directory.desired.nodes.count - 1)
+        }
+    }
+
     @Test("a broken package reaches only one node, however often it is applied, and can be rolled back")
     func brokenPackage() throws {
         try withClusters { run, _, _ in
@@ -105,6 +118,23 @@ struct GuaranteeTests {
             run.world.machines[run.world.machines.count - 1].data = .init(
                 cluster: "other", node: 1, path: "data")
             try run.expectRefusal(.occupiedHost, "4, another cluster's data is refused")
+        }
+    }
+
+    @Test("the successor of a sole voter founds no cluster if that voter fails during any step")
+    func soleVoter() throws {
+        for limit in 1...4 {
+            var run = Rehearsal(seed: 1, voters: 1)
+            try run.converge()
+            run.edit(.replace)
+            for step in try run.plan().steps.prefix(limit) {
+                _ = run.world.execute(step, run.directory, isCutShort: false)
+            }
+            run.world.machines[0].isUp = false
+            run.world.passTime()
+            try run.apply()
+            run.heal()
+            try run.converge()
         }
     }
 

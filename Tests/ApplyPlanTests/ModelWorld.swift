@@ -8,10 +8,13 @@ struct ModelMachine: Equatable {
     var installed: ModelFiles?
     var revision: String?
     var isEdited = false
+    var failsToReload = false
     /// The files that the process uses; nil if it is stopped.
     var running: ModelFiles?
     /// A node that has started is only ready once time has passed.
     var isStarting = false
+    /// The process was started with members of the cluster among its peers.
+    var isJoining = false
     var data: ObservedHost.StoredData?
 }
 
@@ -60,7 +63,7 @@ struct ModelWorld: Equatable {
         let desired = directory.desired
         for node in desired.formerNodes + desired.nodes where desired.managesHosts {
             guard let index = index(of: node.host) else {
-                observed.sshErrors[node.host] = "No route to host"
+                observed.failures[node.host] = .unreachable("No route to host")
                 continue
             }
             observed.hosts[node.host] = observe(machines[index], directory.files(of: node), package: package)
@@ -90,7 +93,9 @@ struct ModelWorld: Equatable {
         host.configuredID = machine.installed?.node.id
         host.data = machine.data
         host.hasProgram = machine.version != nil
-        if let package, package != machine.version { host.missingPackage = "\(package)" }
+        if let package, package != machine.version {
+            host.missingPackage = PackageChange(to: "\(package)", from: machine.version.map { "\($0)" })
+        }
         if machine.installed != files { host.changedFiles = ["rast.json"] }
         if machine.installed?.root != files.root || machine.isEdited {
             host.changedFiles.append("tokens.json")
@@ -112,6 +117,7 @@ struct ModelWorld: Equatable {
         switch step {
         case .update(let node, let update):
             guard let index = index(of: node.host) else { return false }
+            if update.activation == .reload, machines[index].failsToReload { return false }
             machines[index].revision = directory.desired.revisions.last
             machines[index].isEdited = false
             if update.isPartial {
@@ -141,10 +147,11 @@ struct ModelWorld: Equatable {
     }
 
     private mutating func activate(_ index: Int, _ update: HostUpdate, _ files: ModelFiles) {
-        if let version = update.packageVersion { machines[index].version = Int(version) }
+        if let version = update.packageChange?.version { machines[index].version = Int(version) }
         if update.activation != .reload {
             machines[index].running = files
             machines[index].isStarting = true
+            machines[index].isJoining = update.joinsAsSoleVoter
         } else if machines[index].running?.needsRestart(for: files) == false {
             machines[index].running = files
         }
@@ -153,7 +160,7 @@ struct ModelWorld: Equatable {
     mutating func passTime() {
         let listening = machines.indices.filter { isListening(machines[$0]) }
         for index in listening { machines[index].isStarting = false }
-        foundCluster(among: listening.filter { machines[$0].data == nil })
+        foundCluster(among: listening.filter { machines[$0].data == nil && !machines[$0].isJoining })
         guard hasQuorum, let cluster else { return }
         for index in listening where machines[index].version != Self.brokenVersion {
             guard let node = machines[index].running?.node,

@@ -8,7 +8,9 @@ extension Rehearsal {
         case renew, rotateRoot, reloadableOption, restartOption, upgrade
     }
 
-    enum Fault: CaseIterable { case machineDown, machineBack, serviceStopped, handEdit, firewall }
+    enum Fault: CaseIterable {
+        case machineDown, machineBack, serviceStopped, handEdit, firewall, failingReload
+    }
 
     mutating func anyNode() -> Node { directory.desired.nodes[random.below(directory.desired.nodes.count)] }
 
@@ -47,10 +49,7 @@ extension Rehearsal {
         directory.rename(node, to: name)
     }
 
-    /// Faults begin once a leader was seen. Before that, a host that is both unreachable and replaced is
-    /// indistinguishable from a corrected typo (decision 40).
     mutating func injectFault() {
-        guard directory.desired.hasRun else { return }
         let fault = Fault.allCases[random.below(Fault.allCases.count)]
         let node = anyNode()
         let index = random.below(world.machines.count)
@@ -60,6 +59,7 @@ extension Rehearsal {
         case .machineBack: for index in world.machines.indices { world.machines[index].isUp = true }
         case .serviceStopped: if world.index(of: node.host) == index { world.machines[index].running = nil }
         case .handEdit: world.machines[index].isEdited = world.machines[index].installed != nil
+        case .failingReload: world.machines[index].failsToReload = true
         case .firewall: world.hasFirewall.toggle()
         }
     }
@@ -71,6 +71,7 @@ extension Rehearsal {
         world.hasFirewall = false
         for (index, machine) in world.machines.enumerated() {
             world.machines[index].isUp = true
+            world.machines[index].failsToReload = false
             guard let id = machine.data?.node, directory.desired.node(id) == nil, machine.running == nil,
                 world.members.contains(where: { $0.id == id })
             else { continue }
@@ -85,7 +86,7 @@ extension Rehearsal {
         for _ in 0..<rounds {
             for _ in 0..<random.below(3) { edit() }
             if random.happens(1, in: 2) { injectFault() }
-            if random.happens(1, in: 2) || !directory.desired.hasRun { world.passTime() }
+            if random.happens(1, in: 2) { world.passTime() }
             let limit = random.happens(1, in: 3) ? 500 : 1 + random.below(10)
             try apply(limit: limit, hasFaults: true)
         }

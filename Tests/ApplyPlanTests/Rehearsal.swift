@@ -52,15 +52,23 @@ struct Rehearsal {
         directory.addRevision()
         transcript.append("apply \(directory.desired.nodes)")
         var progress = RunGuard()
+        var skipped: [String] = []
         do {
             for number in 1...limit {
                 if hasFaults, random.happens(1, in: 15) { injectFault() }
-                if world.hasQuorum { directory.desired.hasRun = true }
-                let plan = try plan()
+                var observed = world.observe(directory, package: package)
+                for host in skipped {
+                    observed.hosts[host] = nil
+                    observed.failures[host] = .failed("The reload failed.")
+                }
+                if observed.availability == .serving { directory.desired.hasRun = true }
+                let plan = try ApplyPlan(directory.desired, observed)
                 guard let step = plan.steps.first else { return try finish(plan) }
                 try progress.begin(step)
                 let isCutShort = number == limit && random.happens(1, in: 2)
-                guard try execute(step, isCutShort: isCutShort) else { return .failed }
+                if try execute(step, isCutShort: isCutShort) { continue }
+                guard let host = step.hostToSkipOnFailure else { return .failed }
+                skipped.append(host)
             }
         } catch let refusal as ApplyRefusal {
             transcript.append("  refused: \(refusal)")
@@ -85,6 +93,9 @@ struct Rehearsal {
     private mutating func execute(_ step: ApplyStep, isCutShort: Bool) throws -> Bool {
         transcript.append("  \(step)\(isCutShort ? " (cut short)" : "")")
         let before = world
+        if case .update(let node, _) = step, !directory.desired.hasRun {
+            directory.desired.startedNodes.append(node.id)
+        }
         let succeeds = world.execute(step, directory, isCutShort: isCutShort)
         var mayPause = false
         if case .update(_, let update) = step { mayPause = update.causesOutage && before.voters.count < 3 }
@@ -95,8 +106,9 @@ struct Rehearsal {
         }
         try check(world.foundings <= 1, "4, only one cluster is ever founded")
         for (old, new) in zip(before.machines, world.machines) where old.installed != new.installed {
-            try check(
-                new.data == nil || new.data?.node == new.installed?.node.id, "4, no node is overwritten")
+            if let data = new.data {
+                try check(data.node == new.installed?.node.id, "4, no node is overwritten")
+            }
             guard let old = old.installed, let new = new.installed else { continue }
             try check(new.certificate >= old.certificate && new.root >= old.root, "5, nothing is rolled back")
         }

@@ -13,6 +13,7 @@ struct ClusterDescription {
     let reloadableOptions: [String]
     /// Includes the current revision, which may not be saved yet.
     let record: ClusterRecord
+    let hasNewRevision: Bool
     private(set) var desired: DesiredCluster
     private var filesByID: [Int: [NodeFile]] = [:]
 
@@ -23,7 +24,9 @@ struct ClusterDescription {
         let root = try RootToken(inAdminFolder: layout.adminFolder)
         let former = try folder.history.formerNodes()
         var record = try ClusterRecord(of: layout)
+        let savedRevisions = record.revisions
         try record.addRevision(of: layout)
+        hasNewRevision = record.revisions != savedRevisions
         self.layout = layout
         self.root = root
         self.record = record
@@ -37,6 +40,9 @@ struct ClusterDescription {
             desired.formerNodes.append(node)
         }
         desired.revisions = record.revisions
+        desired.hasRun = record.members?.isEmpty == false
+        desired.hasUnknownPast = record.members == nil
+        desired.startedNodes = record.started + (record.members ?? [])
         desired.managesHosts = usesSSH && !layout.runsInPlace
         var known: [NodeFile] = []
         if desired.managesHosts {

@@ -8,7 +8,7 @@ struct HostFleet {
     private let packageBytes: [UInt8]?
     private(set) var package: DebianPackage?
     /// A host that has failed is not tried again in this run, because each attempt may take a timeout.
-    private var connections: [String: Result<ManagedHost, StartFailure>] = [:]
+    private var connections: [String: Result<ManagedHost, HostFailure>] = [:]
     private var sudoPassword: [UInt8]?
 
     init(_ directory: ClusterDescription, package: [UInt8]?) {
@@ -17,38 +17,62 @@ struct HostFleet {
     }
 
     @discardableResult
-    mutating func connect(to name: String) -> Result<ManagedHost, StartFailure> {
-        if let known = connections[name] { return known }
-        let result = Result { () throws(StartFailure) in
-            ManagedHost(try RemoteShell(host: name, password: &sudoPassword), directory)
-        }
+    mutating func connect(to name: String) -> Result<ManagedHost, HostFailure> {
+        let result = connections[name] ?? logIn(to: name)
         connections[name] = result
         return result
     }
 
+    mutating func skip(_ name: String, after failure: HostFailure) { connections[name] = .failure(failure) }
+
+    private mutating func logIn(to name: String) -> Result<ManagedHost, HostFailure> {
+        let shell: RemoteShell
+        do {
+            shell = try RemoteShell(host: name)
+        } catch {
+            return .failure(.unreachable(error.description))
+        }
+        // A former host may have a new owner, so it only receives a password that was typed for it.
+        let isCurrent = directory.desired.nodes.contains { $0.host == name }
+        var password = isCurrent ? sudoPassword : nil
+        do {
+            try shell.becomeRoot(password: &password)
+        } catch {
+            return .failure(.failed("Cannot start a root shell: \(error)"))
+        }
+        if isCurrent { sudoPassword = password }
+        return .success(ManagedHost(shell, directory))
+    }
+
     /// Observes all hosts to which a connection was attempted.
     mutating func observe(into observed: inout ObservedCluster) throws(StartFailure) {
-        for (name, connection) in connections.sorted(by: { $0.key < $1.key }) {
-            let node = directory.layout.nodes.first { $0.address.host == name }
-            if package == nil, node != nil, let packageBytes, case .success(let host) = connection {
-                package = try DebianPackage(packageBytes, readBy: host)
-            }
-            do throws(StartFailure) {
-                let host = try connection.get()
-                var state = try host.observe(for: node)
-                if let package, try !package.isInstalled(on: host) { state.missingPackage = package.version }
-                observed.hosts[name] = state
-            } catch {
-                connections[name] = .failure(error)
-                observed.sshErrors[name] = error.description
-            }
+        for name in connections.keys.sorted() {
+            if case .success(let host) = connections[name] { observed.hosts[name] = try observe(host) }
+            if case .failure(let failure) = connections[name] { observed.failures[name] = failure }
+        }
+    }
+
+    /// Nil if the host fails. Only an unusable `--package` stops the run.
+    private mutating func observe(_ host: ManagedHost) throws(StartFailure) -> ObservedHost? {
+        let node = directory.layout.nodes.first { $0.address.host == host.shell.host }
+        if package == nil, node != nil, let packageBytes {
+            package = try DebianPackage(packageBytes, readBy: host)
+        }
+        do throws(StartFailure) {
+            var state = try host.observe(for: node)
+            if node != nil { state.missingPackage = try package?.change(on: host) }
+            return state
+        } catch {
+            skip(host.shell.host, after: .failed(error.description))
+            return nil
         }
     }
 
     /// Whether a node of this cluster is ready when its own host asks it.
     func hasReadyNode(in observed: ObservedCluster) throws(StartFailure) -> Bool {
         for (name, state) in observed.hosts where state.isRunning && state.origin == .directory {
-            if state.data != nil, try connections[name]?.get().isNodeReady() == true { return true }
+            guard state.data != nil, case .success(let host) = connections[name] else { continue }
+            if try host.isNodeReady() { return true }
         }
         return false
     }

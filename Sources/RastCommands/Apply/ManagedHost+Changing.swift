@@ -6,33 +6,32 @@ extension ManagedHost {
     /// The package's default options must not replace the node's.
     private static let installPackage = "(umask 022; dpkg --force-confold --install rast.deb)"
 
-    /// The unit from the archive takes precedence over the package's, and would keep running the old program.
-    private static let checkUnit = """
-        case $(systemctl show --value -p ExecStart rast) in *path=/usr/local/bin/rast*)
-            echo 'rast was installed from the archive. Remove it from /usr/local, or omit --package.'
-            exit 1
-        esac
-        """
-
-    /// Validates all files with the program that will read them, and then installs the changed ones.
-    func perform(
+    /// Uploads all files, and validates them with the program and the user that will read them.
+    func prepare(
         _ update: HostUpdate, of node: ClusterNode, files: [NodeFile], package: DebianPackage?
     ) throws(StartFailure) {
-        if let package {
-            try shell.run(Self.checkUnit)
-            try unpack(package.bytes)
-        }
+        if let package { try unpack(package.bytes) }
         // The package creates the user that owns the files. But it also restarts a running node, which must
         // find its new files by then.
         if package != nil, update.activation == .start { try shell.run(Self.installPackage) }
         try stage(files, of: node, checkedBy: package == nil ? "rast" : "package/usr/bin/rast")
+    }
+
+    /// Marks an empty host as this cluster's, so that a later run can tell whether it was reinstalled.
+    func claim() throws(StartFailure) { try shell.run(stampCommand(hashes: [])) }
+
+    /// Installs and activates the prepared files.
+    func perform(_ update: HostUpdate, of node: ClusterNode, files: [NodeFile]) throws(StartFailure) {
         let marker = "\(Self.pendingPrefix).\(update.activation == .reload ? "reload" : "restart")"
-        var script = ["before=\(Self.invocationID)", "echo \"$before\" >\(marker)"]
+        var script = [Self.serviceAccount, "before=\(Self.invocationID)", "echo \"$before\" >\(marker)"]
         let selected = files.filter { !update.isPartial || update.files.contains($0.name) }
         let keptHashes = update.isPartial ? ["\"$(cat \(Self.stampFile) 2>/dev/null)\""] : []
         script.append(stampCommand(hashes: selected.map(\.hash) + keptHashes))
         script += selected.flatMap { installCommands(for: $0, of: node) } + linkCommands
-        if package != nil, update.activation != .start { script.append(Self.installPackage) }
+        if !update.isPartial { script.append("echo \(Self.optionsChangeTime) >\(Self.optionsMarker)") }
+        // A parent directory may still deny access.
+        script += selected.filter(\.isReadByNode).map { "as_node cat \(installed($0.name)) >/dev/null" }
+        if update.packageChange != nil, update.activation != .start { script.append(Self.installPackage) }
         script.append(activationCommands(update.activation))
         script.append("rm -f \(marker)")
         try shell.run(script.joined(separator: "\n"))
@@ -46,14 +45,14 @@ extension ManagedHost {
     private func stage(
         _ files: [NodeFile], of node: ClusterNode, checkedBy program: String
     ) throws(StartFailure) {
-        var script = ["rm -rf staged"]
-        for (index, file) in files.enumerated() {
-            try shell.upload(file.bytes, as: "file\(index)")
-            script.append("install -D -m 600 file\(index) \(shellWord("staged/\(file.name)"))")
+        var script = [Self.serviceAccount, "rm -rf staged", "chmod 711 ."]
+        for file in files {
+            try shell.upload(file.bytes, as: file.hash)
+            script.append(copyCommand(for: file, of: node, to: shellWord("staged/\(file.name)")))
         }
         // The command line overrides the options that point to installed files.
         let folder = directory.layout.installFolder
-        var check = [program, "serve", "--check", "--config", "staged/rast.json"]
+        var check = ["as_node", program, "serve", "--check", "--config", "staged/rast.json"]
         if node.options["certs"] != nil { check.append("--certs=staged") }
         for entry in node.options.entries {
             let file = files.first { "\(folder)/\($0.name)" == node.options[entry.name] }
@@ -76,26 +75,24 @@ extension ManagedHost {
         """
     }
 
-    /// The rename is atomic, because a running node watches its files. The modes do not come from the
-    /// directory, which may have lost them in version control.
-    private func installCommands(for file: NodeFile, of node: ClusterNode) -> [String] {
+    /// The modes do not come from the directory, which may have lost them in version control.
+    private func copyCommand(for file: NodeFile, of node: ClusterNode, to target: String) -> String {
         let isPublic = ["rast.json", "ca.pem", "\(node.name).pem"].contains(file.name)
-        // systemd reads backup.env as root.
-        let owner = isPublic || file.name == "backup.env" ? "root" : "rast"
+        let owner = isPublic || !file.isReadByNode ? "-o root -g root" : "-o $user -g $group"
         let mode = isPublic ? "644" : file.isExecutable ? "700" : "600"
-        let source = shellWord("staged/\(file.name)")
+        return "install -D \(owner) -m \(mode) \(file.hash) \(target)"
+    }
+
+    /// The rename is atomic, because a running node watches its files.
+    private func installCommands(for file: NodeFile, of node: ClusterNode) -> [String] {
         let target = installed(file.name)
         return [
-            "if ! cmp -s \(source) \(target); then",
-            "install -D -o \(owner) -g \(owner) -m \(mode) \(source) \(target).new",
+            "if ! \(file.isReadByNode ? "as_node " : "")cmp -s - \(target) <\(file.hash); then",
+            copyCommand(for: file, of: node, to: "\(target).new"),
             "sync \(target).new",
             // With the same name twice, cp makes a backup such as rast.json.~1~.
             "[ ! -f \(target) ] || [ -L \(target) ] || cp -pf --backup=numbered \(target) \(target)",
             "mv -T \(target).new \(target)",
-            "elif [ ! -L \(target) ]; then",
-            // A manual installation may have left the file unreadable for the node.
-            "chown \(owner) \(target)",
-            "chmod \(isPublic ? "a" : "u")+r \(target)",
             "fi",
         ]
     }

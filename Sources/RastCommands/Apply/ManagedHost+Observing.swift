@@ -34,6 +34,7 @@ extension ManagedHost {
             guard let hash, !stamp.contains(hash), !directory.knownHashes.contains(hash) else { continue }
             host.editedFiles.append(file.name)
         }
+        host.changedFiles += try unreadable(files.filter { !host.changedFiles.contains($0.name) })
         let changed = node.options.names(differingFrom: options)
         let kept = node.options.entries.map(\.name) + Self.peerOptions
         host.droppedOptions = changed.filter { !kept.contains($0) }.map { printable(Array($0.utf8)) }
@@ -72,6 +73,14 @@ extension ManagedHost {
                 pending=$(cat \(Self.pendingPrefix).$action) && [ "$pending" = \(Self.invocationID) ] &&
                     echo $action
             done
+            if systemctl is-active --quiet rast; then
+                started=$(date +%s -d "$(TZ=UTC systemctl show --value -p ExecMainStartTimestamp rast)")
+                changed=\(Self.optionsChangeTime)
+                [ "${changed%[.,]*}" -gt "$started" ] && [ "$changed" != "$(cat \(Self.optionsMarker))" ] &&
+                    echo changed
+                readlink /proc/$(systemctl show --value -p MainPID rast)/exe | grep -q '/rast.* (deleted)$' &&
+                    echo changed
+            fi
             [ -z "$(ls /var/lib/rast-backups)" ] || echo backups
             """)
         var host = ObservedHost()
@@ -80,6 +89,7 @@ extension ManagedHost {
         host.isEnabled = facts.contains("enabled")
         host.needsReload = facts.contains("reload")
         host.needsRestart = facts.contains("restart")
+        host.hasChangedSinceStart = facts.contains("changed")
         host.hasBackups = facts.contains("backups")
         return host
     }
@@ -89,6 +99,15 @@ extension ManagedHost {
         let path = "\(ClusterLayout.packageFolder)/rast.json"
         let text = try shell.run("[ ! -e \(path) ] || cat \(path)")
         return (try? NodeOptions(text, from: path)) ?? NodeOptions()
+    }
+
+    /// A manual installation may have left a file with the right content but the wrong owner.
+    private func unreadable(_ files: [NodeFile]) throws(StartFailure) -> [String] {
+        let names = files.filter(\.isReadByNode).map(\.name)
+        if names.isEmpty { return [] }
+        let tests = names.enumerated().map { "as_node test -r \(installed($1)) || echo \($0)" }
+        let failed = try shell.words(([Self.serviceAccount] + tests).joined(separator: "\n"))
+        return names.indices.filter { failed.contains("\($0)") }.map { names[$0] }
     }
 
     /// Nil for a missing file.

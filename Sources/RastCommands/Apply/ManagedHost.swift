@@ -1,4 +1,5 @@
 // A systemd host of `rast apply`, and the package that it may have to install.
+internal import RastApplyPlan
 internal import RastProgramSupport
 
 final class ManagedHost {
@@ -12,6 +13,21 @@ final class ManagedHost {
     /// A restart by anyone changes that id, so the marker cannot become stale.
     static let pendingPrefix = "/run/rast-apply"
     static let invocationID = "\"$(systemctl show --value -p InvocationID rast)\""
+    /// Contains ``optionsChangeTime`` as of the last update, to distinguish that update from a manual one.
+    static let optionsMarker = "\(pendingPrefix).options"
+    /// The inode's change time, because tar and `cp -p` preserve the modification time.
+    static let optionsChangeTime = "\"$(stat -L -c %.9Z \(ClusterLayout.packageFolder)/rast.json)\""
+    /// Defines the service's `$user` and `$group`, and `as_node COMMAND`, which runs with its permissions.
+    static let serviceAccount = """
+        user=$(systemctl show --value -p User rast)
+        user=$(id -u "${user:-root}")
+        group=$(id -g $user)
+        groups=$(id -G $user | tr ' ' ,)
+        for name in $(systemctl show --value -p Group -p SupplementaryGroups rast); do
+            groups=$groups,$(getent group "$name" | cut -d : -f 3)
+        done
+        as_node() { setpriv --reuid $user --regid $group --groups $groups "$@"; }
+        """
 
     init(_ shell: RemoteShell, _ directory: ClusterDescription) {
         self.shell = shell
@@ -30,6 +46,7 @@ final class ManagedHost {
             name=$(dpkg-deb --field rast.deb Package)
             [ "$name" = rast ] || { echo "The file contains the package $name, not rast."; exit 1; }
             dpkg-deb --extract rast.deb package
+            chmod 755 package
             """)
         hasUnpackedPackage = true
     }
@@ -51,11 +68,29 @@ struct DebianPackage {
         }
     }
 
-    var version: String { identity.first ?? "" }
-
-    func isInstalled(on host: ManagedHost) throws(StartFailure) -> Bool {
-        try host.shell.words(
-            "dpkg-query --show -f '${db:Status-Status} ${Version} ' rast && cksum </usr/bin/rast || true")
-            == ["installed"] + identity
+    /// Nil if the host already has this package.
+    ///
+    /// The unit from the archive takes precedence over the package's, and would keep running the old program.
+    func change(on host: ManagedHost) throws(StartFailure) -> PackageChange? {
+        let version = identity.first ?? ""
+        let facts = try host.shell.words(
+            """
+            case $(systemctl show --value -p ExecStart rast) in *path=/usr/local/bin/rast*)
+                echo 'rast was installed from the archive. Omit --package, or remove rast and its units' \
+            'from /usr/local and run `systemctl daemon-reload`.'
+                exit 1
+            esac
+            set -- $(dpkg-query --show -f '${db:Status-Status} ${Version}' rast 2>/dev/null)
+            [ $# = 2 ] && [ -f /usr/bin/rast ] || exit 0
+            echo "$@" $(cksum </usr/bin/rast)
+            if dpkg --compare-versions "$2" gt \(shellWord(version)); then echo newer; fi
+            """)
+        if facts == ["installed"] + identity { return nil }
+        return PackageChange(to: version, from: facts.dropFirst().first, isDowngrade: facts.last == "newer")
     }
+}
+
+extension NodeFile {
+    /// systemd reads backup.env as root.
+    var isReadByNode: Bool { name != "backup.env" }
 }

@@ -29,6 +29,8 @@ struct OperatorContext {
                 name: layout.shortName, endpoints: [], tokenFile: "\(admin)/root.token",
                 caFile: layout.hasOwnClientTLS
                     ? environmentValue("RAST_CACERT").flatMap(resolvedPath) : "\(admin)/ca.pem")
+            wanted?.certificateFile = environmentValue("RAST_CERT").flatMap(resolvedPath)
+            wanted?.keyFile = environmentValue("RAST_KEY").flatMap(resolvedPath)
         }
         wanted?.endpoints = layout.nodes.map(\.url)
     }

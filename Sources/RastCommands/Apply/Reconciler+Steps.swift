@@ -13,17 +13,13 @@ extension Reconciler {
     mutating func execute(_ step: ApplyStep, _ observed: ObservedCluster) throws {
         switch step {
         case .update(let planned, let update):
-            let node = directory.node(planned)
-            let files =
-                update.activation == .reload ? directory.files(of: node) : startFiles(of: node, observed)
-            let package = update.packageVersion == nil ? nil : fleet.package
-            try onHost(of: planned) { try $0.perform(update, of: node, files: files, package: package) }
+            try onHost(of: planned, for: step) { try $0.perform(update, of: planned, on: $1, observed) }
             // If the restart takes the cluster down, the next plan would restart the others without waiting.
-            if update.activation == .restart, observed.member(node.id)?.role == .voter {
+            if update.activation == .restart, observed.member(planned.id)?.role == .voter {
                 printLine("==> \(ApplyStep.awaitReady(planned))")
                 try execute(.awaitReady(planned), observed)
             }
-        case .stop(let node): try onHost(of: node) { try $0.stop() }
+        case .stop(let node): try onHost(of: node, for: step) { _, host in try host.stop() }
         case .addMember(let planned):
             let node = directory.node(planned)
             let member = PlannedMember(
@@ -52,25 +48,55 @@ extension Reconciler {
         }
     }
 
-    private mutating func onHost(of node: DesiredCluster.Node, _ change: (ManagedHost) throws -> Void) throws
-    {
+    private mutating func onHost(
+        of node: DesiredCluster.Node, for step: ApplyStep, _ change: (inout Self, ManagedHost) throws -> Void
+    ) throws {
         do {
-            try change(try fleet.connect(to: node.host).get())
+            let host = try fleet.connect(to: node.host).get()
+            try change(&self, host)
         } catch {
-            throw StartFailure("\(node.host): \(error)")
+            guard let host = step.hostToSkipOnFailure else { throw StartFailure("\(node.host): \(error)") }
+            printLine("    This step failed. Continuing without \(host).")
+            fleet.skip(host, after: .failed("\(error)"))
         }
+    }
+
+    private mutating func perform(
+        _ update: HostUpdate, of planned: DesiredCluster.Node, on host: ManagedHost,
+        _ observed: ObservedCluster
+    ) throws {
+        let node = directory.node(planned)
+        let files =
+            update.activation == .reload ? directory.files(of: node) : startFiles(of: node, update, observed)
+        try host.prepare(
+            update, of: node, files: files, package: update.packageChange == nil ? nil : fleet.package)
+        // In this order, an interruption neither hides a start nor makes the host look reinstalled.
+        if !desired.hasRun {
+            if let state = observed.hosts[planned.host], state.origin != .directory, state.data == nil {
+                try host.claim()
+            }
+            try recordStart(of: planned)
+        }
+        try host.perform(update, of: node, files: files)
     }
 
     /// A starting node dials the addresses in `peers`. Members that are yet to be renamed have no certificate
     /// for their new names, so the node starts with their current addresses. A later step corrects the file.
-    private func startFiles(of node: ClusterNode, _ observed: ObservedCluster) -> [NodeFile] {
+    private func startFiles(
+        of node: ClusterNode, _ update: HostUpdate, _ observed: ObservedCluster
+    ) -> [NodeFile] {
         var options = node.options
-        let voters = directory.layout.nodes.filter(\.isVoter).map { voter in
+        var voters = directory.layout.nodes.filter(\.isVoter).map { voter in
             let current = observed.members.first { $0.id == voter.id && $0.id != node.id && $0.isReady }
             return (
                 id: voter.id,
                 url: current.flatMap { $0.url.hasPrefix("https:") ? $0.url : nil } ?? voter.peerURL
             )
+        }
+        if update.joinsAsSoleVoter {
+            voters += observed.members.filter { $0.role == .voter && $0.id != node.id }.map {
+                ($0.id, $0.url)
+            }
         }
         if node.isVoter {
             options.setList("peers", to: voters.map { "\($0.id)=\($0.url)" })
@@ -84,14 +110,15 @@ extension Reconciler {
     }
 
     private mutating func waitForLeader(_ observed: ObservedCluster) throws {
-        for (host, error) in observed.sshErrors.sorted(by: { $0.key < $1.key }) {
-            printError("\(host) is unreachable: \(error)")
+        for (host, failure) in observed.failures.sorted(by: { $0.key < $1.key }) {
+            printError(failure.summary(for: host))
         }
         let failure =
             observed.availability == .inaccessible
             ? "The cluster is running, but this machine cannot access it. Check the network, and that this "
                 + "is the latest copy of the directory"
-            : "This machine cannot reach a leader. A majority of the current members must be running"
+            : "This machine cannot reach a leader. A majority of the current members must be running. If "
+                + "their data is lost, see docs/operations/recovery.md#lost-quorum"
         try wait(orFail: failure) { observed, _ in observed.availability == .serving }
     }
 

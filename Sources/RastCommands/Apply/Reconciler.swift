@@ -11,7 +11,7 @@ struct Reconciler {
     var fleet: HostFleet
     var context: OperatorContext
     private var record: ClusterRecord
-    private var desired: DesiredCluster
+    private(set) var desired: DesiredCluster
 
     init(_ directory: ClusterDescription, package: [UInt8]?, timeoutNanoseconds: UInt64) throws {
         self.directory = directory
@@ -22,8 +22,7 @@ struct Reconciler {
         fleet = HostFleet(directory, package: package)
         record = directory.record
         desired = directory.desired
-        // For an older directory, a context is the only sign that its cluster was installed.
-        desired.hasRun = record.members.map { !$0.isEmpty } ?? (context.existing != nil)
+        desired.context = context.existing.map { shellWord($0.name) }
     }
 
     mutating func showPlan() throws {
@@ -47,7 +46,7 @@ struct Reconciler {
                 show(plan, isRevised: isConfirmed)
                 if asks { try askForConfirmation() }
                 // The directory must know a revision before any host does.
-                if desired.managesHosts { try record.save() }
+                if desired.managesHosts, !isConfirmed { try saveRevision() }
                 progress.confirm(plan)
                 isConfirmed = true
                 // The cluster may have changed while the question was open.
@@ -74,7 +73,7 @@ struct Reconciler {
         try fleet.observe(into: &hosts)
         var observed = probe.observe()
         observed.hosts = hosts.hosts
-        observed.sshErrors = hosts.sshErrors
+        observed.failures = hosts.failures
         if desired.managesHosts, let host = unobservedFormerHost(in: observed) {
             fleet.connect(to: host)
             return try observe()
@@ -93,7 +92,7 @@ struct Reconciler {
     private func unobservedFormerHost(in observed: ObservedCluster) -> String? {
         directory.formerNodes.last { node in
             let host = node.address.host
-            guard desired.node(node.id) == nil, observed.hosts[host] == nil, observed.sshErrors[host] == nil
+            guard desired.node(node.id) == nil, observed.hosts[host] == nil, observed.failures[host] == nil
             else { return false }
             // A renamed node may already have been found under another name.
             if observed.hosts.values.contains(where: { $0.origin == .directory && $0.configuredID == node.id }
@@ -108,12 +107,29 @@ struct Reconciler {
         }?.address.host
     }
 
+    private func saveRevision() throws {
+        try record.save()
+        guard directory.hasNewRevision else { return }
+        printError(
+            "note: a new revision was recorded in \(record.path). Keep that file: a copy of the directory "
+                + "without this revision counts as outdated.")
+    }
+
+    mutating func recordStart(of node: DesiredCluster.Node) throws {
+        if desired.startedNodes.contains(node.id) { return }
+        desired.startedNodes.append(node.id)
+        record.started.append(node.id)
+        try record.save()
+    }
+
     /// A read-only directory can still verify a cluster.
     private mutating func recordMembers(of observed: ObservedCluster) {
         let members = observed.members.map(\.id).sorted()
         guard record.members != members else { return }
         record.members = members
+        record.started = []
         desired.hasRun = true
+        desired.startedNodes += members
         do {
             try record.save()
         } catch {
@@ -122,11 +138,18 @@ struct Reconciler {
     }
 
     private func show(_ plan: ApplyPlan, isRevised: Bool) {
-        let purpose = plan.createsCluster ? ", which creates a new, empty cluster" : ""
-        printLine(isRevised ? "\nThe plan has changed:" : "Plan for \(desired.path)\(purpose):")
+        printLine(isRevised ? "\nThe plan has changed:" : "Plan for \(desired.path):")
         for step in plan.steps { printLine("  \(step)") }
         if !plan.problems.isEmpty {
             printLine("These problems will remain:\n\(Self.indented(plan.problems))")
+        }
+        if plan.createsCluster {
+            printLine(
+                """
+
+                This plan creates a NEW, EMPTY cluster. If you are recovering a lost cluster, restore a backup
+                instead: see \(ApplyPlan.restoreGuide).
+                """)
         }
         printLine("")
     }

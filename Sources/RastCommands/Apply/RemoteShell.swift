@@ -1,5 +1,6 @@
 // A root shell on a host, through the system's ssh and sudo.
 internal import Glibc
+internal import RastApplyPlan
 internal import RastClientCore
 internal import RastProgramSupport
 internal import RastSystem
@@ -16,7 +17,7 @@ final class RemoteShell {
     let host: String
     private let socket: Int32
     private var process: pid_t = 0
-    private var received: [UInt8] = []
+    private var replies = ShellReplies(marker: RemoteShell.marker)
 
     /// It is random, so that no file on a host contains it.
     private static let marker = "@rast-\(randomDigits(bytes: 8))@"
@@ -38,12 +39,13 @@ final class RemoteShell {
         echo \(splitMarker)$status@;
         done
         """.replacing("\n", with: " ")
-    private static let becomeRoot = """
+    private static let login = """
+        echo \(splitMarker)login@; \
         [ $(id -u) = 0 ] && exec sh -c "$0"; exec sudo -S -p \(marker)password@ sh -c "$0"
         """
 
-    /// `password` is the last sudo password that the user has typed. It is tried before asking again.
-    init(host: String, password: inout [UInt8]?) throws(StartFailure) {
+    /// Logs in. ``becomeRoot(password:)`` must follow.
+    init(host: String) throws(StartFailure) {
         var pair: [Int32] = [0, 0]
         guard socketpair(AF_UNIX, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0, &pair) == 0 else {
             throw StartFailure("Cannot run ssh: \(String(cString: strerror(errno))).")
@@ -51,8 +53,13 @@ final class RemoteShell {
         self.host = host
         socket = pair[0]
         try startSSH(on: pair[1])
-        var saved = password
         // Progress messages would disturb the prompts of ssh.
+        _ = try reply(showsProgress: false)
+    }
+
+    /// `password` is the last sudo password that the user has typed. It is tried before asking again.
+    func becomeRoot(password: inout [UInt8]?) throws(StartFailure) {
+        var saved = password
         while try reply(showsProgress: false).status == "password" {
             let attempt = if let known = saved.take() { known } else { try askForPassword() }
             password = attempt
@@ -87,7 +94,7 @@ final class RemoteShell {
         for stream in [STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO] {
             posix_spawn_file_actions_adddup2(&actions, descriptor, stream)
         }
-        let command = "sh -c \(shellWord(Self.becomeRoot)) \(shellWord(Self.loop))"
+        let command = "sh -c \(shellWord(Self.login)) \(shellWord(Self.loop))"
         let words = ["ssh", "-T", "-o", "ConnectTimeout=10", "-o", "ServerAliveInterval=10", host, command]
         let arguments: [UnsafeMutablePointer<CChar>?] = words.map { strdup($0) } + [nil]
         let error = posix_spawnp(&process, "ssh", &actions, nil, arguments, environ)
@@ -136,13 +143,7 @@ final class RemoteShell {
         var chunk = [UInt8](repeating: 0, count: 16 << 10)
         var seconds: Int32 = 0
         while true {
-            if let marker = received.firstRange(of: Array(Self.marker.utf8)),
-                let end = received[marker.upperBound...].firstIndex(of: UInt8(ascii: "@"))
-            {
-                defer { received.removeSubrange(...end) }
-                let output = received[..<marker.lowerBound].drop { $0 == UInt8(ascii: "\n") }
-                return (Array(output), String(decoding: received[marker.upperBound..<end], as: UTF8.self))
-            }
+            if let reply = replies.next() { return reply }
             var request = pollfd(fd: socket, events: Int16(POLLIN), revents: 0)
             while showsProgress, poll(&request, 1, Self.progressSeconds * 1_000) == 0 {
                 seconds += Self.progressSeconds
@@ -151,10 +152,10 @@ final class RemoteShell {
             let count = read(socket, &chunk, chunk.count)
             if count < 0, errno == EINTR { continue }
             guard count > 0 else {
-                let reason = Self.text(received)
+                let reason = Self.text(replies.rest)
                 throw StartFailure(reason.isEmpty ? "ssh closed the connection." : reason)
             }
-            received += chunk[..<count]
+            replies.append(chunk[..<count])
         }
     }
 

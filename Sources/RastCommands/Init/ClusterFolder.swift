@@ -71,6 +71,8 @@ struct ClusterFolder: ~Copyable {
     private func apply(_ update: ClusterUpdate) throws -> String {
         let record = try history.nextRecord()
         let script = update.script(record: record)
+        // A pipeline may have applied hand edits. If a node's folder is missing, it cannot have.
+        try? saveRevision()
         try history.apply(update.changes, script: "set -e\n\n\(script)\n")
         recordRevision()
         let summary = Self.summary(of: update.changes).map { "#   \($0)" }
@@ -86,13 +88,17 @@ struct ClusterFolder: ~Copyable {
     /// `rast apply` records the revision too, but a deployment pipeline may discard its checkout.
     private func recordRevision() {
         do {
-            let layout = try ClusterLayout(reading: path)
-            var record = try ClusterRecord(of: layout)
-            try record.addRevision(of: layout)
-            try record.save()
+            try saveRevision()
         } catch {
             printError("warning: \(error)")
         }
+    }
+
+    private func saveRevision() throws {
+        let layout = try ClusterLayout(reading: path)
+        var record = try ClusterRecord(of: layout)
+        try record.addRevision(of: layout)
+        try record.save()
     }
 
     /// A line for each folder.

@@ -15,8 +15,10 @@ struct ClusterRecord {
     private(set) var revisions: [String] = []
     /// Empty until the cluster has run. Nil if the directory is older than this file.
     var members: [Int]?
+    /// The nodes that were started before any leader was seen. They may have formed a cluster since.
+    var started: [Int] = []
 
-    private var path: String { "\(folder)/cluster.json" }
+    var path: String { "\(folder)/cluster.json" }
 
     init(of layout: ClusterLayout) throws(StartFailure) {
         folder = "\(layout.adminFolder)/history"
@@ -27,6 +29,7 @@ struct ClusterRecord {
         }
         revisions = listed.compactMap(\.string)
         members = document["members"]?.elements?.compactMap(\.number).map { Int(clamping: $0) }
+        started = (document["started"]?.elements ?? []).compactMap(\.number).map { Int(clamping: $0) }
     }
 
     /// Does nothing if the files are unchanged, or if the nodes run in their folders and have no hosts.
@@ -43,6 +46,7 @@ struct ClusterRecord {
     func save() throws(StartFailure) {
         let text = JSONWriter.line { json in
             json.array("revisions", revisions) { $0.field(nil, $1) }
+            if !started.isEmpty { json.array("started", started) { $0.field(nil, UInt64($1)) } }
             if let members { json.array("members", members) { $0.field(nil, UInt64($1)) } }
         }
         if (try? fileContents(path)) == text { return }

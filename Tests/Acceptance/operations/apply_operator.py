@@ -87,14 +87,14 @@ class Writer(threading.Thread):
 
     RETRY_SECONDS = 15
 
-    def __init__(self, operator: Operator, addresses: list[str]) -> None:
+    def __init__(self, operator: Operator, addresses: list[str], ca: str = "prod/admin/ca.pem") -> None:
         super().__init__(daemon=True)
         self.operator = operator
         self.addresses = itertools.cycle(addresses)
         self.address = next(self.addresses)
         operator.run("rm -f writer.token; rast token create writer --grant w/:rw --to writer.token --timeout 30s")
         self.token = (operator.folder / "writer.token").read_text().strip()
-        self.tls = ssl.create_default_context(cafile=operator.folder / "prod/admin/ca.pem")
+        self.tls = ssl.create_default_context(cafile=operator.folder / ca)
         self.tls.check_hostname = False
         self.acknowledged: list[str] = []
         self.failures: list[str] = []

@@ -76,7 +76,8 @@ let package = Package(
         .systemLibrary(
             name: "CRastDeflate", pkgConfig: "libdeflate", providers: [.apt(["libdeflate-dev"])]),
         target("RastWire", ["RaftCore", "RastJSON", "CRastDeflate", "CRastZlib"], settings: deterministic),
-        target("RastKeyValue", ["RastJSON"], settings: deterministic),
+        .systemLibrary(name: "CRastPrefetch"),
+        target("RastKeyValue", ["RastJSON", "CRastPrefetch"], settings: deterministic),
         target("RastJournal", ["RastWire", "RaftCore", "RastJSON"], settings: deterministic),
         target(
             "RastSnapshot", ["RastJournal", "RastWire", "RastKeyValue", "RaftCore", "RastJSON", "CRastZlib"],

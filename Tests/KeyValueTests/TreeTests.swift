@@ -69,7 +69,7 @@ extension Tree {
 
 /// The shape of the keys in a run. Each shape exercises different cases of heads and prefixes.
 enum KeyShape: CaseIterable, Sendable {
-    case short, decimal, longPrefix, zeros, mixed
+    case short, decimal, longPrefix, folders, zeros, mixed
 
     func key(_ random: inout SplitMix64) -> [UInt8] {
         switch self {
@@ -78,6 +78,9 @@ enum KeyShape: CaseIterable, Sendable {
         case .longPrefix:
             let prefix = [UInt8](repeating: UInt8(ascii: "p"), count: 40 * random.below(3) + 1)
             return prefix + Array(String(random.below(1_500)).utf8)
+        case .folders:
+            // Within a folder, the first heads are equal, and so are some of the second heads.
+            return Array("svc/team-\(random.below(3))/deployments/\(random.below(20_000))".utf8)
         case .zeros:
             return (0..<(1 + random.below(14))).map { _ in random.below(4) == 0 ? 1 : 0 }
         case .mixed:

@@ -66,6 +66,9 @@ extension TreeNode {
                 "all keys of a node share its prefix")
             unsafe precondition(
                 heads[i] == record.keyBytes.head(at: prefixCount), "a head is its record's")
+            unsafe precondition(
+                isLeaf || secondHeads[i] == record.keyBytes.head(at: prefixCount + 8),
+                "a second head is its record's")
             precondition(revisions.contains(record.revisionBounds), "a record is within the bounds")
             last = record
             total.memoryBytes += record.memoryBytes + MemoryUse.nodeBytesPerRecord

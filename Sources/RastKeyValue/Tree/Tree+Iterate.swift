@@ -88,15 +88,26 @@ extension Tree {
 }
 
 extension TreeNode {
+    private static var scanLookahead: Int { 4 }
+
     /// Visits the records within the bounds in order. Returns false as soon as `visit` does.
     fileprivate func visitForward(_ bounds: Bounds, _ visit: (Record) -> Bool) -> Bool {
         let indexes = unsafe self.indexes(bounds)
         if isLeaf {
-            for i in indexes where unsafe !visit(records[i]) { return false }
+            // A short list needs only a few records, so prefetching stays a little ahead of the scan.
+            prefetchRecords(indexes.prefix(Self.scanLookahead), bytes: Self.scannedRecordBytes)
+            for i in indexes {
+                let ahead = i &+ Self.scanLookahead
+                if ahead < indexes.upperBound {
+                    prefetchRecords(ahead..<ahead &+ 1, bytes: Self.scannedRecordBytes)
+                }
+                if unsafe !visit(records[i]) { return false }
+            }
             return true
         }
         for i in indexes.lowerBound...indexes.upperBound {
             let below = unsafe childBounds(bounds, i, indexes)
+            prefetchChild(i)
             if unsafe !children[i].visitForward(below, visit) { return false }
             if unsafe i < indexes.upperBound && !visit(records[i]) { return false }
         }

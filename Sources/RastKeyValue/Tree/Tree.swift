@@ -34,6 +34,7 @@ public struct Tree: @unchecked Sendable {
                 let (index, found) = unsafe node.search(key)
                 if found { return unsafe node.records[index] }
                 if node.isLeaf { return nil }
+                node.prefetchChild(index)
                 node = unsafe node.children[index]
             }
         }

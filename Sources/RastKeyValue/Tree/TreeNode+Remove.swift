@@ -76,6 +76,7 @@ extension TreeNode {
         let right = removeChild(at: index + 1, children: count + 1)
         let between = removeRecord(at: index)
         let start = left.count
+        right.prefetchRecords(0..<right.count)
         unsafe (left.records + start).initialize(to: between)
         unsafe (left.records + start + 1).initialize(from: right.records, count: right.count)
         if !left.isLeaf {

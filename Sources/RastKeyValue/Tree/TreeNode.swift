@@ -24,6 +24,10 @@ struct TreeNodeHeader {
 /// node share. So a search stays within the node, and reads records only where heads are equal. The memory
 /// has all heads, then all records, then all children, eight bytes each.
 ///
+/// An inner node often spans multiple folders, so its shared prefix is short and many of its heads are equal.
+/// It therefore also stores *second heads*, the next eight bytes of each key. Only about one node in 40 is an
+/// inner one, so they cost little memory.
+///
 /// A node may be modified only while `isKnownUniquelyReferenced` is true for it; see ``Tree``.
 final class TreeNode: ManagedBuffer<TreeNodeHeader, UInt64> {
     /// The maximum number of records. It is odd, so that a full node splits into two equal halves and one
@@ -31,9 +35,11 @@ final class TreeNode: ManagedBuffer<TreeNodeHeader, UInt64> {
     static let capacity = 63
     /// The minimum number of records, except in the root and on the tree's right edge.
     static let countMin = 31
+    /// Loading this many records together takes less time than the three steps of a search among them.
+    private static let prefetchedTiesMax = 7
 
     static func make(isLeaf: Bool) -> TreeNode {
-        let slots = isLeaf ? 2 * capacity : 3 * capacity + 1
+        let slots = isLeaf ? 2 * capacity : 4 * capacity + 1
         let node = TreeNode.create(minimumCapacity: slots) { _ in
             TreeNodeHeader(count: 0, prefixCount: 0, isLeaf: isLeaf)
         }
@@ -41,6 +47,7 @@ final class TreeNode: ManagedBuffer<TreeNodeHeader, UInt64> {
     }
 
     deinit {
+        prefetchRecords(0..<count, bytes: 1)
         unsafe records.deinitialize(count: count)
         if !isLeaf { unsafe children.deinitialize(count: count + 1) }
     }
@@ -75,14 +82,21 @@ final class TreeNode: ManagedBuffer<TreeNodeHeader, UInt64> {
     @inline(__always) var children: UnsafeMutablePointer<TreeNode> {
         unsafe UnsafeMutableRawPointer(heads + 2 * TreeNode.capacity).assumingMemoryBound(to: TreeNode.self)
     }
+    @inline(__always) var secondHeads: UnsafeMutablePointer<UInt64> {
+        unsafe heads + 3 * TreeNode.capacity + 1
+    }
 
     /// A copy of the node, which shares its records and children.
     func copy() -> TreeNode {
+        prefetchRecords(0..<count, bytes: 1)
         let node = TreeNode.make(isLeaf: isLeaf)
         unsafe node.headerPointer.pointee = headerPointer.pointee
         unsafe node.heads.update(from: heads, count: count)
         unsafe node.records.initialize(from: records, count: count)
-        if !isLeaf { unsafe node.children.initialize(from: children, count: count + 1) }
+        if !isLeaf {
+            unsafe node.children.initialize(from: children, count: count + 1)
+            unsafe node.secondHeads.update(from: secondHeads, count: count)
+        }
         return node
     }
 
@@ -95,18 +109,20 @@ final class TreeNode: ManagedBuffer<TreeNodeHeader, UInt64> {
         let heads = unsafe self.heads
         let head = unsafe key.head(at: prefix)
         var low = unsafe TreeNode.countBelow(head, heads, count)
-        var high = count
-        // Among equal heads, the rest of the keys decides. Usually the first of them is the match.
-        var middle = low
-        while unsafe low < high && heads[middle] == head {
+        var high = low
+        while unsafe high < count && heads[high] == head { high &+= 1 }
+        if low < high, !isLeaf {
+            let second = unsafe key.head(at: prefix &+ 8)
+            while unsafe low < high && secondHeads[low] < second { low &+= 1 }
+            while unsafe low < high && secondHeads[high &- 1] > second { high &-= 1 }
+        }
+        // Among equal heads, the rest of the keys decides.
+        while low < high {
+            let middle = (low &+ high) &>> 1
+            prefetchRecords(high &- low <= TreeNode.prefetchedTiesMax ? low..<high : middle..<middle &+ 1)
             let order = unsafe key.compare(records[middle].keyBytes, skipping: prefix)
             if order == 0 { return (middle, true) }
             if order > 0 { low = middle &+ 1 } else { high = middle }
-            middle = (low &+ high) &>> 1
-            while unsafe low < high && heads[middle] > head {
-                high = middle
-                middle = (low &+ high) &>> 1
-            }
         }
         return (low, false)
     }
@@ -151,6 +167,7 @@ final class TreeNode: ManagedBuffer<TreeNodeHeader, UInt64> {
 
     /// The child at `index`, replaced by a copy first if another tree shares it.
     func uniqueChild(_ index: Int) -> TreeNode {
+        prefetchChild(index)
         if unsafe !isKnownUniquelyReferenced(&children[index]) {
             unsafe children[index] = children[index].copy()
         }
@@ -165,7 +182,7 @@ extension TreeNode {
         let records = unsafe self.records
         unsafe (records + index + 1).moveInitialize(from: records + index, count: moved)
         unsafe (records + index).initialize(to: record)
-        unsafe (heads + index + 1).update(from: heads + index, count: moved)
+        moveHeads(from: index, to: index + 1, count: moved)
         count += 1
         size += record.subtreeSize
         revisions.widen(to: record.revisionBounds)
@@ -177,7 +194,7 @@ extension TreeNode {
         let record = unsafe (records + index).move()
         let moved = count - index - 1
         unsafe (records + index).moveInitialize(from: records + index + 1, count: moved)
-        unsafe (heads + index).update(from: heads + index + 1, count: moved)
+        moveHeads(from: index + 1, to: index, count: moved)
         count -= 1
         size -= record.subtreeSize
         return record
@@ -223,7 +240,19 @@ extension TreeNode {
                 return
             }
         }
+        unsafe storeHeads(of: key, at: index)
+    }
+
+    @inline(__always)
+    private func storeHeads(of key: KeyBytes, at index: Int) {
         unsafe heads[index] = key.head(at: prefixCount)
+        if !isLeaf { unsafe secondHeads[index] = key.head(at: prefixCount + 8) }
+    }
+
+    @inline(__always)
+    private func moveHeads(from source: Int, to target: Int, count: Int) {
+        unsafe (heads + target).update(from: heads + source, count: count)
+        if !isLeaf { unsafe (secondHeads + target).update(from: secondHeads + source, count: count) }
     }
 
     /// Computes ``revisions`` and ``size`` from the node's records and children.
@@ -245,6 +274,7 @@ extension TreeNode {
     func rebuildHeads() {
         let count = self.count
         guard count > 0 else { return }
+        prefetchRecords(0..<count)
         let records = unsafe self.records
         var prefix = 0
         if count > 1 {
@@ -257,7 +287,6 @@ extension TreeNode {
             unsafe bytes.copyMemory(
                 from: UnsafeRawBufferPointer(start: records[0].keyBytes.start, count: shared))
         }
-        let heads = unsafe self.heads
-        for i in 0..<count { unsafe heads[i] = records[i].keyBytes.head(at: prefix) }
+        for i in 0..<count { unsafe storeHeads(of: records[i].keyBytes, at: i) }
     }
 }

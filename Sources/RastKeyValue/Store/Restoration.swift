@@ -26,6 +26,7 @@ public struct Restoration: ~Copyable {
     /// row.
     private var replaced = Tree()
     private var lastVersion: Record?
+    private var isLastListOlder = false
 
     /// Creates a store without keys, with the metadata of a snapshot's header.
     ///
@@ -162,6 +163,7 @@ public struct Restoration: ~Copyable {
     /// - Precondition: all idempotency keys are distinct.
     public consuming func finish() -> Store {
         endRecords()
+        endLastList()
         store.versions.sortLists()
         store.tokens = tokens.map(TokenSet.init(tokens:))
         store.quotas = QuotaSet(quotas)
@@ -332,11 +334,17 @@ extension Restoration {
 
     /// The versions that were added last have left the newer half of the budget.
     public mutating func markOlder() -> Bool {
-        guard store.versions.isPerFolder, let lastVersion else { return false }
-        if let slot = lastVersion.withKey({ store.versions.slots.record($0) }) {
-            store.versions.makeOlder(Int(slot.version))
-        }
+        guard store.versions.isPerFolder, lastVersion != nil else { return false }
+        isLastListOlder = true
         return true
+    }
+
+    /// No more versions of the last key follow. An older list must not change until the index is built.
+    private mutating func endLastList() {
+        guard isLastListOlder, let slot = lastVersion?.withKey({ store.versions.slots.record($0) }) else {
+            return
+        }
+        store.versions.makeOlderWithoutIndex(Int(slot.version))
     }
 
     /// The versions that were added last are evicted before all others.
@@ -366,6 +374,8 @@ extension Restoration {
             order < 0
                 || order == 0 && entry.mark != .lost && lastVersion?.revision ?? .empty <= entry.revision
         else { return false }
+        if order < 0 { endLastList() }
+        isLastListOlder = false
         lastVersion = entry
         endRecords()
         let current = entry.mark ?? .lost == .lost ? entry.withKey { store.record($0) } : nil

@@ -5,12 +5,13 @@ struct ChunkedArray<Element: Sendable>: Sendable {
     private var chunks: [[Element]] = []
     private(set) var count = 0
 
-    private static var chunkCount: Int { 256 }
+    private static var chunkBits: Int { 8 }
+    private static var chunkCount: Int { 1 << chunkBits }
 
     subscript(index: Int32) -> Element {
-        @inline(__always) get { chunks[Int(index) / Self.chunkCount][Int(index) % Self.chunkCount] }
+        @inline(__always) get { chunks[Int(index) >> Self.chunkBits][Int(index) & (Self.chunkCount - 1)] }
         @inline(__always) _modify {
-            yield &chunks[Int(index) / Self.chunkCount][Int(index) % Self.chunkCount]
+            yield &chunks[Int(index) >> Self.chunkBits][Int(index) & (Self.chunkCount - 1)]
         }
     }
 

@@ -124,6 +124,9 @@ struct EvictionIndex: Sendable {
     /// By slot.
     private var queued = ChunkedArray<QueuedList>()
     private var leaves = ChunkedArray<TrieLeaf>()
+    /// By leaf: a record whose key is the name of a shared leaf, once a second list has joined it. Reading
+    /// the name from one of its lists instead costs three cache misses.
+    private var folderNames = ChunkedArray<Record?>()
     private var branches = ChunkedArray<TrieBranch>()
     private var root = noNode
     private var unusedLeaf = noNode
@@ -227,8 +230,13 @@ struct EvictionIndex: Sendable {
             root = addLeaf(name)
             return root
         }
-        let other = LeafName(of: entry(Int(leaves[~nearest].newestSlot)), isShared: leaves[~nearest].isShared)
-        guard let bit = KeyBit(firstDifferenceOf: name, other) else { return nearest }
+        let known = folderNames[~nearest]
+        let other = LeafName(
+            of: known ?? entry(Int(leaves[~nearest].newestSlot)), isShared: leaves[~nearest].isShared)
+        guard let bit = KeyBit(firstDifferenceOf: name, other) else {
+            if known == nil { folderNames[~nearest] = name.asKey }
+            return nearest
+        }
         var (parent, sibling) = (Self.noNode, root)
         while sibling >= 0, case let branch = branches[sibling], branch.bit.precedes(bit) {
             parent = sibling
@@ -273,6 +281,7 @@ struct EvictionIndex: Sendable {
     private mutating func removeLeaf(_ node: NodeNumber) {
         let leaf = leaves[~node]
         bytes -= leaf.part.bytes
+        folderNames[~node] = nil
         leaves[~node].parent = unusedLeaf
         unusedLeaf = node
         guard leaf.parent != Self.noNode else {
@@ -299,6 +308,7 @@ struct EvictionIndex: Sendable {
         let leaf = TrieLeaf(depth: name.depth(before: name.count), isShared: name.isShared)
         guard unusedLeaf != Self.noNode else {
             leaves.append(leaf)
+            folderNames.append(nil)
             return ~NodeNumber(leaves.count - 1)
         }
         let node = unusedLeaf
@@ -334,13 +344,12 @@ struct EvictionIndex: Sendable {
     private mutating func updateTotals(from lowest: NodeNumber) {
         var node = lowest
         while node != Self.noNode {
-            let branch = branches[node]
+            var branch = branches[node]
             let (low, high) = branch.children
-            let sum = totals(of: low, inFolderAt: branch.depth)
+            branch.totals = totals(of: low, inFolderAt: branch.depth)
                 .followed(by: totals(of: high, inFolderAt: branch.depth))
-            let firstLeaf = low < 0 ? low : branches[low].firstLeaf
-            branches[node].totals = sum
-            branches[node].firstLeaf = firstLeaf
+            branch.firstLeaf = low < 0 ? low : branches[low].firstLeaf
+            branches[node] = branch
             node = branch.parent
         }
     }

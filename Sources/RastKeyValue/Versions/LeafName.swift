@@ -17,6 +17,15 @@ struct LeafName {
         }
     }
 
+    /// A record with this name as its key. It keeps no value in memory.
+    var asKey: Record {
+        record.withKey { key in
+            Record(
+                key: key.extracting(first: count), value: Span(), contentType: Span(), revision: .empty,
+                createdRevision: .empty, version: 0)
+        }
+    }
+
     /// The number of slashes before an offset.
     func depth(before offset: Int) -> Int16 {
         record.withKey { EvictionIndex.depth(of: $0.extracting(first: offset)) }

@@ -268,9 +268,15 @@ extension Versions {
 
     /// Makes a list the newest of the older ones.
     mutating func makeOlder(_ slot: Int) {
+        makeOlderWithoutIndex(slot)
+        addToIndex(slot, before: order.oldest)
+    }
+
+    /// For a complete list of a snapshot. ``sortLists()`` builds the index afterwards.
+    @inline(__always)
+    mutating func makeOlderWithoutIndex(_ slot: Int) {
         dequeue(slot)
         olderOrder.append(slot)
-        addToIndex(slot, before: order.oldest)
         addOlderBytes(self[slot].storedBytes, of: slot)
         self[slot].isOlder = true
     }
@@ -346,7 +352,6 @@ extension Versions {
         olderOrder = sorted(olderOrder)
         condemned = sorted(condemned)
         // Lists can share the leaves of the index only if they enter it in the order of their changes.
-        olderLists = EvictionIndex()
         var next = olderOrder.oldest
         while let slot = next {
             next = olderOrder.slot(after: slot)

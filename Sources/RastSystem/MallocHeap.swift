@@ -16,6 +16,12 @@ public enum MallocHeap {
         hasOneArena.store(true, ordering: .relaxed)
     }
 
+    /// Large allocations can have their own mappings outside this range.
+    static var addresses: Range<UInt> {
+        let lowest = start.load(ordering: .relaxed)
+        return lowest..<max(lowest, UInt(bitPattern: sbrk(0)))
+    }
+
     /// Releases free ranges from 64 KiB on, while other threads can allocate.
     ///
     /// `malloc_trim` holds the arena's lock while the kernel frees pages, which takes long for gigabytes.
@@ -51,8 +57,7 @@ public enum MallocHeap {
     private static func takeFreeRanges(
         of sizes: [UInt], _ body: (UnsafeMutableRawPointer, _ bytes: UInt) -> Void
     ) -> [UnsafeMutableRawPointer] {
-        let lowest = start.load(ordering: .relaxed)
-        let heap = lowest..<max(lowest, UInt(bitPattern: sbrk(0)))
+        let heap = addresses
         var blocks: [UnsafeMutableRawPointer] = []
         for bytes in sizes {
             while let block = malloc(Int(bytes)) {

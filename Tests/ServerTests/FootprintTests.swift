@@ -96,4 +96,42 @@ struct FootprintTests {
             #expect(Clock.poll(seconds: 20) { resident() < empty + 15_000_000 }, "\(resident() - empty)")
         }
     }
+
+    /// Whether huge pages are given only on request, and this kernel grants such a request.
+    private static var grantsHugePages: Bool {
+        let mode = try? String(contentsOfFile: "/sys/kernel/mm/transparent_hugepage/enabled", encoding: .utf8)
+        let bytes = 4 << 20
+        guard mode?.contains("[madvise]") == true, sysconf(Int32(_SC_PAGESIZE)) == 4_096,
+            ProcessInfo.processInfo.environment["RAST_SANITIZER"] == nil,
+            let memory = mmap(nil, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0)
+        else { return false }
+        defer { munmap(memory, bytes) }
+        memset(memory, 1, bytes)
+        let collapseAdvice: Int32 = 25
+        return madvise(memory, bytes, collapseAdvice) == 0
+    }
+
+    @Test(
+        "a large store gets huge pages, and a delete releases them",
+        .enabled(if: grantsHugePages, "needs Linux 6.1, transparent_hugepage=madvise and glibc's allocator"))
+    func hugePages() throws {
+        try withCluster(of: 1, isStarted: false) { cluster in
+            cluster.options = ["--history-bytes", "1000000", "--versions-bytes", "1000000"]
+            try cluster.start()
+            try cluster.ready()
+            let path = "/proc/\(try #require(cluster[1].child?.id))/smaps_rollup"
+            func kibibytes(_ name: Substring) -> Int {
+                let text = (try? String(contentsOfFile: path, encoding: .utf8)) ?? ""
+                let words = text.split(whereSeparator: \.isWhitespace)
+                return words.firstIndex(of: name).flatMap { Int(words[$0 + 1]) } ?? -1
+            }
+            let empty = kibibytes("Rss:")
+            let value = String(repeating: "v", count: 100_000)
+            for key in 0..<500 { try cluster.store(1, "a\(key)", value) }
+            try cluster.store(1, "b", value)
+            #expect(Clock.poll(seconds: 60) { kibibytes("AnonHugePages:") > 0 })
+            #expect(try TestClient(cluster[1].port).ask("DELETE", "/kv?prefix=a").status == 200)
+            #expect(Clock.poll(seconds: 90) { (0..<empty + 20_000).contains(kibibytes("Rss:")) })
+        }
+    }
 }

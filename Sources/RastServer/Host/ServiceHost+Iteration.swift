@@ -25,6 +25,7 @@ extension ServiceHost {
         let core = core
         self.now = now
         reclaimer.check(&core.service.replica, hasCopies: !core.service.pins.isEmpty, now: now)
+        hugePages.check(storeBytes: core.service.replica.store.memoryBytes, now: now)
         monitorMembers()
     }
 

@@ -36,6 +36,7 @@ struct ServiceHost: ~Copyable {
     /// The time for which the machine has been suspended, as far as the replica knows it.
     var suspendedTime = suspendedNanoseconds()
     var reclaimer = MemoryReclaimer()
+    var hugePages = HugePageSchedule()
     /// Arrays that keep their memory from iteration to iteration.
     var buffers = (outcomes: [DiskOutcome](), results: [BackgroundResult]())
 

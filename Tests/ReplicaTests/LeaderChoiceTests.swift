@@ -197,6 +197,25 @@ import Testing
         #expect(network.members[follower].replica.ownWarnings.map(\.code) == [.leaderUnreachable])
     }
 
+    @Test("among five voters, the followers replace two leaders in a row to which they cannot forward")
+    func twoLeadersAreUnreachable() throws {
+        var network = try TestNetwork.led(5)
+        network.advance(2_000)
+        var faulty: Set<Int> = []
+        for _ in 0..<120 {
+            if let leader = network.leader {
+                if faulty.count < 2 { faulty.insert(leader) }
+                guard faulty.contains(leader) else { break }
+                for at in network.members.indices where at != leader {
+                    network.members[at].replica.noteForwardingFailed()
+                }
+            }
+            network.advance(500)
+        }
+        let leader = try #require(network.leader)
+        #expect(!faulty.contains(leader))
+    }
+
     @Test("a follower warns while its forwarded writes keep failing, although its announcements pass")
     func warnsOfFailedForwarding() throws {
         var network = try TestNetwork.led(3)

@@ -94,12 +94,12 @@ struct LeaderPath: Sendable {
     /// Whether requests to the leader have failed for as long as a stall may last. A shorter outage is not
     /// worth an election.
     ///
-    /// Failed forwarding justifies only one election. If it fails under the next leader too, the fault is
-    /// probably not a leader's, and any additional attempts are left to transfers, which back off.
-    func hasGivenUp(on leader: Contact?, at now: Instant) -> Bool {
+    /// Failed forwarding justifies one election for each voter that may be faulty: one among three voters,
+    /// and two among five. If it fails under more leaders, another election would probably not help.
+    func hasGivenUp(on leader: Contact?, voterCount: Int, at now: Instant) -> Bool {
         guard now - changedAt >= lagMax else { return false }
         if leader?.isSilent(at: now, for: lagMax) == true { return true }
-        return cannotForward(at: now) && unforwardedLeaders.count <= 1
+        return cannotForward(at: now) && unforwardedLeaders.count <= max(1, (voterCount - 1) / 2)
     }
 
     /// Whether forwarded writes have failed for as long as a stall may last.

@@ -45,7 +45,8 @@ extension Replica {
             leaderExchanges.heartbeat = exchange
             // A leader that only refuses writes, because the states differ, still reports its commit index.
             raft.isLeaderStalled = envelope.isStalled && envelope.leaderCommit == nil
-            raft.isLeaderUnreachable = leaderPath.hasGivenUp(on: leaderContact, at: now)
+            raft.isLeaderUnreachable = leaderPath.hasGivenUp(
+                on: leaderContact, voterCount: raft.membership.voters.count, at: now)
             health.heard(envelope, applied: applied, at: now, lagMax: settings.lagMax)
             if let commit = envelope.leaderCommit {
                 freshness.heard(commit: commit, applied: applied, at: freshness.tickedAt, age: heartbeatAge)

@@ -43,7 +43,7 @@ final class GoClient {
     private var channels: [GoChannel] = []
     private var turn = 0
     private var puts: [(channel: GoChannel, stream: ReceivedStream, number: Int)] = []
-    private var keepAlives: (channel: GoChannel, stream: ReceivedStream)?
+    private var keepAlives: (channel: GoChannel, stream: ReceivedStream, sentAt: UInt64, answeredCount: Int)?
     private(set) var watches: GoWatches
 
     private static let stepTime = 100 * millisecond
@@ -192,14 +192,20 @@ final class GoClient {
             ([1: .number(UInt64($0))] as ProtobufMessage).framed
         }
         channel.http.send(messages, on: stream, isLast: true)
-        keepAlives = (channel, stream)
+        keepAlives = (channel, stream, world.now, 0)
     }
 
     /// Keepalives that arrive together share a round to the quorum, and so are answered together.
+    ///
+    /// A node that was paused finds them behind the frames that have queued up. One boundary between its
+    /// reads may then divide them, and the second response must contain all the rest.
     private func readKeepAlives(on channel: GoChannel) {
-        guard let stream = keepAlives?.stream, keepAlives?.channel === channel else { return }
+        guard let (owner, stream, sentAt, answeredCount) = keepAlives, owner === channel else { return }
         let count = stream.takeMessages().count
-        if count > 0, count != Self.keepAliveCount {
+        keepAlives?.answeredCount += count
+        let isFirstOfTwo =
+            answeredCount == 0 && count < Self.keepAliveCount && channel.machine.continuedAt >= sentAt
+        if count > 0, answeredCount + count != Self.keepAliveCount, !isFirstOfTwo {
             world.fail(
                 "keepalives: n\(channel.machine.number) answers \(count) of \(Self.keepAliveCount) at once")
         }

@@ -38,6 +38,7 @@ struct InjectedBugTests {
         plan.bug = .acknowledgeBeforeSync
         let report = plan.run()
         let violation = try #require(report.violation)
+        #expect(violation.kind == .safety)
         let shorter = try #require(Shrinker.shortest(from: report))
         #expect(shorter.plan.milliseconds < plan.milliseconds)
         #expect(shorter.plan.faults.count < plan.faults.count)

@@ -75,7 +75,8 @@ extension Checkers {
             voter == node.id || oracle.votes.contains(SentVote(voter: voter, term: term, candidate: node.id))
         }
         guard node.process?.replica.raft.membership.isQuorum(where: isFor) ?? false else {
-            throw Violation("election: node \(node.id) leads term \(term) without the votes of a majority")
+            throw Violation(
+                "election safety: node \(node.id) leads term \(term) without the votes of a majority")
         }
     }
 

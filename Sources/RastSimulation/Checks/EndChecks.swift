@@ -50,11 +50,11 @@ final class EndChecks {
                 processes.crash(node, isPower: false)
             }
         }
-        if let problem = unmetCondition() {
+        if let (check, problem) = unmetPromise() {
             guard world.now < max(world.recoveryStart + Self.recoveryMax, world.runEnd + Self.recoveryMax / 4)
             else {
                 let seconds = (world.now - world.recoveryStart) / 1_000_000_000
-                throw Violation("liveness: \(seconds) s after the faults: \(problem)")
+                throw Violation("\(check): \(seconds) s after the faults: \(problem)")
             }
             return
         }
@@ -66,10 +66,27 @@ final class EndChecks {
         nodes.filter { $0.health != .unusable }
     }
 
+    /// Diverged stores and purged data on a disk are safety failures, if they remain at the deadline.
+    private func unmetPromise() -> (check: String, problem: String)? {
+        var hashes: [LogIndex: UInt64] = [:]
+        for node in expected {
+            guard let process = node.process, process.replica.stateIntegrity == .trusted else { continue }
+            let hash = process.replica.store.hash
+            if hashes.updateValue(hash, forKey: process.replica.applied) ?? hash != hash {
+                return ("state", "node \(node.id) has another store")
+            }
+        }
+        if let problem = unmetCondition() { return ("liveness", problem) }
+        for node in expected where world.now >= world.runEnd {
+            guard let file = node.disk.file(olderThan: oracle.model.lastPurge) else { continue }
+            return ("purge", "node \(node.id) keeps \(file) after the purge at \(oracle.model.lastPurge)")
+        }
+        return nil
+    }
+
     /// The first unmet condition of a recovered cluster; nil if there is none.
     private func unmetCondition() -> String? {
         var applied: LogIndex?
-        var hash: UInt64?
         var leaders = 0
         for node in expected {
             guard node.process?.core.shutdown.hasBegun == false, node.isStarted, !node.isPaused,
@@ -90,10 +107,6 @@ final class EndChecks {
             guard node.process?.replica.stateIntegrity == .trusted else {
                 return "node \(node.id) has not confirmed its state"
             }
-            guard hash == nil || hash == node.process?.replica.store.hash else {
-                return "node \(node.id) has another store"
-            }
-            hash = node.process?.replica.store.hash
             if node.process?.leads == true { leaders += 1 }
             guard node.process?.replica.view.leader != nil else {
                 return "node \(node.id) knows no leader"
@@ -119,10 +132,6 @@ final class EndChecks {
         }
         guard let applied, Int(applied.rawValue) >= oracle.table.committed.count else {
             return "committed entries are not applied"
-        }
-        for node in expected {
-            guard let file = node.disk.file(olderThan: oracle.model.lastPurge) else { continue }
-            return "node \(node.id) keeps \(file) after the purge at \(oracle.model.lastPurge)"
         }
         return nil
     }

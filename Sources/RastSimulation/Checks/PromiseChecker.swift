@@ -183,6 +183,16 @@ final class PromiseChecker {
         }
     }
 
+    /// For a run that stops before the cluster has healed. A new or a deposed leader may lack acknowledged
+    /// writes, so it must have applied an entry of its own term, and every entry known to be committed.
+    func checkWritesIfCurrent() {
+        guard let replica = leader?.process?.replica,
+            replica.applied >= max(replica.raft.commit, commits.last ?? .zero),
+            replica.raft.log.term(at: replica.applied) == replica.raft.term
+        else { return }
+        checkWrites()
+    }
+
     // Health ------------------------------------------------------------------------------------------------
 
     private func review() {

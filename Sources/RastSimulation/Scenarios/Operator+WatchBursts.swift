@@ -105,7 +105,8 @@ extension Operator {
             isDone = true
             let count = crowd.takeMessages().reduce(0) { $0 + $1.messages(11).count }
             if count != Self.crowdedWatches * writeCount {
-                world.fail("promptness: the crowd on n\(machine.number) has \(count) events")
+                let check = count > Self.crowdedWatches * writeCount ? "watch" : "promptness"
+                world.fail("\(check): the crowd on n\(machine.number) has \(count) events")
             }
         }
         func checkOther(has key: String) {

@@ -57,6 +57,7 @@ final class SimulatedCluster: NodeProcesses {
             let check = CoreCheck(of: scenarios?.members ?? nodes, faults)
             run { check.isOver }
         }
+        if world.violation?.kind == .liveness { scenarios?.checker.checkWritesIfCurrent() }
         if world.violation?.kind != .safety {
             do { try endChecks.checkHistory() } catch { world.fail(error.text) }
         }

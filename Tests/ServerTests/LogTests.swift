@@ -87,10 +87,12 @@ private final class MessageFilter {
         #expect((0..<100).allSatisfy { messages.admits(LogLine(.debug, "same"), at: $0) })
     }
 
-    @Test("many distinct routine messages are all written, and suppress no error")
+    @Test("routine messages that differ only in numbers are limited together, and suppress no others")
     func manyRoutineTexts() {
         let messages = MessageFilter()
-        #expect((0..<1_000).allSatisfy { messages.admits(LogLine(.info, "snapshot \($0)"), at: 0) })
+        let written = (0..<1_000).count { messages.admits(LogLine(.info, "attempt \($0)"), at: 0) }
+        #expect(written == 128 + 10)
+        #expect(messages.admits(LogLine(.notice, "purge complete"), at: 0))
         #expect((0..<100).allSatisfy { messages.admits(LogLine(.error, "error \($0)"), at: 0) })
     }
 

@@ -37,7 +37,10 @@ package struct RepeatedMessages {
         let countMax = isRoutine ? LimitedMessages.burst : line.kind?.countMax ?? 1
         var key = line.kind?.description ?? line.message
         // Many distinct routine messages, such as one per snapshot, must leave room to track the warnings.
-        if isRoutine, minutes[key] == nil, minutes.count >= Self.kindsMax / 2 { return true }
+        // Those that differ only in their numbers then count as one kind.
+        if isRoutine, minutes[key] == nil, minutes.count >= Self.kindsMax / 2 {
+            key.removeAll(where: \.isNumber)
+        }
         if minutes[key] == nil, minutes.count >= Self.kindsMax { key = "" }
         guard var minute = minutes[key] else {
             minutes[key] = Minute(end: now &+ Self.interval)

@@ -58,6 +58,8 @@ extension CLI {
             try run("transfer-leader 2", 0, "Node 2 leads.", accepted, electing, ledBy(2))
             try run("transfer-leader 2", 1, "node 1 won the election", accepted, electing, ledBy(1))
             try run("transfer-leader 2 -o json", 1, "node 3 won the election", accepted, ledBy(3))
+            try run("transfer-leader 2", 1, "node 1 won the election", accepted, (503, "{}"), ledBy(1))
+            try run("transfer-leader 2", 0, "Node 2 leads.", accepted, (403, "{}"))
             try run("transfer-leader", 0, "Node 3 leads.", accepted, ledBy(3))
             let server = try CannedServer([accepted, electing])
             defer { server.end() }

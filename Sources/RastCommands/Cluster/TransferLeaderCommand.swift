@@ -67,22 +67,22 @@ struct TransferLeaderCommand: ParsableCommand {
     private static let confirmationNanoseconds: UInt64 = 500_000_000
 
     /// Waits for the winner of the election, because the former leader responds as soon as it steps down.
-    /// Returns `expected` if the node's status is unavailable.
+    /// Returns `expected` if the node refuses to show its status.
     private static func leader(
         seenBy endpoint: Endpoint, expecting expected: UInt64?, within timeout: UInt64
     ) throws -> UInt64? {
         let request = ClientRequest(.get, path: "/status")
         let start = bootNanoseconds()
         while true {
-            let answer = ClusterClient.send(request, to: endpoint, timeoutNanoseconds: timeout)
-            guard case .success(let response) = answer, response.isSuccess else { return expected }
+            let response = try? ClusterClient.send(request, to: endpoint, timeoutNanoseconds: timeout).get()
+            if let response, (400..<500).contains(response.status), response.status != 429 { return expected }
             let elapsed = bootNanoseconds() - start
-            if let leader = JSONValue(response.body)?["cluster"]?["leader"]?["id"]?.number {
+            if let response, let leader = JSONValue(response.body)?["cluster"]?["leader"]?["id"]?.number {
                 if expected == nil || leader == expected || elapsed >= confirmationNanoseconds {
                     return leader
                 }
             } else if elapsed >= timeout {
-                let reason = "the leader stepped down, but knows of no successor yet"
+                let reason = "the leader stepped down, but has reported no successor yet"
                 throw ClientError.outcomeUnknown(NodeFailure(endpoint, .noLeader, reason))
             }
             usleep(20_000)

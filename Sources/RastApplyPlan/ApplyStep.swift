@@ -81,6 +81,7 @@ package struct HostUpdate: Equatable, Sendable {
     package var adoptsData: Bool
     /// A cluster of one or two voters has no quorum while a voter restarts.
     package var causesOutage = false
+    package var changedOptions: [String] = []
     package var droppedOptions: [String] = []
     package var hasChangedSinceStart = false
     /// The node starts with the current voters as additional peers. With only itself in `peers`, it would
@@ -97,6 +98,7 @@ package struct HostUpdate: Equatable, Sendable {
             editedFiles.contains($0) ? "\($0) (edited on the host, a backup is kept)" : $0
         }
         if !names.isEmpty { parts.append("copy \(names.joined(separator: ", "))") }
+        if !changedOptions.isEmpty { parts.append("set \(changedOptions.joined(separator: ", "))") }
         if !droppedOptions.isEmpty { parts.append("unset \(droppedOptions.joined(separator: ", "))") }
         if enablesUnits { parts.append("enable the service and backups") }
         let reason = hasChangedSinceStart ? ", which is older than its installed options or program" : ""

@@ -120,6 +120,8 @@ package struct ObservedHost: Sendable {
     package var changedFiles: [String] = []
     /// The changed files whose content on the host does not come from the directory.
     package var editedFiles: [String] = []
+    /// The options that are new or have another value, except for the peers.
+    package var changedOptions: [String] = []
     /// The options that only the host has.
     package var droppedOptions: [String] = []
     package var hasOtherPeers = false

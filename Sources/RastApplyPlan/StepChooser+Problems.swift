@@ -11,7 +11,8 @@ extension StepChooser {
         }
         let unstopped = retiredNodes.filter(mayBeRunning).compactMap { node in
             state.failures[node.host].map {
-                "\($0.summary(for: node.host))\nThe removed node \(node.id) was not stopped."
+                "\($0.summary(for: node.host))\nThe removed node \(node.id) was not stopped. If you "
+                    + "stop it yourself, delete \(node.id) from \"started\" in admin/history/cluster.json."
             }
         }
         return unknown + desired.nodes.compactMap(problem) + leaving + unstopped

@@ -11,7 +11,8 @@ struct StepChooser {
         switch state.availability {
         case .serving: whileServing
         case .down: whileDown
-        case .inaccessible: update(.reload, among: desired.nodes) ?? credentialsUpdate ?? .awaitLeader
+        case .inaccessible:
+            update(.reload, among: desired.nodes) ?? credentialsUpdate(among: desired.nodes) ?? .awaitLeader
         }
     }
 
@@ -20,11 +21,12 @@ struct StepChooser {
     private var whileServing: ApplyStep? {
         if state.needsRootRotation { return .rotateRoot }
         if let step = update(.reload, among: desired.nodes) { return step }
+        if let step = credentialsUpdate(among: desired.nodes.filter(state.isSettled)) { return step }
         if let node = obstructingMember { return .removeMember(node) }
         if let step = repair ?? join { return step }
         // This also keeps a repeated rollout from moving past a node that it has broken.
         if let node = unsettledMembers.first { return .awaitReady(node) }
-        if let step = restart(among: memberNodes) ?? credentialsUpdate { return step }
+        if let step = restart(among: memberNodes) ?? credentialsUpdate(among: desired.nodes) { return step }
         if !state.isContextCurrent, desired.nodes.contains(where: state.isSettled) { return .saveContext }
         if let node = leavingMembers.first(where: mayRemove) { return .removeMember(node) }
         if let node = retiredNodes.first(where: needsStop) { return .stop(node) }
@@ -57,7 +59,9 @@ struct StepChooser {
         return HostUpdate(
             activation: activation, packageChange: host.missingPackage, files: host.changedFiles,
             editedFiles: edited, enablesUnits: !host.isEnabled,
-            adoptsData: host.data != nil && host.origin == .standalone, droppedOptions: host.droppedOptions,
+            adoptsData: host.data != nil && host.origin == .standalone,
+            changedOptions: host.origin == .directory ? host.changedOptions : [],
+            droppedOptions: host.droppedOptions,
             hasChangedSinceStart: host.hasChangedSinceStart, joinsAsSoleVoter: joinsAsSoleVoter(node))
     }
 
@@ -85,10 +89,10 @@ struct StepChooser {
         return nil
     }
 
-    /// Tokens and certificates need no restart, so they do not wait for one that is unsafe. The certificate
+    /// Tokens and certificates need no restart, so they do not wait for one that may fail. The certificate
     /// of a node that may have been renamed does wait, because it lacks the old name.
-    private var credentialsUpdate: ApplyStep? {
-        for node in desired.nodes {
+    private func credentialsUpdate(among nodes: [Node]) -> ApplyStep? {
+        for node in nodes {
             guard let whole = pendingUpdate(of: node), whole.activation == .restart, !whole.adoptsData else {
                 continue
             }

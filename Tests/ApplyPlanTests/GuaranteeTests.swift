@@ -91,6 +91,20 @@ struct GuaranteeTests {
         }
     }
 
+    @Test("a node that never becomes ready does not hold up a renewal while restarts are pending")
+    func sickNode() throws {
+        try withClusters { run, _, machine in
+            run.package = nil
+            run.world.machines[machine].version = ModelWorld.brokenVersion
+            run.edit(.renew)
+            run.edit(.restartOption)
+            let outcome = try run.apply()
+            #expect(outcome == .failed)
+            let renewed = run.world.machines.count { $0.running?.certificate == run.directory.certificate }
+            #expect(renewed == run.directory.desired.nodes.count)
+        }
+    }
+
     @Test("a broken package reaches only one node, however often it is applied, and can be rolled back")
     func brokenPackage() throws {
         try withClusters { run, _, _ in

@@ -100,6 +100,9 @@ struct ModelWorld: Equatable {
         if machine.installed?.root != files.root || machine.isEdited {
             host.changedFiles.append("tokens.json")
         }
+        if machine.installed?.certificate != files.certificate {
+            host.changedFiles.append("node\(files.node.id).pem")
+        }
         if machine.isEdited { host.editedFiles = ["tokens.json"] }
         host.hasOtherPeers = machine.installed?.peers != files.peers
         host.isRunning = machine.running != nil
@@ -123,6 +126,10 @@ struct ModelWorld: Equatable {
             if update.isPartial {
                 machines[index].installed?.root = directory.root
                 machines[index].running?.root = directory.root
+                if update.files.contains("node\(node.id).pem") {
+                    machines[index].installed?.certificate = directory.certificate
+                    machines[index].running?.certificate = directory.certificate
+                }
                 return true
             }
             machines[index].installed = directory.files(of: node)

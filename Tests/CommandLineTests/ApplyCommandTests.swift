@@ -80,6 +80,14 @@ extension CLI {
             try shell.run("diff -r -x history before prod")
         }
 
+        @Test("an undo warns if it reverts an update from before the last edit")
+        func undoAfterEdit() throws {
+            try shell.run("rast init prod a b c && rast init prod --update a b d && cp -a prod copy")
+            #expect(try !shell.run("rast init copy --undo 2>&1").contains("warning"))
+            try shell.run("touch -d '1 hour' prod/node2/rast.json")
+            try shell.run("rast init prod --undo", 0, "prod/node2/rast.json was edited after", "node4")
+        }
+
         @Test("each failure names its cause and the next step")
         func failures() throws {
             try shell.run("rast init prod 127.0.0.1:\(try Ports.free(1)[0])")

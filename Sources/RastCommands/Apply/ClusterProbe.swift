@@ -17,9 +17,7 @@ struct ClusterProbe {
     }
 
     let directory: ClusterDescription
-    let rootCredentials: Credentials
-    /// In the order of the directory's earlier roots.
-    let earlierCredentials: [Credentials]
+    private var credentials: ProbeCredentials
     /// The results of the last observation, by the URL for clients.
     private(set) var answers: [String: Answer] = [:]
     private var errors: [String: String] = [:]
@@ -32,23 +30,8 @@ struct ClusterProbe {
     private static let changeNanoseconds: UInt64 = 30_000_000_000
 
     init(_ directory: ClusterDescription, context: ClusterContext?) throws {
-        let ca =
-            directory.layout.hasOwnClientTLS
-            ? environmentValue("RAST_CACERT") ?? context?.caFile : "\(directory.layout.adminFolder)/ca.pem"
-        let certificate = environmentValue("RAST_CERT")
-        func credentials(_ root: RootToken) throws -> Credentials {
-            do throws(CredentialsError) {
-                return try Credentials(
-                    token: .variable(name: "root.token", value: root.secret), ca: ca,
-                    certificate: certificate ?? context?.certificateFile,
-                    key: certificate == nil ? context?.keyFile : environmentValue("RAST_KEY"))
-            } catch {
-                throw StartFailure("\(error).")
-            }
-        }
         self.directory = directory
-        rootCredentials = try credentials(directory.root)
-        earlierCredentials = try directory.earlierRoots.map { try credentials($0.root) }
+        credentials = try ProbeCredentials(directory, context: context)
         urls = Set((directory.layout.nodes + directory.formerNodes).map(\.url))
     }
 
@@ -101,11 +84,10 @@ struct ClusterProbe {
         return answers.values.filter { $0.isReady && $0.status != nil }.sorted { rank($0) > rank($1) }
     }
 
-    /// Without `credentials`, each node receives the token that it has just accepted.
-    func client(as credentials: Credentials? = nil) -> ClusterClient {
-        let endpoints = readyAnswers.compactMap {
-            try? Endpoint($0.endpoint.description, credentials: credentials ?? $0.endpoint.credentials)
-        }
+    /// Without `root`, each node receives the token that it has just accepted.
+    func client(as root: RootToken? = nil) -> ClusterClient {
+        var endpoints = readyAnswers.map(\.endpoint)
+        if let root { endpoints = endpoints.compactMap { credentials.endpoint($0.description, as: root) } }
         return ClusterClient(endpoints, timeoutNanoseconds: Self.changeNanoseconds)
     }
 
@@ -129,12 +111,17 @@ struct ClusterProbe {
     }
 
     private mutating func ask(_ urls: [String]) {
-        for (url, response) in get("/readyz", from: urls, as: rootCredentials) {
-            answers[url] = Answer(endpoint: response.endpoint, isReady: response.isSuccess)
+        for _ in 0..<credentials.authorityCount {
+            let unanswered = urls.filter { answers[$0] == nil }
+            for (url, response) in get("/readyz", from: unanswered, as: directory.root) {
+                answers[url] = Answer(endpoint: response.endpoint, isReady: response.isSuccess)
+                if response.isSuccess { errors[url] = nil }
+            }
+            for url in unanswered where answers[url] == nil { credentials.useNextAuthority(for: url) }
         }
         var remaining = urls.filter { answers[$0] != nil }
-        for credentials in [rootCredentials] + earlierCredentials.reversed() {
-            for (url, response) in get("/status", from: remaining, as: credentials) where response.isSuccess {
+        for root in [directory.root] + directory.earlierRoots.map(\.root).reversed() {
+            for (url, response) in get("/status", from: remaining, as: root) where response.isSuccess {
                 answers[url]?.endpoint = response.endpoint
                 answers[url]?.status = JSONValue(response.body).flatMap { NodeStatus($0) }
                 remaining.removeAll { $0 == url }
@@ -142,11 +129,10 @@ struct ClusterProbe {
         }
     }
 
-    /// Never sends a token without TLS, whatever URL a member has.
     private mutating func get(
-        _ path: String, from urls: [String], as credentials: Credentials
+        _ path: String, from urls: [String], as root: RootToken
     ) -> [(url: String, response: ClientResponse)] {
-        let endpoints = urls.compactMap { try? Endpoint($0, credentials: credentials) }.filter(\.isSecure)
+        let endpoints = urls.compactMap { credentials.endpoint($0, as: root) }
         let results = ClusterClient.send(
             ClientRequest(.get, path: path), toEach: endpoints, timeoutNanoseconds: Self.probeNanoseconds)
         return zip(endpoints.map(\.description), results).compactMap { url, result in

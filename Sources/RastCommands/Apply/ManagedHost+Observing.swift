@@ -37,7 +37,9 @@ extension ManagedHost {
         host.changedFiles += try unreadable(files.filter { !host.changedFiles.contains($0.name) })
         let changed = node.options.names(differingFrom: options)
         let kept = node.options.entries.map(\.name) + Self.peerOptions
+        host.changedOptions = kept.filter { changed.contains($0) && !Self.peerOptions.contains($0) }
         host.droppedOptions = changed.filter { !kept.contains($0) }.map { printable(Array($0.utf8)) }
+        if host.isRunning { host.hasChangedSinceStart = try hasChangedSinceStart(options) }
         host.hasOtherPeers = changed.contains(where: Self.peerOptions.contains)
         if !changed.allSatisfy((Self.peerOptions + directory.reloadableOptions).contains) {
             host.needsRestart = true
@@ -52,9 +54,10 @@ extension ManagedHost {
             let node = try? ClusterLayout.node(id, options, in: shell.host)
         else { return false }
         let probe = "rast health --ready --endpoints \(shellWord(node.url)) --timeout 2s"
-        // The certificate for clients may come from a public CA.
-        let either = "\(probe) --cacert \(installed("ca.pem")) || \(probe)"
-        return try shell.words("if { \(either); } >/dev/null 2>&1; then echo ready; fi") == ["ready"]
+        // The host may not know the CA of `tls-cert`, but a certificate can serve as its own trust anchor.
+        let anchors = [installed("ca.pem")] + [options["tls-cert"]].compactMap { $0.map(shellWord) }
+        let attempts = (anchors.map { "\(probe) --cacert \($0)" } + [probe]).joined(separator: " || ")
+        return try shell.words("if { \(attempts); } >/dev/null 2>&1; then echo ready; fi") == ["ready"]
     }
 
     private func serviceState() throws(StartFailure) -> ObservedHost {
@@ -73,14 +76,6 @@ extension ManagedHost {
                 pending=$(cat \(Self.pendingPrefix).$action) && [ "$pending" = \(Self.invocationID) ] &&
                     echo $action
             done
-            if systemctl is-active --quiet rast; then
-                started=$(date +%s -d "$(TZ=UTC systemctl show --value -p ExecMainStartTimestamp rast)")
-                changed=\(Self.optionsChangeTime)
-                [ "${changed%[.,]*}" -gt "$started" ] && [ "$changed" != "$(cat \(Self.optionsMarker))" ] &&
-                    echo changed
-                readlink /proc/$(systemctl show --value -p MainPID rast)/exe | grep -q '/rast.* (deleted)$' &&
-                    echo changed
-            fi
             [ -z "$(ls /var/lib/rast-backups)" ] || echo backups
             """)
         var host = ObservedHost()
@@ -89,9 +84,34 @@ extension ManagedHost {
         host.isEnabled = facts.contains("enabled")
         host.needsReload = facts.contains("reload")
         host.needsRestart = facts.contains("restart")
-        host.hasChangedSinceStart = facts.contains("changed")
         host.hasBackups = facts.contains("backups")
         return host
+    }
+
+    /// The update scripts of earlier releases replaced rast.json on running nodes to change only the peers,
+    /// and kept numbered backups. If the last change made such a backup, the first backup since the start
+    /// shows the options in force. Any other change is opaque.
+    private func hasChangedSinceStart(_ options: NodeOptions) throws(StartFailure) -> Bool {
+        let original = try shell.run(
+            """
+            opaque() { echo opaque; exit; }
+            process=$(systemctl show --value -p MainPID rast)
+            case $(readlink /proc/$process/exe) in */rast*' (deleted)') opaque; esac
+            cd \(installed("")) && [ -f \(ClusterLayout.packageFolder)/rast.json ] || opaque
+            started=$(date +%s -d "$(TZ=UTC systemctl show --value -p ExecMainStartTimestamp rast)")
+            changed=\(Self.optionsChangeTime)
+            [ "$changed" != "$(cat \(Self.optionsMarker) 2>/dev/null)" ] || exit 0
+            changed=${changed%[.,]*}
+            [ $changed -gt $started ] || exit 0
+            backups() { find . -maxdepth 1 -name 'rast.json.~*~' -newerct @$1 | sort -V; }
+            first=$(backups $((started + 1)) | head -1)
+            [ "$first" ] && [ "$(backups $((changed - 1)))" ] || opaque
+            [ $(stat -c %Y "$first") -le $started ] && [ -s "$first" ] || opaque
+            cat "$first"
+            """)
+        if original.isEmpty { return false }
+        guard let inForce = try? NodeOptions(original, from: shell.host) else { return true }
+        return !inForce.names(differingFrom: options).allSatisfy(Self.peerOptions.contains)
     }
 
     /// A missing or invalid file has no options, so all of them count as changed.

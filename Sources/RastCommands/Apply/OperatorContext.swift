@@ -6,6 +6,7 @@ struct OperatorContext {
     private(set) var existing: ClusterContext?
     /// Nil if there is no place for contexts, or if the name is used for other endpoints, such as a proxy.
     private(set) var wanted: ClusterContext?
+    private(set) var note: String?
 
     init(_ directory: ClusterDescription) throws {
         let layout = directory.layout
@@ -33,6 +34,15 @@ struct OperatorContext {
             wanted?.keyFile = environmentValue("RAST_KEY").flatMap(resolvedPath)
         }
         wanted?.endpoints = layout.nodes.map(\.url)
+        if wanted == nil, let other = file.contexts.first(where: { $0.name == layout.shortName }) {
+            let options = [
+                "--endpoints", layout.endpoints, "--cacert", "\(admin)/ca.pem", "--token-file",
+                "\(admin)/root.token",
+            ]
+            note =
+                "your context \(other.name) points to other endpoints, and was not changed. To add one for "
+                + "these nodes, run: rast context add NAME \(options.map(shellWord).joined(separator: " "))"
+        }
     }
 
     var isCurrent: Bool { wanted?.endpoints.sorted() == existing?.endpoints.sorted() }

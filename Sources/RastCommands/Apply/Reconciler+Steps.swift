@@ -68,8 +68,9 @@ extension Reconciler {
         let node = directory.node(planned)
         let files =
             update.activation == .reload ? directory.files(of: node) : startFiles(of: node, update, observed)
-        try host.prepare(
-            update, of: node, files: files, package: update.packageChange == nil ? nil : fleet.package)
+        // The options may need the new program, even if this update does not install it yet.
+        let package = observed.hosts[planned.host]?.missingPackage == nil ? nil : fleet.package
+        try host.prepare(update, of: node, files: files, package: package)
         // In this order, an interruption neither hides a start nor makes the host look reinstalled.
         if !desired.hasRun {
             if let state = observed.hosts[planned.host], state.origin != .directory, state.data == nil {

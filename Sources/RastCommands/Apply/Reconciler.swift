@@ -41,7 +41,10 @@ struct Reconciler {
             let observed = try observe()
             if observed.availability == .serving { recordMembers(of: observed) }
             let plan = try ApplyPlan(desired, observed)
-            guard let step = plan.steps.first else { return try finish(plan, hasChanged: isConfirmed) }
+            guard let step = plan.steps.first else {
+                if plan.problems.isEmpty, desired.managesHosts { forgetRemovedNodes() }
+                return try finish(plan, hasChanged: isConfirmed)
+            }
             if progress.needsConfirmation(plan) {
                 show(plan, isRevised: isConfirmed)
                 if asks { try askForConfirmation() }
@@ -101,9 +104,8 @@ struct Reconciler {
             }
             if let member = observed.member(node.id) { return member.url == node.peerURL }
             // A cluster that was never seen may have run on any former host.
-            let seen = record.members ?? []
-            let wasMember = seen.isEmpty ? observed.availability == .down : seen.contains(node.id)
-            return wasMember || probe.answers[node.url] != nil
+            if !desired.hasRun, observed.availability == .down { return true }
+            return desired.startedNodes.contains(node.id) || probe.answers[node.url] != nil
         }?.address.host
     }
 
@@ -122,14 +124,25 @@ struct Reconciler {
         try record.save()
     }
 
-    /// A read-only directory can still verify a cluster.
     private mutating func recordMembers(of observed: ObservedCluster) {
         let members = observed.members.map(\.id).sorted()
         guard record.members != members else { return }
+        record.started = (record.started + (record.members ?? [])).filter { !members.contains($0) }
         record.members = members
-        record.started = []
         desired.hasRun = true
         desired.startedNodes += members
+        saveRecordIfPossible()
+    }
+
+    /// They are stopped or unreachable. A lost host must not cost a timeout in every later run.
+    private mutating func forgetRemovedNodes() {
+        if record.started.isEmpty { return }
+        record.started = []
+        saveRecordIfPossible()
+    }
+
+    /// A read-only directory can still verify a cluster.
+    private func saveRecordIfPossible() {
         do {
             try record.save()
         } catch {
@@ -138,7 +151,9 @@ struct Reconciler {
     }
 
     private func show(_ plan: ApplyPlan, isRevised: Bool) {
-        printLine(isRevised ? "\nThe plan has changed:" : "Plan for \(desired.path):")
+        printLine(
+            isRevised
+                ? "\nThe cluster's current state requires additional steps:" : "Plan for \(desired.path):")
         for step in plan.steps { printLine("  \(step)") }
         if !plan.problems.isEmpty {
             printLine("These problems will remain:\n\(Self.indented(plan.problems))")
@@ -165,6 +180,7 @@ struct Reconciler {
 
     private func finish(_ plan: ApplyPlan, hasChanged: Bool) throws {
         for note in plan.notes { printError("note: \(note)") }
+        if let note = context.note { printError("note: \(note)") }
         guard plan.problems.isEmpty else {
             throw StartFailure(
                 "The cluster does not match \(desired.path) yet:\n\(Self.indented(plan.problems))\n"

@@ -14,11 +14,12 @@ struct RootRotation {
     let probe: ClusterProbe
 
     private var directory: ClusterDescription { probe.directory }
+    private var earlierRoots: [RootToken] { directory.earlierRoots.map(\.root) }
 
     func isNeeded() throws -> Bool {
-        if try probe.earlierCredentials.contains(where: isAccepted) { return true }
+        if try earlierRoots.contains(where: isAccepted) { return true }
         guard directory.earlierRoots.contains(where: { !$0.wasUndone }) else { return false }
-        var client = probe.client(as: probe.rootCredentials)
+        var client = probe.client(as: directory.root)
         let response = try client.expectSuccess(.read("/cluster/tokens".utf8))
         let fromFile = Int(clamping: response.number("Rast-File-Tokens") ?? 0)
         let stored = (TokenInventory.tokens(in: response) ?? []).dropLast(fromFile)
@@ -28,11 +29,11 @@ struct RootRotation {
     func perform() throws {
         var accepted: [AccessToken] = []
         var rejected: [AccessToken] = []
-        for (former, credentials) in zip(directory.earlierRoots, probe.earlierCredentials) {
-            if try isAccepted(credentials) {
-                accepted.append(former.root.token)
+        for root in earlierRoots {
+            if try isAccepted(root) {
+                accepted.append(root.token)
             } else {
-                rejected.append(former.root.token)
+                rejected.append(root.token)
             }
         }
         if !accepted.isEmpty { try importCurrentRoot() }
@@ -41,8 +42,8 @@ struct RootRotation {
     }
 
     /// Asks every ready node, because their tokens files may differ. No response is not a rejection.
-    private func isAccepted(_ credentials: Credentials) throws -> Bool {
-        let all = probe.client(as: credentials)
+    private func isAccepted(_ root: RootToken) throws -> Bool {
+        let all = probe.client(as: root)
         return try all.endpoints.contains { endpoint in
             var node = ClusterClient([endpoint], timeoutNanoseconds: all.timeoutNanoseconds)
             return try !node.send(ClientRequest(.get, path: "/token")).isDenied
@@ -55,8 +56,8 @@ struct RootRotation {
         request.isRepeatable = true
         request.attach(json: directory.root.token.encoded(as: .imported))
         var reason = ""
-        for credentials in probe.earlierCredentials + [probe.rootCredentials] {
-            var client = probe.client(as: credentials)
+        for root in earlierRoots + [directory.root] {
+            var client = probe.client(as: root)
             let response = try client.send(request)
             if response.isSuccess { return }
             reason = response.errorText
@@ -70,7 +71,7 @@ struct RootRotation {
     /// The cluster revokes by name, and only records hashes that it knows. So the hash is first imported,
     /// without any rights, under a name that no other token has.
     private func revoke(_ token: AccessToken) throws {
-        var tokens = TokensClient(probe.client(as: probe.rootCredentials))
+        var tokens = TokensClient(probe.client(as: directory.root))
         let alias = "former-root-\(hexadecimalHash(of: token.hash).prefix(12))"
         if try tokens.adopt(AccessToken(name: alias, hash: token.hash))?.wasRevoked == true { return }
         if token.name != directory.root.token.name { _ = try tokens.remove(token.name) }

@@ -1,4 +1,5 @@
 // Updates the folder of `rast init` under its lock, and reports the result.
+internal import Glibc
 internal import RastKeyValue
 internal import RastProgramSupport
 
@@ -34,7 +35,10 @@ struct ClusterFolder: ~Copyable {
             recordRevision()
             try writeLine("# Nothing has changed.")
             try writeLine(
-                "# To apply edited options or earlier updates, run: rast apply \(layout.pastedFolder)")
+                "# The options are valid. To apply edits or earlier updates, run: "
+                    + "rast apply \(layout.pastedFolder)"
+            )
+            try writeLine("# To revert an edited option, edit it again: --undo does not cover manual edits.")
         } else {
             try writeLine(try apply(update))
         }
@@ -42,9 +46,29 @@ struct ClusterFolder: ~Copyable {
     }
 
     func undo() throws {
+        try warnAboutLaterEdits()
         let record = try history.undo()
         recordRevision()
         try writeLine("The last update is undone. Its files are in \(record). No host was changed.")
+    }
+
+    /// The operator probably wants to revert the edit, whereas the last update may be months old.
+    private func warnAboutLaterEdits() throws {
+        guard let last = try history.records().last, Int(last) != nil else { return }
+        let record = "\(history.root)/\(last)"
+        func modified(_ file: String) -> Int? { regularFileStatus(file)?.st_mtim.tv_sec }
+        guard let updated = modified("\(record)/paths") else { return }
+        let files = try names(inFolder: path).filter { ClusterNode.id(inName: $0) != nil }.map {
+            "\(path)\($0)/rast.json"
+        }
+        guard let edited = files.first(where: { modified($0) ?? 0 > updated }) else { return }
+        let paths = try history.paths(of: record).map { KeySelection.pasted($0.path) }
+        printError(
+            "warning: \(edited) was edited after the last update. --undo reverts that earlier update, which "
+                + "changed: \(paths.joined(separator: " "))")
+        if TerminalQuestion.isPossible, !TerminalQuestion.ask("Undo it?", default: false) {
+            throw StartFailure("Nothing was changed.")
+        }
     }
 
     /// After a change of a tokens file: if it is the original of a cluster's folder, its copies follow.
@@ -78,11 +102,12 @@ struct ClusterFolder: ~Copyable {
         let summary = Self.summary(of: update.changes).map { "#   \($0)" }
         var lines = ["# Changed in \(KeySelection.pasted(path)):"] + summary
         lines.append("# The old files are in \(KeySelection.pasted("\(record)/old")).")
-        if !update.new.runsInPlace {
+        let forTerminal = isatty(STDOUT_FILENO) == 1
+        if !update.new.runsInPlace, !forTerminal {
             lines.append(
                 "# The script below is also saved: bash \(KeySelection.pasted("\(record)/steps.sh"))")
         }
-        return (lines + ["", script]).joined(separator: "\n")
+        return (lines + ["", update.script(record: record, forTerminal: forTerminal)]).joined(separator: "\n")
     }
 
     /// `rast apply` records the revision too, but a deployment pipeline may discard its checkout.

@@ -15,7 +15,8 @@ struct ClusterRecord {
     private(set) var revisions: [String] = []
     /// Empty until the cluster has run. Nil if the directory is older than this file.
     var members: [Int]?
-    /// The nodes that were started before any leader was seen. They may have formed a cluster since.
+    /// Other nodes that may be running: those started before any leader was seen, which may have formed a
+    /// cluster since, and removed nodes that are yet to be stopped.
     var started: [Int] = []
 
     var path: String { "\(folder)/cluster.json" }

@@ -5,9 +5,11 @@ internal import RastSystem
 extension ClusterUpdate {
     /// All other lines are comments, so that a shell accepts the whole text.
     ///
-    /// - Parameter record: this update's folder in the history.
+    /// - Parameters:
+    ///   - record: this update's folder in the history.
+    ///   - forTerminal: whether a person reads the commands, who should review the plan.
     /// - Returns: a summary of the changes, and the commands that apply them.
-    func script(record: String) -> String {
+    func script(record: String, forTerminal: Bool = false) -> String {
         var lines = plan.renamed.map {
             "# Node \($0.new.id) moves from \($0.old.address) to \($0.new.address)."
         }
@@ -17,13 +19,18 @@ extension ClusterUpdate {
         lines += plan.leaving.map { "# Node \($0.id) at \($0.address) leaves." }
         if let (old, new) = rotation {
             lines.append("# The admin token \(new.name) replaces \(KeySelection.pasted(old.name)).")
+            lines.append("# The cluster rejects the new root.token until you apply the change.")
         }
         if plan.changesAddresses {
             lines.append("# If that is wrong, revert it with: rast init \(new.pastedFolder) --undo")
         }
         if new.runsInPlace { lines += localStarts(record: record) }
-        lines.append("# Apply the change to the cluster. Omit --yes to review the plan first:")
-        lines.append("rast apply \(new.pastedFolder) --yes")
+        if !plan.joining.isEmpty, !new.runsInPlace {
+            lines.append("# If a new host does not have rast yet, add --package FILE.deb below.")
+        }
+        lines.append(
+            "# Apply the change to the cluster\(forTerminal ? "" : ". Omit --yes to review it first"):")
+        lines.append("rast apply \(new.pastedFolder)\(forTerminal ? "" : " --yes")")
         for node in plan.leaving where new.runsInPlace {
             let folder = KeySelection.pasted(new.nodeFolder(node.id))
             lines.append("# Stop the process of node \(node.id). Then delete \(folder) with its data.")

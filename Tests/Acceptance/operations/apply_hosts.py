@@ -52,7 +52,7 @@ def control_groups(folder: pathlib.Path) -> list[pathlib.Path]:
     return [group / folder.name for group in own if (group / "cgroup.procs").exists()]
 
 
-def build_package(program: Word, package: pathlib.Path) -> None:
+def build_package(program: Word, package: pathlib.Path, version: str = "1") -> None:
     """Packs a finished binary with the real units and maintainer scripts, and gives the hosts its libraries."""
     tree = package.with_suffix("")
     for library in re.findall(r"=> (/\S+)", shell('ldd "$1" || true', program)):
@@ -64,8 +64,8 @@ def build_package(program: Word, package: pathlib.Path) -> None:
         install -D -m 644 -t "$1/etc/rast" rast.json
         install -D -t "$1/DEBIAN" debian/{postinst,prerm,postrm,control}
         echo /etc/rast/rast.json >"$1/DEBIAN/conffiles"
-        printf 'Version: 1\\nArchitecture: all\\nMaintainer: nobody\\n' >>"$1/DEBIAN/control"
-        dpkg-deb -Znone --build "$1"''', tree, program, ROOT)
+        printf 'Version: %s\\nArchitecture: all\\nMaintainer: nobody\\n' "$4" >>"$1/DEBIAN/control"
+        dpkg-deb -Znone --build "$1"''', tree, program, ROOT, version)
 
 
 class Hosts:
@@ -86,6 +86,7 @@ class Hosts:
             mount --bind hosts /etc/hosts
             mount --bind /dev/null /etc/resolv.conf
             mount -t tmpfs tmpfs /run
+            mount -t tmpfs tmpfs /dev/shm
             ip link set lo up
             ip link add switch address 02:00:00:00:00:fe type bridge
             for subnet in 0 1; do ip address add 10.77.$subnet.254/24 dev switch; done
@@ -153,6 +154,6 @@ class Hosts:
         return shell('nsenter --target "$1" --all env -i PATH=/usr/sbin:/usr/bin bash -ec "$2"',
                      self.systemd(number), script)
 
-    def install_package(self, number: int) -> None:
-        shutil.copy(self.folder / "rast.deb", self.folder / f"machines/{number}/root/srv")
-        self.run(number, "dpkg --install /srv/rast.deb")
+    def install_package(self, number: int, name: str = "rast.deb") -> None:
+        shutil.copy(self.folder / name, self.folder / f"machines/{number}/root/srv")
+        self.run(number, f"dpkg --install /srv/{name}")

@@ -88,8 +88,6 @@ GROUPS = {
     "operations": [
         Command("workflow", 5, ".build-tools/actionlint/bin/actionlint", ["actionlint", "setup"]),
         acceptance("upgrade", 10, 'operations/try-upgrade --old "$OLD_PROGRAM"', "old-program"),
-        acceptance("apply", 35, 'operations/try-apply --old "$OLD_PROGRAM"', "root", "package", "nftables",
-                   "old-program"),
         # The script writes beside itself.
         Command("record", 5, 'cp Tests/Releases/record "$TMPDIR" && "$TMPDIR/record" "$PROGRAM" trial',
                 ["setup", "program"]),
@@ -100,6 +98,8 @@ GROUPS = {
         Command("soak", 20, 'scripts/soak --rast "$PROGRAM"', ["setup", "program"]),
         Command("disk", 45, "Tests/Acceptance/operations/check-disk", ["tests"]),
     ],
+    "apply": [acceptance("apply", 75, 'operations/try-apply --old "$OLD_PROGRAM"', "root", "package", "nftables",
+                         "old-program")],
     "clients": [
         Command("generated-clients", 10, GENERATED_CLIENTS, ["java", "generator", "setup", "program"]),
         acceptance("openapi", 30, "api/check-openapi --server"),

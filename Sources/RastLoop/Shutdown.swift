@@ -100,7 +100,7 @@ public struct Shutdown {
             let span =
                 milliseconds > 0
                 ? "for another \(time) (--drain-time)" : "until the leader permits the shutdown"
-            log(.notice, "\(asked): /readyz answers 503, and requests are served \(span)")
+            log(.notice, "\(asked): /readyz now returns 503, but requests are still served \(span)")
             frontend.phase.isLeaving = true
             stage = .announced(until: now + drainTime.nanoseconds)
             transferLeadership(&service, at: now)
@@ -108,7 +108,7 @@ public struct Shutdown {
             log(.notice, "asked to stop again: finishing requests in flight")
             stopServing(&frontend, &service)
         case .endingWaits, .draining, .securingFiles, .closingJournal, .over:
-            log(.warning, "asked to stop again: stopping at once")
+            log(.warning, "asked to stop again: stopping immediately")
             stage = .over
         }
     }
@@ -162,10 +162,10 @@ public struct Shutdown {
         let reason: String
         switch verdict {
         case .permitted:
-            log(.notice, "no quorum depends on this node: finishing requests in flight")
+            log(.notice, "the cluster keeps its quorum without this node: finishing requests in flight")
             return true
         case .leaderless:
-            log(.notice, "stopping without a permit, because there is no leader")
+            log(.notice, "stopping without waiting for permission, because there is no leader")
             return true
         case .unsupported:
             log(.warning, "--wait-for-quorum needs format 6: upgrade all members, and remove --hold-format")
@@ -183,7 +183,8 @@ public struct Shutdown {
         if time >= ShutdownTimes.quietWait.nanoseconds, verdict != logged {
             let seconds = (quorumWait - time) / 1_000_000_000
             log(
-                .warning, "waiting to stop: \(reason). The wait ends in \(seconds) s, or with another SIGTERM"
+                .warning,
+                "waiting to stop: \(reason). The node stops in \(seconds) s, or after another SIGTERM"
             )
             stage = .awaitingPermit(since: since, logged: verdict)
         }

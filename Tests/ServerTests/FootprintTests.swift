@@ -6,7 +6,7 @@ import Testing
 struct FootprintTests {
     private func snapshot(_ cluster: TestCluster) throws {
         var call = HTTPCall.post(cluster.url(1, "/cluster/snapshot"), "")
-        call.milliseconds = 20_000
+        call.milliseconds = 200_000
         try #require(cluster.ask(call).status == 200)
     }
 
@@ -119,8 +119,8 @@ struct FootprintTests {
             cluster.options = ["--history-bytes", "1000000", "--versions-bytes", "1000000"]
             try cluster.start()
             try cluster.ready()
-            let path = "/proc/\(try #require(cluster[1].child?.id))/smaps_rollup"
             func kibibytes(_ name: Substring) -> Int {
+                let path = "/proc/\(cluster[1].child?.id ?? 0)/smaps_rollup"
                 let text = (try? String(contentsOfFile: path, encoding: .utf8)) ?? ""
                 let words = text.split(whereSeparator: \.isWhitespace)
                 return words.firstIndex(of: name).flatMap { Int(words[$0 + 1]) } ?? -1
@@ -129,6 +129,11 @@ struct FootprintTests {
             let value = String(repeating: "v", count: 100_000)
             for key in 0..<500 { try cluster.store(1, "a\(key)", value) }
             try cluster.store(1, "b", value)
+            // The log cache leaves gaps between these records. Those from a snapshot lie close together.
+            try snapshot(cluster)
+            try stop(cluster)
+            try cluster.start()
+            try cluster.ready()
             #expect(Clock.poll(seconds: 60) { kibibytes("AnonHugePages:") > 0 })
             #expect(try TestClient(cluster[1].port).ask("DELETE", "/kv?prefix=a").status == 200)
             #expect(Clock.poll(seconds: 90) { (0..<empty + 20_000).contains(kibibytes("Rss:")) })

@@ -59,7 +59,7 @@ function diffView(...entries) {
   const lines = diffLines(...texts.map(text => text?.split('\n') || []));
   const isChanged = line => line[0] !== ' ', rows = [];
   for (const [place, line] of lines.entries()) {
-    if (rows.length >= diffLinesMax) { rows.push('… further lines are not shown\n'); break; }
+    if (rows.length >= diffLinesMax) { rows.push('… additional lines are not shown\n'); break; }
     if (lines.slice(Math.max(0, place - diffContext), place + diffContext + 1).some(isChanged)) {
       const other = counterpartOf(lines, place);
       const parts = other ? withChange(line, other) : [shortened(line, diffColumnsMax)];

@@ -26,7 +26,7 @@ function savedExpiry(entry) {
  */
 async function allowsTypedTTL({ lease }) {
   if (!typedTTL() || lease === undefined) return true;
-  return confirmed(`This detaches the key from lease ${lease}: it no longer ends with its owner.`, 'Detach', true);
+  return confirmed(`This detaches the key from lease ${lease}, so it will outlive that lease.`, 'Detach', true);
 }
 /**
  * Changes only the expiry. The value may have changed meanwhile, as that of a busy counter does, and stays as it is.

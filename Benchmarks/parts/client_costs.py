@@ -38,7 +38,7 @@ def watchers(arguments: argparse.Namespace, folder: str) -> Iterator[tuple[str, 
     nodes = [cluster.endpoint(index) for index in range(cluster.nodes)]
     delays = programs.run("fanout", nodes[cluster.leader], count, WRITES_A_SECOND, arguments.seconds, *nodes)
     cluster.stop()
-    yield f"p50 of events to {count:,} watchers of one key at {WRITES_A_SECOND:,} writes a second, ms", delays["p50"]
+    yield f"p50 of events to {count:,} watchers of one key at {WRITES_A_SECOND:,} writes per second, ms", delays["p50"]
     yield "p99 of those events, ms", delays["p99"]
     yield f"memory for each of {10 * count:,} idle watchers, KB", idle_kilobytes(
         arguments, folder, lambda port: watch(port, "idle"))

@@ -204,10 +204,10 @@ private struct Summary {
         return real > 0 ? UInt64(Double(milliseconds) / 1_000 / real) : 0
     }
 
-    /// The progress line: `412 of 1000 seeds, 0 failed; 24720 simulated seconds, 1210 a second; 88012 faults`
+    /// The progress line: `412 of 1000 seeds, 0 failed; 24720 simulated seconds, 1210 per second; 88012 faults`
     func progress(of seeds: UInt64) -> String {
         "\(runs) of \(seeds) seeds, \(failed.count) failed; \(milliseconds / 1_000) simulated seconds, "
-            + "\(speed) a second; \(faults.reduce(0, +)) faults"
+            + "\(speed) per second; \(faults.reduce(0, +)) faults"
     }
 
     var json: String {
@@ -231,7 +231,7 @@ private struct Summary {
 
     var text: String {
         var lines = [
-            "\(runs) runs, \(failed.count) failed; \(milliseconds / 1_000) simulated s, \(speed) a second",
+            "\(runs) runs, \(failed.count) failed; \(milliseconds / 1_000) simulated s, \(speed) per second",
             "\(events) events, \(committed) entries committed in \(terms) terms",
             "\(calls) requests, \(answered) with a definite result; \(workloadRequests) workload operations; "
                 + "\(watchedEvents) watch events",

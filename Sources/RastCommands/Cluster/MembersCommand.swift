@@ -207,8 +207,10 @@ struct MembersReplaceCommand: ParsableCommand {
                 new.isVoter || new.isRising || new.replaces != nil
             else { throw failed("the replacement was cancelled: see `rast members`.") }
             if new.isVoter, !isOldMember { return response }
-            var state = new.hasStarted ? "does not answer" : "has not started"
-            if new.isHealthy == true { state = new.lag.map { "lacks \($0) entries" } ?? "is catching up" }
+            var state = new.hasStarted ? "is not responding" : "has not started"
+            if new.isHealthy == true {
+                state = new.lag.map { "is \($0) entries behind" } ?? "is catching up"
+            }
             let now = monotonicNanoseconds()
             guard now - start < limit else {
                 throw failed(

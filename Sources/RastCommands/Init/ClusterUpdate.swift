@@ -213,7 +213,7 @@ struct ClusterUpdate {
             }
             for entry in all.joined() where !options.entries.contains(where: { $0.name == entry.name }) {
                 guard !ClusterNode.ownOptions.contains(entry.name) else { continue }
-                warn("the nodes differ in \"\(entry.name)\", so \(node.name)/rast.json lacks that option.")
+                warn("\"\(entry.name)\" differs between nodes, so it is not set in \(node.name)/rast.json.")
             }
         }
         new.setMembers(in: &options, of: node)
@@ -268,7 +268,7 @@ struct ClusterUpdate {
             if let usual {
                 try write("\(node.name)/\(file)", usual.bytes, mode: usual.mode)
             } else if !copies.isEmpty {
-                warn("the nodes differ in the file \(file), so \(node.name) lacks it.")
+                warn("\(file) differs between nodes, so it is not copied to \(node.name).")
             }
         }
     }

@@ -40,11 +40,11 @@ struct BenchReport {
         lines += errors
         if statistics.unsent > 0 {
             lines.append(
-                "never sent: \(grouped(statistics.unsent)) requests that were due: the rate is too high."
+                "never sent: \(grouped(statistics.unsent)) scheduled requests, because the rate is too high."
             )
         }
-        if isInterrupted { lines.append("ended early, by a signal.") }
-        if statistics.answered > 0 { lines.append("processor time of this client: \(processor)") }
+        if isInterrupted { lines.append("interrupted by a signal.") }
+        if statistics.answered > 0 { lines.append("client CPU time: \(processor)") }
         return lines.joined(separator: "\n")
     }
 
@@ -54,7 +54,7 @@ struct BenchReport {
         let what =
             plan.reads <= 0
             ? "writes" : plan.reads >= 1 ? "\(kind) reads" : "writes and \(share) % \(kind) reads"
-        let rate = plan.rate.map { "\(grouped(UInt64($0))) a second" } ?? "as fast as they are answered"
+        let rate = plan.rate.map { "\(grouped(UInt64($0))) per second" } ?? "at the maximum rate"
         let depth = plan.pipeline > 1 ? " with \(plan.pipeline) requests in flight" : ""
         let first =
             "\(decimal(seconds, digits: 1)) s of \(what), \(rate), "
@@ -68,7 +68,7 @@ struct BenchReport {
 
     private var table: [String] {
         let titles =
-            ["", "answers", "a second", "mean"] + Self.percentiles.map(\.title) + ["max"]
+            ["", "responses", "per second", "mean"] + Self.percentiles.map(\.title) + ["max"]
         let rows = kinds.map { name, latencies in
             [name, grouped(latencies.count), grouped(UInt64(rate(latencies.count).rounded()))]
                 + [duration(latencies.mean)]
@@ -114,7 +114,7 @@ struct BenchReport {
             cores > 0.9 * Double(plan.threads)
             ? "; the client is the bottleneck: use --threads \(plan.threads + 1), if there are cores to spare"
             : ""
-        return "\(decimal(processorMicroseconds, digits: 1)) µs a request, \(busy) cores\(warning)"
+        return "\(decimal(processorMicroseconds, digits: 1)) µs per request, \(busy) cores\(warning)"
     }
 
     // JSON ------------------------------------------------------------------------------------------------

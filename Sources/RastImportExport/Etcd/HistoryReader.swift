@@ -60,7 +60,7 @@ final class HistoryReader: BodySink {
         if message["result"]?["compact_revision"] != nil { throw .compacted }
         guard let result = message["result"], result["canceled"]?.boolean != true else {
             let reason = message["result"]?["cancel_reason"] ?? message["error"]?["message"]
-            throw .unavailable("etcd has ended the watch (\(printable(reason?.bytes ?? []))).")
+            throw .unavailable("etcd cancelled the watch (\(printable(reason?.bytes ?? []))).")
         }
         for event in result.list("events") {
             let change = try ImportedKey(event["kv"], isDeleted: event["type"]?.string == "DELETE")

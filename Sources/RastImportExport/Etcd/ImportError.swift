@@ -37,7 +37,7 @@ public enum ImportError: Error, Equatable, CustomStringConvertible {
         case .unavailable(let text), .failed(let text): text
         case .refused(let cluster, let status, let reason): "\(cluster) answers \(status): \(reason)"
         case .outdated(let reason): "\(reason), repeatedly. Run the import again once that has stopped."
-        case .superseded: "Another import has taken over or finished, so this one ends."
+        case .superseded: "Another import has taken over or finished, so this import has stopped."
         }
     }
 }

@@ -73,7 +73,7 @@ https://{{ .pod }}.{{ include "rast.name" .root }}-peers.$(NAMESPACE).svc:8001
 {{- end }}
 {{- $second := printf "data-%s-1" (include "rast.name" .) }}
 {{- if and (eq (int .Values.replicas) 1) (lookup "v1" "PersistentVolumeClaim" .Release.Namespace $second) }}
-{{- fail (printf "replicas=1 would lose the quorum: the claim %s belongs to a further member. See 'One node' in docs/operations/containers.md." $second) }}
+{{- fail (printf "replicas=1 would lose the quorum: the claim %s belongs to another member. See 'One node' in docs/operations/containers.md." $second) }}
 {{- end }}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "rast.name" .) }}
 {{- $sizes := list (first .spec.volumeClaimTemplates).spec.resources.requests.storage $.Values.storage.size }}

@@ -36,6 +36,8 @@ final class CoreCheck {
     private static let stepTime = 250 * millisecond
     /// A stall shows after 3 s, and another faulty node may win the next election.
     private static let outageMax = 15_000 * millisecond
+    /// The time to detect a stall and to hold one election.
+    private static let stallMax = 10_000 * millisecond
     /// The run may end after this time with one leader. The lease and all warnings take less.
     private static let calmTime = 12_000 * millisecond
     private static let durationMax = 60_000 * millisecond
@@ -207,6 +209,9 @@ final class CoreCheck {
             return
         }
         guard let leader, limit.applies(to: leader) else { throw violation("node \(node.id) serves nothing") }
+        if limit.hasOnlyWrongMTU(leader), world.now - max(lastServedAt, term.since) > Self.stallMax {
+            throw violation("the followers keep a leader that serves nobody")
+        }
         if let complaint = limit.replace(leader, for: node) { throw violation(complaint) }
         for node in core { excusedAt[node.index] = world.now }
     }

@@ -23,6 +23,17 @@ struct LimitCheck {
         leader.condition.readTime > 0 || links(of: leader).contains(where: \.isDegraded)
     }
 
+    /// Whether the only reason for an operator is that the leader's large packets are dropped. Its followers
+    /// then receive nothing but heartbeats, so they must replace it themselves if it stops committing.
+    func hasOnlyWrongMTU(_ leader: Machine) -> Bool {
+        leader.condition.readTime == 0
+            && core.allSatisfy { node in
+                var outgoing = network.link(leader, node)
+                outgoing.packetBytesMax = .max
+                return !outgoing.isDegraded && !network.link(node, leader).isDegraded
+            }
+    }
+
     /// Looks for a warning about replication or links, at the leader or at a node that is not served.
     ///
     /// Checking which member the warning blames would need a second implementation of the diagnosis. Directed

@@ -40,7 +40,7 @@ def in_sight(visitor, node):
         expect(page.locator("#list a").last).to_be_in_viewport(ratio=1)
         go(page, "#/cluster")
         expect(page.locator("#members li")).to_have_count(3)
-        expect(page.locator("#summary-backup")).to_be_in_viewport(ratio=1)
+        expect(page.locator(".card[id^=summary-]:visible").last).to_be_in_viewport(ratio=1)
         expect(page.locator("#summary-health p")).to_have_text("3 of 3 voters are up. Writes survive 1 failure.")
         page.click("#activity summary")
         expect(page.locator(".plot .stroke").first).to_be_attached()

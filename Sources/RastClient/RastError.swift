@@ -88,7 +88,7 @@ public enum RastError: Error, Hashable, CustomStringConvertible {
         case .outcomeUnknown(let text): "The write may have been applied: \(text)"
         case .tls(let text): "TLS failed: \(text)"
         case .compacted: "The revision is not in the history: read the current one, or watch from a snapshot."
-        case .leaseLost: "The lease has ended, or could not be renewed in time."
+        case .leaseLost: "The lease expired, was revoked, or could not be renewed in time."
         case .lockHeld: "Another client holds the lock."
         case .lockLost: "The lock is lost: its key was deleted, or its lease could not be renewed."
         case .invalidResponse(let text): "Unexpected response: \(text)"

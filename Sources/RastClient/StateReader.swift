@@ -76,7 +76,7 @@ actor StateReader {
             }
             try Task.checkCancellation()
         } while .now < deadline
-        throw RastError.unavailable("each connection ended before all keys had arrived")
+        throw RastError.unavailable("every connection was closed before all keys had arrived")
     }
 }
 

@@ -204,7 +204,7 @@ private struct Summary {
         return real > 0 ? UInt64(Double(milliseconds) / 1_000 / real) : 0
     }
 
-    /// The progress line: `412 of 1000 seeds, 0 failed; 24720 simulated seconds, 1210 per second; 88012 faults`
+    /// For example: `412 of 1000 seeds, 0 failed; 24720 simulated seconds, 1210 per second; 88012 faults`
     func progress(of seeds: UInt64) -> String {
         "\(runs) of \(seeds) seeds, \(failed.count) failed; \(milliseconds / 1_000) simulated seconds, "
             + "\(speed) per second; \(faults.reduce(0, +)) faults"

@@ -94,8 +94,8 @@ extension CLI {
             try run(start + [(200, gap + "\n"), at(7)], 0, "has a gap")
             try run(start.dropLast() + [at(5), at(7)], 0, "still changing")
             try run(start + [(200, "{\n")], 1, "no valid \"result\"")
-            try run(
-                start + [(200, #"{"error":{"message":"closing"}}"# + "\n")], 3, "ended the watch (closing)")
+            let closing = #"{"error":{"message":"closing"}}"#
+            try run(start + [(200, closing + "\n")], 3, "cancelled the watch (closing)")
             try run(start + [(200, gap)], 3, "no changes after revision 5")
             try run([at(4)], 1, "If etcd was restored", flags: "")
             try run([at(5, cluster: 2)], 1, "from another cluster", flags: "")

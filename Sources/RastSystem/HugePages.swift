@@ -19,14 +19,16 @@ public enum HugePages {
     private static let collapseAdvice: Int32 = 25
     private static let coldAdvice: Int32 = 20
 
-    /// `MADV_COLLAPSE` ignores the system's setting, so it is respected here.
+    /// `MADV_COLLAPSE` ignores the system's settings, so they are respected here. Since Linux 6.8, each page
+    /// size has a setting of its own in addition to the global one.
     private static var areEnabled: Bool {
         func setting(_ name: String) -> [Substring] {
             let path = "/sys/kernel/mm/transparent_hugepage/" + name
             let bytes = (try? Descriptor.contents(ofFile: path, bytesMax: 1 << 20)) ?? []
             return String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isWhitespace)
         }
-        return setting("hpage_pmd_size") == ["\(hugePageBytes)"] && !setting("enabled").contains("[never]")
+        let choices = setting("enabled") + setting("hugepages-\(hugePageBytes >> 10)kB/enabled")
+        return setting("hpage_pmd_size") == ["\(hugePageBytes)"] && !choices.contains("[never]")
     }
 
     /// Collapses the resident ranges of the heap, and splits the huge pages that were partly released. This

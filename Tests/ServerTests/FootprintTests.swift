@@ -99,9 +99,13 @@ struct FootprintTests {
 
     /// Whether huge pages are given only on request, and this kernel grants such a request.
     private static var grantsHugePages: Bool {
-        let mode = try? String(contentsOfFile: "/sys/kernel/mm/transparent_hugepage/enabled", encoding: .utf8)
+        func isSet(_ name: String, to choice: String) -> Bool {
+            let path = "/sys/kernel/mm/transparent_hugepage/" + name
+            return (try? String(contentsOfFile: path, encoding: .utf8))?.contains("[\(choice)]") == true
+        }
         let bytes = 4 << 20
-        guard mode?.contains("[madvise]") == true, sysconf(Int32(_SC_PAGESIZE)) == 4_096,
+        guard isSet("enabled", to: "madvise"), !isSet("hugepages-2048kB/enabled", to: "never"),
+            sysconf(Int32(_SC_PAGESIZE)) == 4_096,
             ProcessInfo.processInfo.environment["RAST_SANITIZER"] == nil,
             let memory = mmap(nil, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0)
         else { return false }

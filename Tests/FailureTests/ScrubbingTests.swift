@@ -115,6 +115,24 @@ extension Failures {
             }
         }
 
+        @Test("a deployment may delete the working directory of a node with a relative --data")
+        func deletedWorkingDirectory() throws {
+            try withCluster(of: 1, isStarted: false) { cluster in
+                let (data, shell) = (cluster[1].data, try ShellSession())
+                try shell.run("mkdir -p '\(data)' release && ln -s '\(data)' release/data")
+                let launcher = "cd '\(shell.folder.path)/release' && exec \"${@/#'\(data)'/data}\""
+                try cluster.start(1, under: "/bin/bash", ["-c", launcher, "bash"])
+                try cluster.store(1, "old")
+                try shell.run("rm -r release")
+                try cluster.store(1, "new")
+                try snapshot(cluster)
+                try cluster.store(1, "last")
+                cluster.signal(1, SIGTERM)
+                #expect(cluster.waitForExit(1, seconds: 30) == 0)
+                try expectKeys(afterStartOf: cluster)
+            }
+        }
+
         @Test(
             "a node without its directory takes no more writes, and advises a backup that works",
             arguments: [

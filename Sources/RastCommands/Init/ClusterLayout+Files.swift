@@ -99,7 +99,7 @@ extension ClusterLayout {
     /// The alert rules select the jobs whose names begin with `rast`.
     var scrapeJob: String {
         """
-        # Add this job to prometheus.yml, and put ca.pem and prometheus.token beside that file.
+        # Add this job to prometheus.yml, and put ca.pem and prometheus.token next to that file.
         scrape_configs:
           - job_name: \(Self.json("rast-\(shortName)"))
             scrape_interval: 15s

@@ -71,14 +71,24 @@ struct StepChooser {
 
     private func activation(of node: Node, on host: ObservedHost) -> HostUpdate.Activation? {
         guard host.isRunning else { return .start }
-        let mustMove = state.member(node.id).map { $0.url != node.url } ?? false
+        if host.needsRestart || host.missingPackage != nil || host.hasChangedSinceStart { return .restart }
+        if mustMove(node), !state.responding.contains(node.id) { return .restart }
+        if joinsWithOldAddresses(host) { return nil }
         // A node with a leader learns its peers from the log. Other nodes depend on their options.
         let usesPeers = state.availability == .down || host.data == nil && !joinsAsSoleVoter(node)
-        let needsPeers = host.hasOtherPeers && usesPeers
-        if host.needsRestart || host.missingPackage != nil || needsPeers { return .restart }
-        if host.hasChangedSinceStart { return .restart }
-        if mustMove, !state.responding.contains(node.id) { return .restart }
+        if host.hasOtherPeers, usesPeers { return .restart }
         return host.changedFiles.isEmpty && host.isEnabled && !host.needsReload ? nil : .reload
+    }
+
+    private func mustMove(_ node: Node) -> Bool { state.member(node.id).map { $0.url != node.url } ?? false }
+
+    /// A new node starts with the current addresses of the voters that are yet to be renamed. It needs them
+    /// until it has joined, and a restart would only install them again.
+    private func joinsWithOldAddresses(_ host: ObservedHost) -> Bool {
+        let hasOnlyOtherPeers =
+            host.changedFiles == ["rast.json"] && host.changedOptions.isEmpty && host.droppedOptions.isEmpty
+        return host.data == nil && host.hasOtherPeers && hasOnlyOtherPeers
+            && desired.voters.contains { mustMove($0) && state.member($0.id)?.isReady == true }
     }
 
     private func update(_ activation: HostUpdate.Activation, among nodes: [Node]) -> ApplyStep? {

@@ -132,8 +132,10 @@ struct ModelWorld: Equatable {
                 }
                 return true
             }
-            machines[index].installed = directory.files(of: node)
-            if !isCutShort { activate(index, update, directory.files(of: node)) }
+            var files = directory.files(of: node)
+            if update.activation != .reload { files.peers = startPeers(of: files) }
+            machines[index].installed = files
+            if !isCutShort { activate(index, update, files) }
         case .addMember(let node):
             members.append(
                 .init(id: node.id, url: node.url, role: node.isVoter ? .rising : .replica, isReady: false))
@@ -151,6 +153,15 @@ struct ModelWorld: Equatable {
         case .awaitReady(let node): return observe(directory, package: nil).isSettled(node)
         }
         return true
+    }
+
+    /// A node starts with the current addresses of the working members that are yet to be renamed.
+    private func startPeers(of files: ModelFiles) -> [Node] {
+        guard hasQuorum else { return files.peers }
+        return files.peers.map { peer in
+            let member = members.first { $0.id == peer.id && $0.id != files.node.id && isWorking($0) }
+            return member.map { Node(id: $0.id, host: $0.url, url: $0.url, isVoter: true) } ?? peer
+        }
     }
 
     private mutating func activate(_ index: Int, _ update: HostUpdate, _ files: ModelFiles) {

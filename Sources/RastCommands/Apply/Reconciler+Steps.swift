@@ -123,7 +123,8 @@ extension Reconciler {
         try wait(orFail: failure) { observed, _ in observed.availability == .serving }
     }
 
-    /// `node`: a node that may have to copy the store. It gets the full timeout as long as it responds.
+    /// `node`: a node that may have to copy the store. It gets the full timeout as long as it responds, and
+    /// so do the nodes of a cluster that is down, which may be loading their data.
     private mutating func wait(
         for node: ClusterNode? = nil, orFail failure: String,
         until isDone: (ObservedCluster, ClusterProbe) throws -> Bool
@@ -135,8 +136,9 @@ extension Reconciler {
             let observed = probe.observeOnce()
             if try isDone(observed, probe) { return }
             let now = monotonicNanoseconds()
-            if let node, probe.answers[node.url] != nil { respondedAt = now }
             let nodes = node.map { [$0] } ?? directory.layout.nodes.filter { !observed.isSettled($0.planned) }
+            let mayTakeLong = node != nil || observed.availability == .down
+            if mayTakeLong, nodes.allSatisfy({ probe.answers[$0.url] != nil }) { respondedAt = now }
             let conditions = nodes.map(probe.condition)
             if now - start > timeoutNanoseconds || now - respondedAt > Self.responseNanoseconds {
                 throw ApplyFailure(

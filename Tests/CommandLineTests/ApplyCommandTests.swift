@@ -55,6 +55,40 @@ extension CLI {
                 ])
         }
 
+        @Test("a removed host receives no token, although its certificate is still valid")
+        func removedHost() throws {
+            let ports = try Ports.free(2)
+            let requests = try shell.run(
+                #"""
+                set -e; exec 2>errors; trap 'kill -9 $(jobs -p)' EXIT
+                rast init prod 127.0.0.1:\#(ports[0]) --install-to . >steps
+                eval "$(grep '^(cd' steps)"
+                rast apply prod --yes >log
+                rast init prod --update 127.0.0.1:\#(ports[0]) 127.0.0.1:\#(ports[1]) >steps
+                cp prod/node2/node2*.pem .
+                rast init prod --update 127.0.0.1:\#(ports[0]) --rotate-root >steps
+                python3 -u - >requests <<'END' &
+                import http.server, ssl
+                class Handler(http.server.BaseHTTPRequestHandler):
+                    def do_GET(self):
+                        print(self.path, "Authorization" in self.headers)
+                        self.send_response(200)
+                        self.send_header("Content-Length", "0")
+                        self.end_headers()
+                tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+                tls.load_cert_chain("node2.pem", "node2-key.pem")
+                server = http.server.HTTPServer(("127.0.0.1", \#(ports[1])), Handler)
+                server.socket = tls.wrap_socket(server.socket, server_side=True)
+                print("listening")
+                server.serve_forever()
+                END
+                until [ -s requests ]; do kill -0 $!; sleep 0.1; done
+                rast apply prod --yes >log
+                sed 's/?[^ ]*//' requests | sort -u
+                """#)
+            #expect(requests.split(separator: "\n") == ["/readyz False", "listening"])
+        }
+
         @Test(
             "an option that `rast serve` rejects stops both an update and a run",
             arguments: [

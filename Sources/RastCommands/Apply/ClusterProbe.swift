@@ -7,12 +7,17 @@ internal import RastProgramSupport
 internal import RastSystem
 
 /// The directory may be ahead of the cluster by any number of updates. So the probe also tries the former
-/// addresses and the earlier root tokens. TLS ensures that only this cluster's nodes receive a token.
+/// addresses and the earlier root tokens.
+///
+/// TLS alone does not prove that an address belongs to the cluster: a removed host keeps its certificate, and
+/// the CA of `tls-cert` may certify the next owner of its name. Every address is therefore asked for its
+/// readiness without a token, and only the addresses of possible members are asked for their status with one.
 struct ClusterProbe {
     struct Answer {
         /// Carries the credentials that the node accepts.
         var endpoint: Endpoint
         let isReady: Bool
+        var mayBeMember = false
         var status: NodeStatus?
     }
 
@@ -50,15 +55,20 @@ struct ClusterProbe {
     mutating func observeOnce() -> ObservedCluster {
         answers = [:]
         errors = [:]
-        ask(urls.sorted())
-        ask(Set(statuses.flatMap(\.members).map(\.url)).subtracting(urls).sorted())
+        askReadiness(of: urls)
+        askStatus(of: Set(directory.layout.nodes.map(\.url)))
+        askStatus(of: Set(missingMembers.map(\.url)))
+        let reported = Set(readyAnswers.flatMap { $0.status?.members ?? [] }.map(\.url))
+        askReadiness(of: reported.subtracting(urls))
+        askStatus(of: reported)
         var observed = ObservedCluster()
         observed.responding = directory.layout.nodes.filter { node in
             answers[node.url]?.status.map { $0.id == node.id && $0.url == node.url } ?? false
         }.map(\.id)
         observed.removed = statuses.filter { $0.role == "removed" }.map { Int(clamping: $0.id) }
         guard let contact = fetchReports() else {
-            observed.availability = answers.values.contains(where: \.isReady) ? .inaccessible : .down
+            let isRunning = answers.values.contains { $0.isReady && $0.mayBeMember }
+            observed.availability = isRunning ? .inaccessible : .down
             return observed
         }
         observed.availability = .serving
@@ -102,6 +112,15 @@ struct ClusterProbe {
 
     private var statuses: [NodeStatus] { answers.values.compactMap(\.status) }
 
+    /// The former nodes that were members when the cluster was last seen, and have not responded at a new
+    /// address. If the cluster was never seen, any former node may be a member.
+    private var missingMembers: [ClusterNode] {
+        let lastSeen = directory.record.members ?? []
+        return directory.formerNodes.filter { node in
+            (lastSeen.isEmpty || lastSeen.contains(node.id)) && !statuses.contains { $0.id == node.id }
+        }
+    }
+
     private var hasMajority: Bool {
         let running = statuses.filter { $0.clusterID != nil && $0.role != "removed" }
         return running.contains { status in
@@ -110,16 +129,20 @@ struct ClusterProbe {
         }
     }
 
-    private mutating func ask(_ urls: [String]) {
+    private mutating func askReadiness(of urls: Set<String>) {
         for _ in 0..<credentials.authorityCount {
-            let unanswered = urls.filter { answers[$0] == nil }
-            for (url, response) in get("/readyz", from: unanswered, as: directory.root) {
+            let unanswered = urls.sorted().filter { answers[$0] == nil }
+            for (url, response) in get("/readyz", from: unanswered, as: nil) {
                 answers[url] = Answer(endpoint: response.endpoint, isReady: response.isSuccess)
                 if response.isSuccess { errors[url] = nil }
             }
             for url in unanswered where answers[url] == nil { credentials.useNextAuthority(for: url) }
         }
-        var remaining = urls.filter { answers[$0] != nil }
+    }
+
+    private mutating func askStatus(of urls: Set<String>) {
+        var remaining = urls.sorted().filter { answers[$0]?.mayBeMember == false }
+        for url in remaining { answers[url]?.mayBeMember = true }
         for root in [directory.root] + directory.earlierRoots.map(\.root).reversed() {
             for (url, response) in get("/status", from: remaining, as: root) where response.isSuccess {
                 answers[url]?.endpoint = response.endpoint
@@ -130,7 +153,7 @@ struct ClusterProbe {
     }
 
     private mutating func get(
-        _ path: String, from urls: [String], as root: RootToken
+        _ path: String, from urls: [String], as root: RootToken?
     ) -> [(url: String, response: ClientResponse)] {
         let endpoints = urls.compactMap { credentials.endpoint($0, as: root) }
         let results = ClusterClient.send(

@@ -6,20 +6,20 @@ internal import RastSystem
 
 /// While `tls-cert` is being set or removed, the nodes present certificates from different CAs.
 struct ProbeCredentials {
-    /// For each CA, the credentials by the token's secret.
-    private var authorities: [[String: Credentials]] = []
+    /// For each CA, the credentials by the token's secret. Those for nil have no token.
+    private var authorities: [[String?: Credentials]] = []
     /// An index into `authorities`, by a node's URL.
     private var chosen: [String: Int] = [:]
 
     init(_ directory: ClusterDescription, context: ClusterContext?) throws(StartFailure) {
         let certificate = environmentValue("RAST_CERT")
-        let roots = [directory.root] + directory.earlierRoots.map(\.root)
+        let secrets: [String?] = [nil, directory.root.secret] + directory.earlierRoots.map(\.root.secret)
         for ca in Self.caFiles(of: directory.layout, context: context) {
-            var credentials: [String: Credentials] = [:]
+            var credentials: [String?: Credentials] = [:]
             do throws(CredentialsError) {
-                for root in roots {
-                    credentials[root.secret] = try Credentials(
-                        token: .variable(name: "root.token", value: root.secret), ca: ca,
+                for secret in secrets {
+                    credentials[secret] = try Credentials(
+                        token: secret.map { .variable(name: "root.token", value: $0) }, ca: ca,
                         certificate: certificate ?? context?.certificateFile,
                         key: certificate == nil ? context?.keyFile : environmentValue("RAST_KEY"))
                 }
@@ -37,8 +37,8 @@ struct ProbeCredentials {
     }
 
     /// Nil for a URL without TLS, which must never receive a token.
-    func endpoint(_ url: String, as root: RootToken) -> Endpoint? {
-        guard let credentials = authorities[chosen[url, default: 0]][root.secret],
+    func endpoint(_ url: String, as root: RootToken?) -> Endpoint? {
+        guard let credentials = authorities[chosen[url, default: 0]][root?.secret],
             let endpoint = try? Endpoint(url, credentials: credentials), endpoint.isSecure
         else { return nil }
         return endpoint

@@ -6,7 +6,14 @@ import threading
 class NotReady(http.server.BaseHTTPRequestHandler):
     def refuse(self) -> None:
         self.rfile.read(int(self.headers.get("Content-Length", 0)))
-        self.send_error(503)
+        if "text/event-stream" not in self.headers.get("Accept", ""):
+            self.send_error(503)
+            return
+        # Like a node, it asks an EventSource to reconnect, which would give up after an error status.
+        self.send_response(200)
+        self.send_header("Content-Type", "text/event-stream")
+        self.end_headers()
+        self.wfile.write(b"retry: 1000\n\n")
 
     do_GET = do_PUT = do_HEAD = refuse
 

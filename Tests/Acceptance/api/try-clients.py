@@ -11,6 +11,7 @@ import sys
 import tempfile
 import time
 
+from caddy_retries import check_retries
 from client_load import Load
 from loading_node import answer_not_ready
 from nginx_outage import lose_nodes
@@ -312,6 +313,8 @@ def main():
         for each, result in restarts.items():
             results[each]["restart"] = result
         outage_errors = lose_nodes(*urls["nginx"], environment["SSL_CERT_FILE"]) if "nginx" in urls else []
+        if "caddy" in urls:
+            outage_errors += check_retries(options.rast, folder, environment["SSL_CERT_FILE"])
     has_failed = report(options.clients, options.ways, results) or bool(outage_errors)
     for error in outage_errors:
         print(error)

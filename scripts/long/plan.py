@@ -37,7 +37,7 @@ PREPARATIONS = [
 # Omissions that every run has. The table still names them.
 OF_ALL_TESTS = ["only scripts/nemesis runs it", "needs scripts/nemesis as root", r"needs \.\./shared/data"]
 OF_DEBUG_BUILDS = ["needs an optimised build"]
-OF_SANITIZERS = [*OF_ALL_TESTS, "sanitizer"]
+OF_SANITIZERS = [*OF_ALL_TESTS, "sanitizer", "glibc's allocator"]
 OF_AN_OLD_NODE = ["nodes that are all newer than"]
 
 

@@ -58,7 +58,7 @@ export async function* states(cluster, prefix, { pollMs = POLL_MS, onError = war
       query: { prefix, after: last.revision }, waitMs: pollMs, deadline: pollMs + readDeadline(cluster),
       isSingleAttempt: true, lane: 'background', clusterId, signal,
     }, last));
-    // Once the application has values, it outlasts even a refused token.
+    // After the first successful read, every error is retried, even a rejected token.
     const isTemporary = (/** @type {unknown} */ each) => Boolean(last) || hasCode(each, 'unreachable');
     const read = (/** @type {Options} */ terms) => readRange(cluster, { ...terms, query: { prefix } });
     known = result ?? await persist(cluster, read, { problem: error, isTemporary, onError: report, signal });

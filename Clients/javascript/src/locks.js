@@ -122,7 +122,7 @@ export class Lock {
     }
     this.fence = fence;
     this.#confirmedAt = this.#leased.renewedAt;
-    // Another thread cannot call the application's `fetch`.
+    // A custom `fetch` is not available in a worker thread.
     if (!this.#leased.cluster.settings.fetch) this.#standby = new Standby(this.#leased);
     // Both reject when the lock is released.
     Promise.race([this.#keepRenewing(), this.#watchExpiry()]).then(reason => this.#notify(reason), () => {});

@@ -43,7 +43,7 @@ export function renewOverdueLeases(load) {
         const { keys, code } = await ask('POST', `/leases/${lease}/keepalive?redirect=no`);
         if (!keys && code !== 'lease_not_found') throw new Error(code);
         if (keys?.includes(key)) times.set(sent, 1);
-        // The lock is lost, which the event loop finds out by itself.
+        // The lock is lost. The main thread detects this independently.
         else times[0] = Infinity;
       }));
     } catch {

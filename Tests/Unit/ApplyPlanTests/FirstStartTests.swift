@@ -5,7 +5,7 @@ import Testing
 
 @Suite("The first start of a cluster")
 struct FirstStartTests {
-    @Test("an interrupted installation that loses machines never founds a second cluster")
+    @Test("an interrupted installation that loses machines never creates a second cluster")
     func lostMachines() throws {
         var outcomes: [Rehearsal.Outcome] = []
         for seed: UInt64 in 0..<300 {

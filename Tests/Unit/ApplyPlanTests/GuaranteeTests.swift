@@ -144,7 +144,7 @@ struct GuaranteeTests {
         }
     }
 
-    @Test("the successor of a sole voter founds no cluster if that voter fails during any step")
+    @Test("the successor of a sole voter creates no cluster if that voter fails during any step")
     func soleVoter() throws {
         for limit in 1...4 {
             var run = Rehearsal(seed: 1, voters: 1)

@@ -115,7 +115,7 @@ struct Rehearsal {
             let needed = min(before.readyVoters, directory.desired.voters.count)
             try check(world.workingVoters >= needed, "3, voters are added before others are removed")
         }
-        try check(world.foundings <= max(1, before.foundings), "4, no step founds a second cluster")
+        try check(world.foundings <= max(1, before.foundings), "4, no step creates a second cluster")
         for (old, new) in zip(before.machines, world.machines) where old.installed != new.installed {
             if let data = new.data {
                 try check(data.node == new.installed?.node.id, "4, no node is overwritten")

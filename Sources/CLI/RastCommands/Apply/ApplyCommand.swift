@@ -31,7 +31,7 @@ struct ApplyCommand<Rules: ServeRules>: ParsableCommand {
     var dryRun = false
     @Flag(help: "Do not ask for confirmation.")
     var yes = false
-    @Flag(help: "Change only the members and the root token. You copy the files and start the nodes.")
+    @Flag(help: "Change only the members and the tokens. You copy the files and start the nodes.")
     var noSsh = false
     @Option(help: .time("How long a node may take to start, and then to become ready."))
     var timeout = "5m"

@@ -31,7 +31,7 @@ struct IdempotencyCheck {
             let first = effectTimes.updateValue(after.clusterTime, forKey: once.key),
             Self.isRemembered(first, by: after)
         {
-            return "applies a second time the write \(once.key)"
+            return "applies the write \(once.key) a second time"
         }
         // A key without a token is in the log as the client has sent it.
         let isSlotKey = hasSlots && once.key.hasPrefix("rast-slot:")

@@ -81,7 +81,7 @@ extension Workloads {
         guard world.now < world.runEnd else { return }
         let attempt = client.attempt ?? beginAttempt(client)
         if client.random.happens(300_000) { client.node = availability.anyNode(&client.random) }
-        // No request outlasts the run, so all keys must expire after it.
+        // Requests stop waiting when the run ends, so all keys must expire afterwards.
         let patience = min(client.random.draw(100...6_000) * millisecond, world.runEnd - world.now)
         network.send(
             request(for: attempt, of: client), on: &client.connection, to: client.node,

@@ -147,7 +147,7 @@ async function awaitTasks(tasks) {
   while (!await Promise.race([tasks, sleep(200)])) await attempt('count', ROUNDS.count);
 }
 
-/** Ends every kind of wait at once. Its leases would outlast the test, unless they are revoked. */
+/** Ends every kind of wait at once. Its leases have a TTL longer than the test, so they must be revoked. */
 async function closeWhileWaiting() {
   const client = new Rast();
   const key = `lock/closing/${name}`;

@@ -224,7 +224,7 @@ async def await_stop(finished):
 
 
 async def close_while_waiting():
-    """Ends every kind of wait at once. Its leases would outlast the test, unless they are revoked."""
+    """Ends every kind of wait at once. Its leases have a TTL longer than the test, so they must be revoked."""
     client, key = type(rast)(), f"lock/closing/{NAME}"
 
     async def wait():

@@ -27,6 +27,9 @@ class Gates:
         self._mutex = threading.RLock()
         self._gates: dict[Hashable, Gate] = collections.defaultdict(Gate)
 
+    def is_in_use(self, name: Hashable) -> bool:
+        return name in self._gates
+
     def enter(self, name: Hashable, limit: int, visitor: object, admitted: Signal | None = None) -> bool:
         """Returns whether there is room. If not, a visitor with a signal joins the queue."""
         with self._mutex:

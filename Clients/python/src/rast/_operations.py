@@ -20,6 +20,8 @@ from ._transactions import check_transaction, is_read_only
 
 Value = TypeVar("Value", bound=str | bytes)
 WAIT_MAX = 600
+# In seconds, as in the JavaScript client. A client that paused longer after a conflict would lose to the others.
+UPDATE_BACKOFF_MAX = 0.05
 
 
 class Operations:
@@ -75,27 +77,8 @@ class Operations:
     ) -> Value:
         """Replaces the value with `function(value)` atomically, and returns the new value. See `Rast.update`."""
         check_callable("function", function)
-        cluster = self._cluster
-        deadline = Deadline(call_timeout(cluster.settings.timeout if timeout is None else timeout))
-        value = await _try_update(cluster, key, function, deadline)
-        if value is not None:
-            return value
-
-        def conflict() -> RastError:
-            return RastError("condition_failed", f"other clients kept changing {key!r} until the timeout")
-
-        # A process's updates of a busy key take turns, or their attempts would grow with the square of their number.
-        async with gate(cluster.runtime, ("update", key), 1, deadline.time, conflict):
-            attempt_seconds = 0.0
-            while now() + 3 * attempt_seconds < deadline.time:
-                await cluster.runtime.sleep(random.uniform(0, attempt_seconds))
-                start = now()
-                value = await _try_update(cluster, key, function, deadline)
-                if value is not None:
-                    return value
-                # An attempt that a failover has delayed says nothing about the next one.
-                attempt_seconds = min(now() - start, 0.5)
-        raise conflict()
+        deadline = Deadline(call_timeout(self._cluster.settings.timeout if timeout is None else timeout))
+        return await _update(self._cluster, key, function, deadline)
 
     async def delete(self, key: str, *, if_revision: int | None = None, timeout: float | None = None) -> bool:
         """Deletes a key, and returns whether it existed."""
@@ -161,6 +144,43 @@ def _text(key: str, data: bytes) -> str:
 
 def _json_bytes(document: object) -> bytes:
     return json.dumps(document, ensure_ascii=False, allow_nan=False).encode()
+
+
+async def _update(
+    cluster: Cluster, key: str, function: Callable[[str | None], Value | Awaitable[Value]], deadline: Deadline,
+) -> Value:
+    """Repeats compare-and-swap until it succeeds.
+
+    If n callers all repeated their swap after each conflict, they would need about n² writes. So after a conflict, the
+    updates of that key in this process take turns, and compete only with other processes.
+    """
+    runtime, turns, conflicts = cluster.runtime, ("update", key), 0
+
+    def timed_out() -> RastError:
+        return RastError("unreachable", f"the update of {key!r} timed out")
+
+    try:
+        if not runtime.gates.is_in_use(turns):
+            if (value := await _try_update(cluster, key, function, deadline)) is not None:
+                return value
+            conflicts += 1
+        async with gate(runtime, turns, 1, deadline.time, timed_out):
+            attempt_seconds = 0.0
+            # An attempt that the deadline interrupts would leave its write in doubt.
+            while now() + 3 * attempt_seconds < deadline.time:
+                start = now()
+                if (value := await _try_update(cluster, key, function, deadline)) is not None:
+                    return value
+                conflicts += 1
+                # An attempt that a failover has delayed says nothing about the next one.
+                attempt_seconds = min(now() - start, 0.5)
+                await runtime.sleep(random.uniform(0, min(attempt_seconds, UPDATE_BACKOFF_MAX)))
+        raise timed_out()
+    except RastError as error:
+        if not conflicts or error.code != "unreachable" or error.may_be_applied:
+            raise
+        detail = f"other writes interfered {conflicts} times until the timeout ({error.detail})"
+    raise RastError("condition_failed", detail)
 
 
 async def _try_update(

@@ -363,6 +363,34 @@ class ApplicationTests(unittest.TestCase):
 
         self.assertEqual(client.update("slow-update", change, timeout=11.9), "updated")
 
+    def test_an_update_that_times_out_during_a_retry_reports_the_conflict(self):
+        client = Rast()
+
+        def change(value):
+            if value is None:
+                client.put("late-update", "interfering")
+            else:
+                time.sleep(5)
+            return "updated"
+
+        with self.assertRaises(RastError) as caught:
+            client.update("late-update", change, timeout=5)
+        self.assertEqual((caught.exception.code, caught.exception.may_be_applied), ("condition_failed", False))
+
+    def test_a_new_update_waits_behind_one_that_has_had_a_conflict(self):
+        client, newcomer = Rast(), mock.Mock(return_value="overtaking")
+
+        def change(value):
+            if value is None:
+                client.put("queued-update", "interfering")
+            else:
+                with self.assertRaisesRegex(RastError, "unreachable"):
+                    client.update("queued-update", newcomer, timeout=1)
+            return "updated"
+
+        self.assertEqual(client.update("queued-update", change), "updated")
+        newcomer.assert_not_called()
+
     def test_a_released_lock_can_be_acquired_again(self):
         lock = Lock(Rast(), "lock/again", "10s")
         for _ in range(2):

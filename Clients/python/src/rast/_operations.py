@@ -14,7 +14,7 @@ from ._cluster import Cluster
 from ._errors import RastError, ignoring
 from ._process import Deadline, now
 from ._results import Entries, Entry, Response, entries_from, entry_from
-from ._retries import CALLS, Lane, Request
+from ._retries import CALLS, CONTENDED_UPDATES, Lane, Request
 from ._runtime import Reply, gate
 from ._transactions import check_transaction, is_read_only
 
@@ -161,7 +161,7 @@ async def _update(
 
     try:
         if not runtime.gates.is_in_use(turns):
-            if (value := await _try_update(cluster, key, function, deadline)) is not None:
+            if (value := await _try_update(cluster, key, function, deadline, CALLS)) is not None:
                 return value
             conflicts += 1
         async with gate(runtime, turns, 1, deadline.time, timed_out):
@@ -169,7 +169,7 @@ async def _update(
             # An attempt that the deadline interrupts would leave its write in doubt.
             while now() + 3 * attempt_seconds < deadline.time:
                 start = now()
-                if (value := await _try_update(cluster, key, function, deadline)) is not None:
+                if (value := await _try_update(cluster, key, function, deadline, CONTENDED_UPDATES)) is not None:
                     return value
                 conflicts += 1
                 # An attempt that a failover has delayed says nothing about the next one.
@@ -185,9 +185,10 @@ async def _update(
 
 async def _try_update(
     cluster: Cluster, key: str, function: Callable[[str | None], Value | Awaitable[Value]], deadline: Deadline,
+    lane: Lane,
 ) -> Value | None:
     """Returns the new value, or None if another client has changed the key in the meantime."""
-    entry = await read_entry(cluster, key, deadline.left)
+    entry = await read_entry(cluster, key, deadline.left, lane)
     result: Any = function(_text(key, entry.data) if entry else None)
     value: Value = await result if inspect.isawaitable(result) and not cluster.runtime.is_blocking else result
     check_type("the function's result", value, str, bytes)
@@ -195,8 +196,8 @@ async def _try_update(
     if entry:
         headers["content-type"] = entry.content_type
     with ignoring("condition_failed"):
-        await cluster.send(
-            Request("PUT", key_path(key), {"ttl": "keep"}, headers, value_bytes(value), timeout=deadline.left))
+        await cluster.send(Request(
+            "PUT", key_path(key), {"ttl": "keep"}, headers, value_bytes(value), timeout=deadline.left, lane=lane))
         return value
     return None
 

@@ -42,6 +42,8 @@ class Lane(NamedTuple):
 
 
 CALLS = Lane("calls", 32)
+# An update of a contended key would lose every race if its write had to wait behind a backlog of other calls.
+CONTENDED_UPDATES = Lane("contended updates", 16)
 # The steps after a grant have the wider lane, so that a burst does not pile up leases that wait for their keys.
 GRANTS = Lane("grants", 8)
 LEASE_STEPS = Lane("lease steps", 24)

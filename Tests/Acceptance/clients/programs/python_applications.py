@@ -8,6 +8,7 @@ import os
 import pathlib
 import socket
 import ssl
+import threading
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -390,6 +391,33 @@ class ApplicationTests(unittest.TestCase):
 
         self.assertEqual(client.update("queued-update", change), "updated")
         newcomer.assert_not_called()
+
+    def test_a_repeated_update_does_not_wait_behind_other_calls(self):
+        writes, backlog, is_over = [(412, {"code": "condition_failed"}), WRITTEN], [], threading.Event()
+
+        def respond(request):
+            if request.path.startswith("/kv/backlog"):
+                is_over.wait()
+            return writes.pop(0) if request.command == "PUT" else (404, {"code": "key_not_found"})
+
+        async def update(client):
+            async def change(_):
+                if len(writes) == 1:
+                    backlog.extend(asyncio.create_task(client.get("backlog", timeout=60)) for _ in range(1000))
+                    await asyncio.sleep(0)
+                return "updated"
+
+            try:
+                return await client.update("contended", change, timeout=20)
+            finally:
+                is_over.set()
+                for task in backlog:
+                    task.cancel()
+                await asyncio.gather(*backlog, return_exceptions=True)
+                await client.close()
+
+        with FakeNode(respond) as node:
+            self.assertEqual(asyncio.run(update(AsyncRast(node.url))), "updated")
 
     def test_a_released_lock_can_be_acquired_again(self):
         lock = Lock(Rast(), "lock/again", "10s")

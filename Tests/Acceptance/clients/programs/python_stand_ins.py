@@ -55,6 +55,8 @@ class FakeNode(http.server.ThreadingHTTPServer):
     A body that is a list is sent slowly, part by part. The status None closes the connection without a response.
     """
 
+    request_queue_size = 128
+
     def __init__(self, respond, cluster_id="a", latency=0):
         super().__init__(("127.0.0.1", 0), FakeHandler)
         self.respond = respond

@@ -160,7 +160,8 @@ async def _update(
         return RastError("unreachable", f"the update of {key!r} timed out")
 
     try:
-        if not runtime.gates.is_in_use(turns):
+        # A timeout of 0 asks for one attempt, and leaves no time to wait for a turn.
+        if deadline.left == 0 or not runtime.gates.is_in_use(turns):
             if (value := await _try_update(cluster, key, function, deadline, CALLS)) is not None:
                 return value
             conflicts += 1

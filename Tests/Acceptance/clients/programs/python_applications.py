@@ -387,6 +387,8 @@ class ApplicationTests(unittest.TestCase):
             else:
                 with self.assertRaisesRegex(RastError, "unreachable"):
                     client.update("queued-update", newcomer, timeout=1)
+                with self.assertRaisesRegex(InterruptedError, "attempted"):
+                    client.update("queued-update", mock.Mock(side_effect=InterruptedError("attempted")), timeout=0)
             return "updated"
 
         self.assertEqual(client.update("queued-update", change), "updated")

@@ -73,6 +73,14 @@ struct ClusterDescription {
 
     var revision: String { record.revisions.last ?? "" }
 
+    /// The root secrets in the order in which a request tries them.
+    ///
+    /// A node may switch to a newer tokens file between any two attempts. Trying them from the oldest to the
+    /// current one cannot miss such a node. The current one also comes first, because it usually works.
+    var rootAttempts: [String] {
+        earlierRoots.isEmpty ? [root.secret] : [root.secret] + earlierRoots.map(\.secret) + [root.secret]
+    }
+
     func files(of node: ClusterNode) -> [NodeFile] { filesByID[node.id] ?? [] }
 
     func node(_ planned: DesiredCluster.Node) -> ClusterNode {

@@ -14,7 +14,7 @@ internal import RastSystem
 /// readiness without a token, and only the addresses of possible members are asked for their status with one.
 struct ClusterProbe {
     struct Answer {
-        /// Carries the credentials that the node accepts.
+        /// Carries the credentials that the node has accepted, which it may reject a moment later.
         var endpoint: Endpoint
         let isReady: Bool
         var mayBeMember = false
@@ -140,13 +140,20 @@ struct ClusterProbe {
         return answers.values.filter { $0.isReady && $0.status != nil }.sorted { rank($0) > rank($1) }
     }
 
-    /// Without `secret`, each node receives the token that it has just accepted.
-    func client(as secret: String? = nil) -> ClusterClient {
-        var endpoints = readyAnswers.map(\.endpoint)
-        if let secret {
-            endpoints = endpoints.compactMap { credentials.endpoint($0.description, as: secret) }
-        }
+    func client(as secret: String) -> ClusterClient {
+        let endpoints = readyAnswers.compactMap { credentials.endpoint($0.endpoint.description, as: secret) }
         return ClusterClient(endpoints, timeoutNanoseconds: Self.changeNanoseconds)
+    }
+
+    /// Sends a request with whichever root token the cluster accepts, even in the middle of a rotation.
+    func sendAsRoot(_ request: ClientRequest) throws -> ClientResponse {
+        for secret in directory.rootAttempts.dropLast() {
+            var client = client(as: secret)
+            let response = try client.send(request)
+            if !response.isDenied { return response }
+        }
+        var client = client(as: directory.root.secret)
+        return try client.send(request)
     }
 
     /// What a node is doing, for progress messages and errors.
@@ -211,7 +218,7 @@ struct ClusterProbe {
     private mutating func askStatus(of urls: Set<String>) {
         var remaining = urls.sorted().filter { answers[$0]?.mayBeMember == false }
         for url in remaining { answers[url]?.mayBeMember = true }
-        for root in [directory.root.secret] + directory.earlierRoots.map(\.secret).reversed() {
+        for root in directory.rootAttempts {
             for (url, response) in get("/status", from: remaining, as: root) where response.isSuccess {
                 answers[url]?.endpoint = response.endpoint
                 let document = JSONValue(response.body)

@@ -19,11 +19,11 @@ extension Reconciler {
             let node = directory.node(planned)
             let member = PlannedMember(
                 id: UInt64(node.id), endpoint: try Endpoint(node.url), peer: try Endpoint(node.peerURL))
-            var members = MembersClient(probe.client())
+            var members = MembersClient(probe.client(as: directory.root.secret))
             _ = try members.send(.post, body: member.body(role: node.isVoter ? "voter" : "learner"))
             memberAddedAt = monotonicNanoseconds()
         case .removeMember(let node):
-            var members = MembersClient(probe.client())
+            var members = MembersClient(probe.client(as: directory.root.secret))
             _ = try members.send(.delete, "/\(node.id)")
         case .rotateRoot: try rotate(.root)
         case .rotateBackup: try rotate(.backup)

@@ -123,10 +123,11 @@ struct Reconciler {
         if observed.availability == .serving {
             observed.needsRootRotation = try TokenRotation(kind: .root, probe: probe).isNeeded()
             let backup = TokenRotation(kind: .backup, probe: probe)
-            observed.needsBackupRotation = try backup.isNeeded()
-            if directory.backupSecrets.contains(where: { probe.refusesBackups(to: $0) }) {
-                observed.isBackupTokenRejected = try !backup.isEarlierAccepted()
-            }
+            // In the other order, a node that switches its tokens file in between would reject both tokens.
+            let isEarlierAccepted = try backup.isEarlierAccepted()
+            observed.isBackupTokenRejected =
+                !isEarlierAccepted && directory.backupSecrets.contains { probe.refusesBackups(to: $0) }
+            observed.needsBackupRotation = try isEarlierAccepted || backup.isImportMissing()
         }
         observed.isContextCurrent = context.isCurrent
         return observed

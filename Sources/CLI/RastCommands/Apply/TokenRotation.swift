@@ -23,11 +23,12 @@ struct TokenRotation {
 
     func isEarlierAccepted() throws -> Bool { try earlier.contains(where: isAccepted) }
 
-    func isNeeded() throws -> Bool {
-        if try isEarlierAccepted() { return true }
+    func isNeeded() throws -> Bool { try isEarlierAccepted() || isImportMissing() }
+
+    func isImportMissing() throws -> Bool {
         guard let current, earlier.contains(where: { !$0.wasUndone }) else { return false }
-        var client = probe.client()
-        let response = try client.expectSuccess(.read("/cluster/tokens".utf8))
+        let response = try probe.sendAsRoot(.read("/cluster/tokens".utf8))
+        guard response.isSuccess else { throw refused(response) }
         let fromFile = Int(clamping: response.number("Rast-File-Tokens") ?? 0)
         let stored = (TokenInventory.tokens(in: response) ?? []).dropLast(fromFile)
         return !stored.contains { $0.name == current.name }
@@ -57,20 +58,13 @@ struct TokenRotation {
         }
     }
 
-    /// A node may switch to its new tokens file at any moment, so the current root gets the last attempt.
     private func importCurrent() throws {
         guard let current else { return }
         var request = ClientRequest(.post, path: "/cluster/tokens")
         request.isRepeatable = true
         request.attach(json: current.encoded(as: .imported))
-        var reason = ""
-        for secret in directory.earlierRoots.map(\.secret) + [directory.root.secret] {
-            var client = probe.client(as: secret)
-            let response = try client.send(request)
-            if response.isSuccess { return }
-            reason = response.errorText
-            if !response.isDenied { break }
-        }
+        let response = try probe.sendAsRoot(request)
+        if response.isSuccess { return }
         let folder = directory.layout.pastedFolder
         let (file, command) =
             switch kind {
@@ -78,7 +72,8 @@ struct TokenRotation {
             case .backup: ("backup.env", "`rast init \(folder) --update --rotate-backup`")
             }
         throw StartFailure(
-            "The cluster does not accept the token in \(file): \(reason)\nCreate a new one with \(command).")
+            "The cluster does not accept the token in \(file): \(response.errorText)\n"
+                + "Create a new one with \(command).")
     }
 
     /// The cluster revokes by name, and only records hashes that it knows. So the hash is first imported,

@@ -32,8 +32,13 @@ package final class ShellSession {
         // A backup has a low priority, so a busy machine can delay it by a minute.
         let run = try ProgramRun("/bin/bash", arguments(command), seconds: 180)
         let isExpected = run.end == status && words.allSatisfy { run.output.contains($0) }
-        try #require(isExpected, "\(command): \(run)", sourceLocation: place)
+        try #require(isExpected, "\(command): \(run)\n\(divertedErrors)", sourceLocation: place)
         return run.output
+    }
+
+    /// What a command has kept out of its output with `exec 2>errors`.
+    private var divertedErrors: String {
+        (try? String(contentsOfFile: "\(folder.path)/errors", encoding: .utf8)) ?? ""
     }
 
     /// Starts a command that runs until the session ends. Returns its output once that contains `words`.

@@ -52,7 +52,7 @@ extension MemberSurvey {
             let step =
                 switch holder.cause {
                 case .oldVersion: "Upgrade the node."
-                case .holdFormat: "Restart it without that flag to complete the upgrade."
+                case .holdFormat: "Once all nodes run the new release, restart it without that flag."
                 case .unreachable: "Start the node or remove it from the cluster."
                 }
             warnings.append(

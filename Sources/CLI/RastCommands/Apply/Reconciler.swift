@@ -127,7 +127,7 @@ struct Reconciler {
             let isEarlierAccepted = try backup.isEarlierAccepted()
             observed.isBackupTokenRejected =
                 !isEarlierAccepted && directory.backupSecrets.contains { probe.refusesBackups(to: $0) }
-            observed.needsBackupRotation = try isEarlierAccepted || backup.isImportMissing()
+            observed.needsBackupRotation = try isEarlierAccepted || backup.isUnrecorded()
         }
         observed.isContextCurrent = context.isCurrent
         return observed

@@ -3,13 +3,14 @@ internal import RastBlockingClient
 internal import RastClientCore
 internal import RastKeyValue
 internal import RastProgramSupport
+internal import RastTLS
 
 /// Removing an old token from the tokens files is not enough: it may have been imported into the cluster, and
 /// a host that is down keeps its old file. So the cluster must record the token's hash as revoked.
 ///
-/// The API does not list revoked hashes. An unfinished rotation must therefore show in another way: either
-/// an earlier token still works, or the current token is not imported yet. ``perform()`` orders its requests
-/// so that one of the two holds until the last request.
+/// The API does not list revoked hashes, and an earlier token that fails may merely be absent from the nodes'
+/// current files. A rotation therefore begins by storing a *marker*, a token without rights or secret, and
+/// removes it last. It is complete if no earlier token works, the current one is stored, and no marker is.
 struct TokenRotation {
     enum Kind: String { case root, backup }
 
@@ -20,33 +21,31 @@ struct TokenRotation {
     /// Nil if the operator has put a token into `backup.env` that is not in the tokens file.
     private var current: AccessToken? { kind == .root ? directory.root.token : directory.backupToken }
     private var earlier: [FormerToken] { kind == .root ? directory.earlierRoots : directory.earlierBackups }
+    private var markerName: String { "unfinished-\(kind)-rotation" }
 
     func isEarlierAccepted() throws -> Bool { try earlier.contains(where: isAccepted) }
 
-    func isNeeded() throws -> Bool { try isEarlierAccepted() || isImportMissing() }
+    func isNeeded() throws -> Bool { try isEarlierAccepted() || isUnrecorded() }
 
-    func isImportMissing() throws -> Bool {
-        guard let current, earlier.contains(where: { !$0.wasUndone }) else { return false }
+    /// Whether the stored tokens show that the rotation has not begun, or was interrupted.
+    func isUnrecorded() throws -> Bool {
+        if earlier.isEmpty { return false }
         let response = try probe.sendAsRoot(.read("/cluster/tokens".utf8))
         guard response.isSuccess else { throw refused(response) }
         let fromFile = Int(clamping: response.number("Rast-File-Tokens") ?? 0)
-        let stored = (TokenInventory.tokens(in: response) ?? []).dropLast(fromFile)
-        return !stored.contains { $0.name == current.name }
+        let stored = (TokenInventory.tokens(in: response) ?? []).dropLast(fromFile).map(\.name)
+        if stored.contains(markerName) { return true }
+        guard let current, earlier.contains(where: { !$0.wasUndone }) else { return false }
+        return !stored.contains(current.name)
     }
 
     func perform() throws {
-        var accepted: [AccessToken] = []
-        var rejected: [AccessToken] = []
-        for former in earlier {
-            if try isAccepted(former) {
-                accepted.append(former.token)
-            } else {
-                rejected.append(former.token)
-            }
-        }
-        if !accepted.isEmpty { try importCurrent() }
-        for token in rejected + accepted { try revoke(token) }
-        if accepted.isEmpty { try importCurrent() }
+        let marking = try store(AccessToken(name: markerName, hash: Crypto.sha256(Crypto.randomBytes(32))))
+        guard marking.isSuccess || marking.problem?.code == "token_exists" else { throw refused(marking) }
+        try importCurrent()
+        var tokens = TokensClient(probe.client(as: directory.root.secret))
+        for former in earlier { try revoke(former.token, with: &tokens) }
+        _ = try tokens.remove(markerName)
     }
 
     /// Asks every ready node, because their tokens files may differ. No response is not a rejection.
@@ -58,12 +57,16 @@ struct TokenRotation {
         }
     }
 
-    private func importCurrent() throws {
-        guard let current else { return }
+    private func store(_ token: AccessToken) throws -> ClientResponse {
         var request = ClientRequest(.post, path: "/cluster/tokens")
         request.isRepeatable = true
-        request.attach(json: current.encoded(as: .imported))
-        let response = try probe.sendAsRoot(request)
+        request.attach(json: token.encoded(as: .imported))
+        return try probe.sendAsRoot(request)
+    }
+
+    private func importCurrent() throws {
+        guard let current else { return }
+        let response = try store(current)
         if response.isSuccess { return }
         let folder = directory.layout.pastedFolder
         let (file, command) =
@@ -78,8 +81,7 @@ struct TokenRotation {
 
     /// The cluster revokes by name, and only records hashes that it knows. So the hash is first imported,
     /// without any rights, under a name that no other token has.
-    private func revoke(_ token: AccessToken) throws {
-        var tokens = TokensClient(probe.client(as: directory.root.secret))
+    private func revoke(_ token: AccessToken, with tokens: inout TokensClient) throws {
         let alias = "former-\(kind)-\(hexadecimalHash(of: token.hash).prefix(12))"
         if try tokens.adopt(AccessToken(name: alias, hash: token.hash))?.wasRevoked == true { return }
         if token.name != current?.name { _ = try tokens.remove(token.name) }

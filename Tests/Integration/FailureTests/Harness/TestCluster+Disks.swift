@@ -102,25 +102,27 @@ extension TestCluster {
     /// Flips one bit of an entry in a stopped node's log. Returns its position; nil if there are too few
     /// entries.
     ///
-    /// The entry is newer than the snapshot and in the older half of the log, where later headers state it to
-    /// be durable. Entries that a start has written a second time are not used, because their first copy is
-    /// ignored.
+    /// The entry is newer than the snapshot, and a later header states it to be durable. Otherwise the flip
+    /// would look like a torn write (rule 8). Entries that a start has written a second time are not used,
+    /// because their first copy is ignored.
     func flip(_ id: Int, _ random: inout SplitMix64) throws -> String? {
         let log = self[id].data + "/log/"
         let covered = (try? SnapshotFile.newest(in: self[id].data).index) ?? 0
-        var entries: [(index: Int, file: String, place: Int, byte: UInt8)] = []
+        var entries: [(index: Int, batch: Int, file: String, place: Int, byte: UInt8)] = []
+        var durable = 0
         for name in try FileManager.default.contentsOfDirectory(atPath: log) where name.hasSuffix(".ndjson") {
             let bytes = [UInt8](try Data(contentsOf: URL(fileURLWithPath: log + name)))
-            for entry in bytes.ranges(of: Array("\",\"index\":".utf8)) {
-                let digits = bytes[entry.upperBound...].prefix { (0x30...0x39).contains($0) }
-                let index = Int(String(decoding: digits, as: UTF8.self)) ?? 0
+            durable = max(durable, bytes.numbers(after: #","durable":"#).map(\.value).max() ?? 0)
+            let batches = bytes.numbers(after: #","sequence":"#)
+            for (index, end) in bytes.numbers(after: #"","index":"#) where index > covered {
+                let batch = batches.last { $0.end < end }?.value ?? .max
                 // In the command, which follows the term.
-                let place = digits.endIndex + 24 + Int(random.next() % 12)
-                if index > covered { entries.append((index, name, place, bytes[place])) }
+                let place = end + 24 + Int(random.next() % 12)
+                entries.append((index, batch, name, place, bytes[place]))
             }
         }
         let copies = Dictionary(grouping: entries, by: \.index)
-        entries.removeAll { copies[$0.index]?.count != 1 }
+        entries.removeAll { copies[$0.index]?.count != 1 || $0.batch > durable }
         guard entries.count > 20 else { return nil }
         entries.sort { $0.index < $1.index }
         let entry = entries[Int(random.next() % UInt64(entries.count / 2))]
@@ -129,5 +131,15 @@ extension TestCluster {
         try handle.write(contentsOf: [entry.byte ^ 0x04])
         try handle.close()
         return "\(id)/\(entry.file), entry \(entry.index), byte \(entry.place)"
+    }
+}
+
+extension [UInt8] {
+    /// The decimal numbers that follow each occurrence of a text, with the offsets at which they end.
+    fileprivate func numbers(after text: String) -> [(value: Int, end: Int)] {
+        ranges(of: Array(text.utf8)).map { match in
+            let digits = self[match.upperBound...].prefix { (0x30...0x39).contains($0) }
+            return (Int(String(decoding: digits, as: UTF8.self)) ?? 0, digits.endIndex)
+        }
     }
 }

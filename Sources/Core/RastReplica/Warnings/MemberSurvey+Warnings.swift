@@ -52,7 +52,8 @@ extension MemberSurvey {
             let step =
                 switch holder.cause {
                 case .oldVersion: "Upgrade the node."
-                case .holdFormat: "Once all nodes run the new release, restart it without that flag."
+                case .holdFormat:
+                    "Once all nodes are upgraded, restart it without that flag. This prevents a downgrade."
                 case .unreachable: "Start the node or remove it from the cluster."
                 }
             warnings.append(

@@ -55,6 +55,22 @@ extension CLI {
                 ])
         }
 
+        @Test("a rotation of the root token protects a cluster that has no tokens")
+        func openCluster() throws {
+            let output = try shell.run(
+                #"""
+                set -e; exec 2>errors; trap 'kill -9 $(jobs -p)' EXIT; export RAST_CONTEXT=prod
+                rast init prod 127.0.0.1:\#(try Ports.free(1)[0]) --install-to . >steps
+                jq 'del(.tokens)' prod/node1/rast.json >open.json
+                (cd prod/node1; exec rast serve --config ../../open.json) >&2 &
+                cp prod/admin/root.token old; rast init prod --update --rotate-root >steps
+                rast apply prod --yes >log || grep -o 'rejects the token in backup.env' errors
+                rast token list -o json | jq -r '.name[:4]'
+                rast whoami --token-file old >log || echo revoked
+                """#)
+            #expect(output.split(separator: "\n") == ["rejects the token in backup.env", "root", "revoked"])
+        }
+
         @Test("a replaced backup token is revoked, and a revoked one is noticed")
         func backupToken() throws {
             let output = try shell.run(

@@ -40,7 +40,13 @@ struct TokenRotation {
     }
 
     func perform() throws {
-        let marking = try store(AccessToken(name: markerName, hash: Crypto.sha256(Crypto.randomBytes(32))))
+        let marker = AccessToken(name: markerName, hash: Crypto.sha256(Crypto.randomBytes(32)))
+        var marking = try store(marker)
+        // A cluster that has no tokens at all accepts only an admin as its first one.
+        if marking.problem?.code == "admin_required" {
+            try importCurrent()
+            marking = try store(marker)
+        }
         guard marking.isSuccess || marking.problem?.code == "token_exists" else { throw refused(marking) }
         try importCurrent()
         var tokens = TokensClient(probe.client(as: directory.root.secret))

@@ -37,6 +37,8 @@ public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvert
     @inlinable public static var recordedLogEnd: Self { Self(4) }
     /// The command that removes the expired responses of idempotency keys.
     @inlinable public static var replyExpiry: Self { Self(4) }
+    /// The newest format of the previous release. Older formats are only replayed.
+    @inlinable public static var oldestServed: Self { Self(9) }
     /// The newest format that this program reads and writes.
-    @inlinable public static var newest: Self { Self(9) }
+    @inlinable public static var newest: Self { Self(10) }
 }

@@ -10,7 +10,7 @@ extension CLI {
             try withCluster(isStarted: false) { cluster in
                 func isMarked(_ id: Int) -> Bool {
                     let text = try? String(contentsOfFile: cluster[id].data + "/rast.json", encoding: .utf8)
-                    return text?.contains("\"format\":9") == true
+                    return text?.contains("\"format\":10") == true
                 }
                 try cluster.start(3, ["--hold-format", "1"])
                 try cluster.start()
@@ -22,7 +22,7 @@ extension CLI {
                 cluster.kill(3)
                 try cluster.start(3)
                 #expect(Clock.poll(seconds: 20) { cluster.ids.allSatisfy(isMarked) })
-                #expect(cluster.logs(2, "format 9 is active"))
+                #expect(cluster.logs(2, "format 10 is active"))
             }
         }
 

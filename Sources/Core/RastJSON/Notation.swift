@@ -98,7 +98,22 @@ public enum Notation {
         return items.isEmpty ? [""] : items.map(String.init)
     }
 
-    /// The content of a text file without its byte order mark. UTF-16 with a mark becomes UTF-8.
+    /// Whether a prefix stops between two names, as `tenants/1/`, `user:1:` and `APP_` do.
+    ///
+    /// A *separator* is any ASCII character except a letter or digit. Without one, `tenants/1` also selects
+    /// `tenants/10/`, so a prefix that destroys, renames or grants keys must pass this test.
+    public static func endsInSeparator(_ prefix: [UInt8]) -> Bool {
+        guard let last = prefix.last, last < 0x80 else { return false }
+        let isLetter = (last | 0x20) &- UInt8(ascii: "a") < 26
+        let isDigit = last &- UInt8(ascii: "0") < 10
+        return !isLetter && !isDigit
+    }
+
+    /// Decodes a text file to UTF-8 without a byte order mark. Every text file is read through this function.
+    ///
+    /// Windows saves UTF-8 with a mark, or UTF-16 with a mark. A file without a mark is returned unchanged.
+    ///
+    /// - Returns: nil if the file has the mark of UTF-16, but is not valid UTF-16.
     public static func text(ofFile file: [UInt8]) -> [UInt8]? {
         if file.starts(with: [0xEF, 0xBB, 0xBF]) { return Array(file.dropFirst(3)) }
         let isLittleEndian = file.starts(with: [0xFF, 0xFE])

@@ -196,11 +196,6 @@ export class RetryPlan {
   classify(reply) {
     this.#isInFlight = false;
     const { code = String(reply.status), detail = 'the response has no details', outcome } = reply.fields();
-    if (code === 'answer_too_large' && this.#needsSlot && !this.#isInDoubt) {
-      // Nodes cannot store a large response under a key. Nothing was applied, so one attempt without it is safe.
-      this.#needsSlot = false;
-      return new NodeFailure(detail);
-    }
     if (code === 'idempotency_full') this.#fullTableDetail = detail;
     if (TEMPORARY_STATUSES.includes(reply.status) || code === 'tls_required') {
       const retryAfterSeconds = Number(reply.header('retry-after')) || 0;
@@ -219,6 +214,8 @@ export class RetryPlan {
       this.#isInDoubt = true;
       if (this.#slot) this.#slots.discardAll();
     }
+    // The response to an earlier attempt was too large to be stored.
+    if (code === 'already_applied') this.#isInDoubt = true;
     if (SETTLING_CODES.includes(code)) this.#isInDoubt = false;
     // Some proxies have their own statuses for a lost response, such as 524.
     if (reply.status >= 500 && !reply.fields().code) this.#isInDoubt = this.#isWrite;

@@ -1,10 +1,17 @@
 // Generates idempotency keys that let the cluster remember one record per concurrent write, instead of one per write.
-import { randomUUID } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
+import { hrtime } from 'node:process';
 
 /** @typedef {{ name: string, sequence: number }} Slot */
 
-/** 64 bits, of which the version of a UUID fixes four. `randomUUID` is fast, because it caches random bytes. */
-const randomName = () => randomUUID().slice(0, 18).replaceAll('-', '');
+/**
+ * Returns 64 bits that differ between copies of a process. `randomUUID` would not, because a startup snapshot contains
+ * its cache. A cloned machine even has the same generator, so both clocks are mixed in.
+ */
+function randomName() {
+  const time = hrtime.bigint() + (BigInt(Date.now()) << 20n);
+  return (randomBytes(8).readBigUInt64BE() ^ time).toString(36);
+}
 
 /**
  * A write occupies a slot until its call returns. The cluster keeps only the latest key of each slot, and rejects keys

@@ -8,6 +8,7 @@ declare module 'node:buffer' {
 }
 declare module 'node:crypto' {
   export class X509Certificate { constructor(text: string); }
+  export function randomBytes(count: number): { readBigUInt64BE(): bigint };
   export function randomUUID(): string;
 }
 declare module 'node:fs' {

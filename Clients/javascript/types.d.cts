@@ -251,7 +251,7 @@ export class Rast {
   token: string | undefined;
   timeoutMs: number;
 
-  /** Returns the value as text, or null if the key is absent. Use `entry` for a value that is not UTF-8. */
+  /** Returns the value as text, or null if the key is absent. It throws if the value is not UTF-8: use `entry`. */
   get(key: string, options?: CallOptions): Promise<string | null>;
   /** Returns the value with its bytes and revision, or null if the key is absent. */
   entry(key: string, options?: CallOptions): Promise<Entry | null>;
@@ -287,7 +287,10 @@ export class Rast {
   /** Yields every change once and in order, through any outage. It throws `compacted` if events are lost. */
   watch(prefix: string, options?: WatchOptions): AsyncGenerator<WatchEvent, never>;
 
-  /** Holds a distributed lock while `work` runs. The key `lock/NAME` is the lock of `rast lock NAME`. */
+  /**
+   * Holds a distributed lock while `work` runs, and then throws `lock_lost` if the lock has not lasted. The key must be
+   * `lock/NAME`, which is the lock of `rast lock NAME`, or `election/NAME`.
+   */
   lock<Result>(key: string, work: (lock: Lock) => Result | Promise<Result>, options?: LockOptions): Promise<Result>;
   /** Keeps a key present while `work` runs, and re-creates it after any outage. Only the start can be aborted. */
   register<Result>(
@@ -307,10 +310,7 @@ export class Rast {
 }
 
 /** A paused holder does not notice that its lock has expired, so resources must check `fence` or `guard`. */
-export class Lock {
-  /** For an application that grants the lease itself. Otherwise use `Rast.lock`. */
-  constructor(rast: Rast, key: string, lease: string, ttlMs: number);
-  readonly rast: Rast;
+export interface Lock {
   readonly key: string;
   readonly ttlMs: number;
   /** Keys that are written with this lease are deleted when the lock is released. */
@@ -318,13 +318,11 @@ export class Lock {
   /** The fencing token. Each holder has a higher one than all earlier holders. */
   readonly fence: number;
   /** A transaction condition that fails once the lock has expired or was released. */
-  readonly guard: { key: string, revision: number };
+  readonly guard: { key: string, createdRevision: number };
   /** Whether the lock is certainly held. It becomes true again if the lock has survived an outage. */
   readonly isHeld: boolean;
   /** Aborted with `lock_lost` if the lock is lost or about to expire, and also by `close` and the signal of `lock`. */
   readonly signal: AbortSignal;
-  /** Tries once to acquire a lock that was created directly. It throws after `release`. */
-  acquire(value: Value): Promise<boolean>;
   /** Releases the lock before its work is finished. */
   release(): Promise<void>;
 }

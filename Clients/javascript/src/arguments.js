@@ -74,6 +74,19 @@ export function checkNotEmpty(name, text) {
 }
 
 /**
+ * Other keys are refused and not completed, because processes that disagree about a lock's key would both hold it.
+ * @param {string} key
+ */
+export function checkLockKey(key) {
+  checkType('key', key, 'string');
+  const [, kind, name] = /^(lock|election)\/(.+)$/s.exec(key) ?? [];
+  if (!kind) throw new TypeError("a lock's key must be lock/NAME or election/NAME: `rast lock NAME` uses lock/NAME");
+  if (name.startsWith(`${kind}/`)) throw new TypeError(`a lock's key must start with ${kind}/ only once`);
+  // A URL cannot contain these path segments.
+  if (name === '.' || name === '..') throw new TypeError(`a lock cannot have the name '${name}'`);
+}
+
+/**
  * Returns the TTL as the HTTP API expects it, or undefined if there is none.
  * @param {import('../types.cjs').Expiring} options
  */

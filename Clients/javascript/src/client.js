@@ -1,14 +1,14 @@
 // The client's public methods, which check their arguments. types.d.cts documents them.
 import {
-  checkInteger, checkNotEmpty, checkOptions, checkRange, checkType, checkedHeaders, checkedLeaseMs, checkedQuery,
-  checkedTtl, checkedValue,
+  checkInteger, checkLockKey, checkNotEmpty, checkOptions, checkRange, checkType, checkedHeaders, checkedLeaseMs,
+  checkedQuery, checkedTtl, checkedValue,
 } from './arguments.js';
 import { follow, watch } from './changes.js';
-import { CLUSTER, Cluster } from './cluster.js';
+import { Cluster } from './cluster.js';
 import { parse, stringify } from './json.js';
-import { readKey, readRange, writeKey } from './keys.js';
+import { readKey, readRange, textOf, writeKey } from './keys.js';
 import { LEAVING_MS, LeasedKey } from './leases.js';
-import { waitForLock } from './locks.js';
+import { RUN, waitForLock } from './locks.js';
 import { Registration } from './registration.js';
 import { Settings } from './settings.js';
 import { stopIdleThread } from './standby.js';
@@ -26,26 +26,19 @@ const WAIT_MS_MAX = 600_000;
 /** @implements {DeclaredRast} */
 export class Rast extends Settings {
   /** @type {Cluster} */
-  [CLUSTER] = new Cluster(this);
-  #hasWarnedAboutBytes = false;
+  #cluster = new Cluster(this);
   /** @type {Set<Promise<unknown>>} */
   #lockWaits = new Set();
 
   /** @param {string} key @param {CallOptions} options */
   async get(key, options = {}) {
-    const entry = await this.entry(key, options);
-    if (!entry) return null;
-    if (entry.value === null && !this.#hasWarnedAboutBytes) {
-      this.#hasWarnedAboutBytes = true;
-      console.warn(`rast: the value of ${JSON.stringify(key)} is not UTF-8, so get() replaces some bytes: use entry()`);
-    }
-    return entry.value ?? new TextDecoder().decode(entry.data);
+    return textOf(await this.entry(key, options));
   }
 
   /** @param {string} key @param {CallOptions} options */
   async entry(key, options = {}) {
     checkOptions(options, 'timeoutMs', 'signal');
-    return (await readKey(this[CLUSTER], key, options))?.entry ?? null;
+    return (await readKey(this.#cluster, key, options))?.entry ?? null;
   }
 
   /** @param {string} key @param {Value} value @param {import('../types.cjs').PutOptions} options */
@@ -57,7 +50,7 @@ export class Rast extends Settings {
     const query = checkedQuery(options.query);
     if (ttl !== undefined) query.ttl = ttl;
     if (lease !== undefined) query.lease = lease;
-    const written = await writeKey(this[CLUSTER], 'put', key, {
+    const written = await writeKey(this.#cluster, 'put', key, {
       body: checkedValue(value),
       headers: checkedHeaders(options.headers),
       ifRevision: ifAbsent ? 0 : ifRevision,
@@ -75,7 +68,7 @@ export class Rast extends Settings {
     const { timeoutMs, signal } = options;
     const ttl = checkedTtl(options);
     const query = { add: amount, ...(ttl !== undefined && { ttl }) };
-    return (await writeKey(this[CLUSTER], 'add', key, { query, timeoutMs, signal })).value;
+    return (await writeKey(this.#cluster, 'add', key, { query, timeoutMs, signal })).value;
   }
 
   /**
@@ -86,27 +79,27 @@ export class Rast extends Settings {
     checkNotEmpty('key', key);
     checkType('change', change, 'function');
     checkOptions(options, 'timeoutMs', 'signal');
-    return update(this[CLUSTER], key, change, options);
+    return update(this.#cluster, key, change, options);
   }
 
   /** @param {string} key @param {import('../types.cjs').DeleteOptions} options */
   async delete(key, options = {}) {
     checkOptions(options, 'ifRevision', 'timeoutMs', 'signal');
-    return (await writeKey(this[CLUSTER], 'delete', key, options)).deleted > 0;
+    return (await writeKey(this.#cluster, 'delete', key, options)).deleted > 0;
   }
 
   /** @param {string} prefix @param {CallOptions} options */
   async deletePrefix(prefix, options = {}) {
     checkNotEmpty('prefix', prefix);
     checkOptions(options, 'timeoutMs', 'signal');
-    return (await this[CLUSTER].send('DELETE', '/kv', { ...options, query: { prefix } })).json().deleted;
+    return (await this.#cluster.send('DELETE', '/kv', { ...options, query: { prefix } })).json().deleted;
   }
 
   /** @param {string} prefix @param {CallOptions} options */
   async list(prefix, options = {}) {
     checkType('prefix', prefix, 'string');
     checkOptions(options, 'timeoutMs', 'signal');
-    return readRange(this[CLUSTER], { ...options, query: { prefix } });
+    return readRange(this.#cluster, { ...options, query: { prefix } });
   }
 
   /** @param {import('../types.cjs').Transaction} transaction @param {CallOptions} options */
@@ -114,14 +107,14 @@ export class Rast extends Settings {
     checkTransaction(transaction);
     checkOptions(options, 'timeoutMs', 'signal');
     const request = { ...options, body: stringify(transaction), isReadOnly: isReadOnly(transaction) };
-    return (await this[CLUSTER].send('POST', '/txn', request)).json();
+    return (await this.#cluster.send('POST', '/txn', request)).json();
   }
 
   /** @param {string} prefix @param {import('../types.cjs').ViewOptions} options */
   async view(prefix, options = {}) {
     checkOptions(options, 'onError', 'timeoutMs', 'signal');
     const entries = await this.list(prefix, { timeoutMs: options.timeoutMs, signal: options.signal });
-    return new View(this[CLUSTER], prefix, entries, options);
+    return new View(this.#cluster, prefix, entries, options);
   }
 
   /**
@@ -134,7 +127,7 @@ export class Rast extends Settings {
     checkType('prefix', prefix, 'string');
     checkOptions(options, 'pollMs', 'onError', 'signal');
     if (options.pollMs !== undefined) checkRange('pollMs', options.pollMs, 1, WAIT_MS_MAX);
-    return follow(this[CLUSTER], prefix, options);
+    return follow(this.#cluster, prefix, options);
   }
 
   /** @param {string} prefix @param {import('../types.cjs').WatchOptions} options */
@@ -144,7 +137,7 @@ export class Rast extends Settings {
     const { since = 0 } = options;
     const isValid = typeof since === 'string' ? /^\d+(\.\d+)?$/.test(since) : Number.isSafeInteger(since);
     if (!isValid) throw new TypeError('since must be a revision or the id of an event');
-    return watch(this[CLUSTER], prefix, options);
+    return watch(this.#cluster, prefix, options);
   }
 
   /**
@@ -153,16 +146,13 @@ export class Rast extends Settings {
    * @param {import('../types.cjs').LockOptions} options @returns {Promise<Result>}
    */
   async lock(key, work, options = {}) {
+    checkLockKey(key);
     checkType('work', work, 'function');
     checkOptions(options, 'value', 'ttl', 'ttlMs', 'timeoutMs', 'signal');
-    const waiting = waitForLock(this, key, options);
+    const waiting = waitForLock(this.#cluster, key, options);
     this.#lockWaits.add(waiting);
     const lock = await waiting.finally(() => this.#lockWaits.delete(waiting));
-    try {
-      return await work(lock);
-    } finally {
-      await lock.release();
-    }
+    return lock[RUN](work);
   }
 
   /**
@@ -173,7 +163,7 @@ export class Rast extends Settings {
   async register(key, value, work, options = {}) {
     checkType('work', work, 'function');
     checkOptions(options, 'ttl', 'ttlMs', 'timeoutMs', 'signal');
-    const leased = new LeasedKey(this[CLUSTER], key, checkedLeaseMs(options));
+    const leased = new LeasedKey(this.#cluster, key, checkedLeaseMs(options));
     const registration = new Registration(leased, checkedValue(value));
     try {
       await registration.start(options);
@@ -200,7 +190,7 @@ export class Rast extends Settings {
     }
     const { body = null } = options;
     if (body !== null && /^(GET|HEAD)$/i.test(method)) throw new TypeError(`${method} takes no body: use query`);
-    const reply = await this[CLUSTER].send(method.toUpperCase(), route, {
+    const reply = await this.#cluster.send(method.toUpperCase(), route, {
       ...options,
       body: body === null ? undefined : checkedValue(body),
       headers: checkedHeaders(options.headers),
@@ -220,10 +210,10 @@ export class Rast extends Settings {
   }
 
   async close() {
-    this[CLUSTER].endWaits();
+    this.#cluster.endWaits();
     stopIdleThread();
     // Waiters give up their places in the queues, so that a process that exits next blocks nobody.
     await Promise.allSettled(this.#lockWaits);
-    this[CLUSTER].closeConnections();
+    this.#cluster.closeConnections();
   }
 }

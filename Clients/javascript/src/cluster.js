@@ -9,9 +9,6 @@ import { RetryPlan, limitOf } from './retries.js';
 import { Slots } from './slots.js';
 import { Scope, sleep } from './waiting.js';
 
-/** The property of a client that holds its Cluster. */
-export const CLUSTER = Symbol('cluster');
-
 const LOCK_TRIES_MAX = 16;
 
 export class Cluster {

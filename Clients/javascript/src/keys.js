@@ -38,6 +38,12 @@ export function entryFrom(document) {
   };
 }
 
+/** @param {import('../types.cjs').Entry | null | undefined} entry */
+export function textOf(entry) {
+  if (entry?.value === null) throw new TypeError(`the value of ${JSON.stringify(entry.key)} is not UTF-8: use entry()`);
+  return entry?.value ?? null;
+}
+
 /**
  * @param {Cluster} cluster @param {Options} options
  * @param {Entries} [known] An earlier result for this range, which the node need not send again.

@@ -19,18 +19,17 @@ export const LEAVING_MS = 500;
 export class LeasedKey {
   /** When the last successful grant or renewal was sent. The lease is certain to last for its TTL from then. */
   renewedAt = -Infinity;
-  /** After a restore, the same lease id may be granted to another client. */
+  lease = '';
+  /** @type {string | undefined} After a restore, the same lease id may be granted to another client. */
   #clusterId;
 
   /** @param {import('./cluster.js').Cluster} cluster @param {string} key @param {number} ttlMs */
-  constructor(cluster, key, ttlMs, lease = '') {
+  constructor(cluster, key, ttlMs) {
     checkNotEmpty('key', key);
     checkRange('the TTL in milliseconds', ttlMs, 1000, 86_400_000);
     this.cluster = cluster;
-    this.#clusterId = cluster.nodes.clusterId;
     this.key = key;
     this.ttlMs = ttlMs;
-    this.lease = lease;
   }
 
   /** The options of a write that attaches a key to the lease. */
@@ -60,7 +59,7 @@ export class LeasedKey {
   async store(write, options) {
     const request = { ...options, ...this.attachment, ...write };
     const written = await writeKey(this.cluster, 'put', this.key, request).catch(ignoring('condition_failed'));
-    if (written || !request.isHarmlessToRepeat) return written?.revision ?? 0;
+    if (written) return written.revision;
     // The condition may have failed because an earlier attempt succeeded.
     const { entry } = await this.read({ ...options, clusterId: this.#clusterId }) ?? {};
     return entry?.lease === this.lease ? entry.revision : 0;
@@ -82,18 +81,20 @@ export class LeasedKey {
 
   /**
    * Returns whether the lease still has the key. A lease outlives a key that was deleted or overwritten.
-   * @param {{ signal: import('./waiting.js').Signal, survivesRestore?: boolean }} options
+   * @param {{ signal: import('./waiting.js').Signal, survivesRestore?: boolean, createdRevision?: number }} options
    */
-  async renew({ signal, survivesRestore }) {
-    const keys = await this.keepAlive({
+  async renew({ signal, survivesRestore, createdRevision }) {
+    /** @type {Options} */
+    const options = {
       timeoutMs: Math.max(this.ttlMs / 3, FAILOVER_MS),
       patienceMs: Math.min(this.ttlMs / 5, 1000),
       lane: 'renewals',
       survivesClose: true,
       signal,
       ...(survivesRestore && { clusterId: undefined }),
-    });
-    if (!keys?.includes(this.key)) return false;
+    };
+    if (!(await this.keepAlive(options))?.includes(this.key)) return false;
+    if (createdRevision) return (await this.read(options))?.entry.createdRevision === createdRevision;
     this.#clusterId = this.cluster.nodes.clusterId;
     return true;
   }

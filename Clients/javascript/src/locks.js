@@ -1,35 +1,43 @@
 // Holds a distributed lock: renews it, and notices its loss.
 import { checkedLeaseMs, checkedValue } from './arguments.js';
 import { now } from './clock.js';
-import { CLUSTER } from './cluster.js';
 import { Contender } from './contender.js';
-import { RastError, ignoring } from './errors.js';
+import { RastError } from './errors.js';
 import { FAILOVER_MS, LEAVING_MS, LeasedKey } from './leases.js';
 import { Standby } from './standby.js';
 import { Scope, onAbort, sleep, within } from './waiting.js';
 
 /** @typedef {import('../types.cjs').Lock} DeclaredLock */
-/** @typedef {import('../types.cjs').Value} Value */
-/** @typedef {import('./client.js').Rast} Rast */
 
 // The holder is notified while this part of the TTL remains, which leaves it time to stop working.
 const NOTICE_PART = 0.2;
 // Timers stand still while the machine is suspended, so the clock is read at least this often.
 const CHECK_INTERVAL_MS = 1000;
+const KEY_IS_GONE = 'its key has expired, or was deleted or replaced';
+const NOT_RENEWED = 'it could not be renewed in time';
 
-const WAIT = Symbol('wait');
+/** The method that runs the application's work under a lock. */
+export const RUN = Symbol('run');
 
-/** @param {Rast} rast @param {string} key @param {import('../types.cjs').LockOptions} options */
-export async function waitForLock(rast, key, options) {
+/**
+ * @param {import('./cluster.js').Cluster} cluster @param {string} key
+ * @param {import('../types.cjs').LockOptions} options
+ */
+export async function waitForLock(cluster, key, options) {
   const { value = '', timeoutMs = Infinity, signal } = options;
-  const lock = new Lock(rast, key, '', checkedLeaseMs(options));
+  const leased = new LeasedKey(cluster, key, checkedLeaseMs(options));
+  const scope = new Scope(signal, cluster.closing);
   try {
-    if (await lock[WAIT](checkedValue(value), timeoutMs, signal)) return lock;
+    const contender = new Contender(leased, checkedValue(value), timeoutMs, scope);
+    const fence = await contender.acquire();
+    if (fence) return new Lock(leased, fence, contender.hasStrayRequest, signal);
     throw new RastError('lock_timeout', `the lock ${JSON.stringify(key)} was not acquired within ${timeoutMs} ms`);
   } catch (error) {
     // The lease may have a place in the queue, or even the key.
-    await within(LEAVING_MS, lock.release());
+    await within(LEAVING_MS, leased.revoke());
     throw error;
+  } finally {
+    scope.abort();
   }
 }
 
@@ -43,32 +51,41 @@ export async function waitForLock(rast, key, options) {
  * interrupt its work must not lose a lock that the cluster has kept for it.
  * @implements {DeclaredLock}
  */
-export class Lock {
-  fence = 0;
+class Lock {
   #leased;
-  #hasSharedLease;
+  #hasStrayRequest;
   /** When the last renewal that found the key was sent. */
-  #confirmedAt = -Infinity;
+  #confirmedAt;
   /** @type {Standby | undefined} */
   #standby;
   #work = new AbortController();
   /** Aborted when the lock is released. */
   #tenure = new Scope();
   /** @type {Promise<void> | undefined} */
-  #revocation;
+  #releasing;
+  /** Why the lock has not lasted until its release. */
+  #loss = '';
 
-  /** @param {Rast} rast @param {string} key @param {string} lease @param {number} ttlMs */
-  constructor(rast, key, lease, ttlMs) {
-    this.#leased = new LeasedKey(rast[CLUSTER], key, ttlMs, lease);
-    this.#hasSharedLease = Boolean(lease);
-    this.rast = rast;
-    this.key = key;
-    this.ttlMs = ttlMs;
+  /**
+   * @param {LeasedKey} leased @param {number} fence @param {boolean} hasStrayRequest
+   * @param {AbortSignal | undefined} signal
+   */
+  constructor(leased, fence, hasStrayRequest, signal) {
+    this.#leased = leased;
+    this.#hasStrayRequest = hasStrayRequest;
+    this.#confirmedAt = leased.renewedAt;
+    this.key = leased.key;
+    this.ttlMs = leased.ttlMs;
+    this.lease = leased.lease;
+    this.fence = fence;
     this.signal = this.#work.signal;
-  }
-
-  get lease() {
-    return this.#leased.lease;
+    const interruption = new Scope(signal, leased.cluster.closing);
+    onAbort(interruption, () => { if (!this.#tenure.aborted) this.#work.abort(interruption.reason); });
+    onAbort(this.#tenure, () => interruption.abort());
+    // A custom `fetch` is not available in a worker thread.
+    if (!leased.cluster.settings.fetch) this.#standby = new Standby(leased);
+    // Both reject when the lock is released.
+    Promise.race([this.#keepRenewing(), this.#watchExpiry()]).then(reason => this.#notify(reason), () => {});
   }
 
   get isHeld() {
@@ -76,57 +93,58 @@ export class Lock {
   }
 
   get #validUntil() {
+    if (this.#loss) return -Infinity;
     return Math.max(this.#confirmedAt, this.#standby?.renewedAt ?? -Infinity) + this.ttlMs;
   }
 
+  /** The holder may rewrite the key, which changes its revision. */
   get guard() {
-    return { key: this.key, revision: this.fence };
+    return { key: this.key, createdRevision: this.fence };
   }
 
-  /** @param {Value} value */
-  async acquire(value) {
-    if (this.#tenure.aborted) throw new TypeError('a released lock cannot be acquired again: create a new Lock');
-    if (this.fence) return false;
-    const { closing, timeoutMs } = this.#leased.cluster;
-    const limits = { waitMs: 0, tryMs: Math.max(timeoutMs, FAILOVER_MS), signal: closing };
-    const contender = new Contender(this.#leased, checkedValue(value), limits);
-    const acquiring = this.#hasSharedLease ? contender.acquireWithSharedLease() : contender.acquire();
-    const fence = await acquiring.catch(ignoring('lease_not_found', 'cluster_changed'));
-    if (!this.#tenure.aborted) return this.#hold(fence ?? 0);
-    // The lock was released in the meantime, perhaps before it had a lease.
-    await this.#leased.revoke();
-    return false;
-  }
-
-  /** @param {Value} value @param {number} waitMs @param {AbortSignal | undefined} signal */
-  async [WAIT](value, waitMs, signal) {
-    const scope = new Scope(signal, this.#leased.cluster.closing);
+  /**
+   * An error of the work takes precedence over the loss of the lock.
+   * @template Result
+   * @param {(lock: DeclaredLock) => Result | Promise<Result>} work
+   */
+  async [RUN](work) {
+    let result;
     try {
-      return this.#hold(await new Contender(this.#leased, value, { waitMs, signal: scope }).acquire(), signal);
+      result = await work(this);
     } finally {
-      scope.abort();
+      await this.release();
     }
+    if (this.#loss) throw this.#lostError(this.#loss);
+    return result;
   }
 
-  async release() {
+  release() {
+    return this.#releasing ??= this.#checkAndRevoke();
+  }
+
+  /** The key may have been deleted since the last renewal, and the response to a revocation would not show that. */
+  async #checkAndRevoke() {
+    const wasHeld = this.isHeld;
     this.#tenure.abort();
     this.#standby?.stop();
-    await (this.#revocation ??= this.#leased.revoke());
+    if (!this.#loss) {
+      const signal = new Scope();
+      const checking = this.#renew(signal).catch(() => undefined);
+      // Without a response, the lease's remaining time decides.
+      const hasKey = await within(wasHeld ? FAILOVER_MS : Infinity, checking);
+      signal.abort();
+      if (!(hasKey ?? wasHeld)) this.#loss = hasKey === false ? KEY_IS_GONE : NOT_RENEWED;
+    }
+    await this.#leased.revoke();
   }
 
-  /** @param {number} fence @param {AbortSignal} [signal] */
-  #hold(fence, signal) {
-    if (!fence) return false;
-    for (const each of [signal, this.#leased.cluster.closing]) {
-      onAbort(this.#tenure, onAbort(each, () => this.#work.abort(each?.reason)));
-    }
-    this.fence = fence;
-    this.#confirmedAt = this.#leased.renewedAt;
-    // A custom `fetch` is not available in a worker thread.
-    if (!this.#leased.cluster.settings.fetch) this.#standby = new Standby(this.#leased);
-    // Both reject when the lock is released.
-    Promise.race([this.#keepRenewing(), this.#watchExpiry()]).then(reason => this.#notify(reason), () => {});
-    return true;
+  /**
+   * Returns whether the lock is still held.
+   * @param {Scope} signal
+   */
+  #renew(signal) {
+    // A delayed request for the lock could create a deleted key again, with the same lease.
+    return this.#leased.renew({ signal, createdRevision: this.#hasStrayRequest ? this.fence : undefined });
   }
 
   async #keepRenewing() {
@@ -134,36 +152,38 @@ export class Lock {
       // A renewal also detects a deleted key, so even a lock with a long TTL is renewed every second.
       await sleep(Math.min(this.ttlMs / 10, 1000), this.#tenure);
       try {
-        if (!await this.#leased.renew({ signal: this.#tenure })) break;
+        if (!await this.#renew(this.#tenure)) break;
         this.#confirmedAt = this.#leased.renewedAt;
         this.#standby?.noteRenewal();
       } catch {
         // A refused token may be about to be replaced, so every error is worth a retry.
       }
     }
-    this.#confirmedAt = -Infinity;
     this.#standby?.stop();
-    this.#standby = undefined;
-    // The lease may still have its place in the queue, which would block the next waiter.
-    if (!this.#hasSharedLease) this.#revocation ??= this.#leased.revoke();
-    return 'its key has expired, or was deleted or replaced';
+    return this.#loss = KEY_IS_GONE;
   }
 
   /** Runs separately, so that a renewal that hangs cannot delay the notification. */
   async #watchExpiry() {
     for (;;) {
       const remainingMs = this.#validUntil - NOTICE_PART * this.ttlMs - now();
-      if (remainingMs <= 0) return 'it could not be renewed in time';
+      if (remainingMs <= 0) return NOT_RENEWED;
       await sleep(Math.min(remainingMs, CHECK_INTERVAL_MS), this.#tenure);
     }
   }
 
   /** @param {string} reason */
   #notify(reason) {
-    // Writes that are aborted with this error may already have been sent.
-    const error = new RastError('lock_lost', `the lock ${JSON.stringify(this.key)} is lost: ${reason}`);
-    error.mayBeApplied = true;
+    const error = this.#lostError(reason);
     this.#work.abort(error);
     console.warn(`rast: ${error.detail}`);
+  }
+
+  /** @param {string} reason */
+  #lostError(reason) {
+    const error = new RastError('lock_lost', `the lock ${JSON.stringify(this.key)} is lost: ${reason}`);
+    // The work may already have sent writes.
+    error.mayBeApplied = true;
+    return error;
   }
 }

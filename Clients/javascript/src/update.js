@@ -2,7 +2,7 @@
 import { checkedValue } from './arguments.js';
 import { now } from './clock.js';
 import { RastError, hasCode, ignoring } from './errors.js';
-import { readKey, writeKey } from './keys.js';
+import { readKey, textOf, writeKey } from './keys.js';
 import { Scope, sleep, within } from './waiting.js';
 
 const BACKOFF_MS_MAX = 50;
@@ -23,8 +23,7 @@ export async function update(cluster, key, change, options) {
   /** Returns undefined after a conflict, or if the time is up. */
   async function swap() {
     const { entry } = await readKey(cluster, key, limits) ?? {};
-    if (entry?.value === null) throw new TypeError(`the value of ${JSON.stringify(key)} is not UTF-8: use entry()`);
-    const result = Promise.resolve(change(entry?.value ?? null));
+    const result = Promise.resolve(change(textOf(entry)));
     const changing = result.then(value => ({ value, body: checkedValue(value) }));
     const changed = await within(limits.deadline - now(), changing, signal);
     if (!changed) return undefined;

@@ -29,7 +29,7 @@ async function run({ number, client, method, arguments: values, options }, repor
   const hold = lock => new Promise(resolve => {
     locks.set(number, lock);
     releases.set(number, resolve);
-    report({ value: lock && { fence: lock.fence, guard: lock.guard } });
+    report({ value: lock && { fence: lock.fence, guard: lock.guard, lease: lock.lease } });
     lock?.signal.addEventListener('abort', () => report({ value: 'lost' }));
   });
   switch (method) {

@@ -8,7 +8,7 @@ import { createServer } from 'node:net';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
-import { Lock, Rast } from 'rast-client';
+import { Rast } from 'rast-client';
 import { parse, stringify } from './node_modules/rast-client/src/json.js';
 
 const rast = new Rast();
@@ -25,21 +25,22 @@ async function until(holds) {
 await test('a signal aborts every kind of wait', async () => {
   const controller = new AbortController();
   const { signal } = controller;
-  const events = rast.watch('aborted/', { since: (await rast.list('aborted/')).revision, signal });
-  await rast.lock('aborted/lock', async lock => {
-    const states = rast.follow('aborted/', { pollMs: 600_000, signal });
+  const events = rast.watch('lock/aborted/', { since: (await rast.list('lock/aborted/')).revision, signal });
+  await rast.lock('lock/aborted/a', async lock => {
+    const states = rast.follow('lock/aborted/', { pollMs: 600_000, signal });
     await Promise.all([events.next(), states.next()]);
     const waits = [
-      events.next(), states.next(), rast.lock('aborted/lock', assert.fail, { signal }),
-      rast.request('GET', '/kv/aborted/lock', { waitMs: 600_000, signal }),
+      events.next(), states.next(), rast.lock('lock/aborted/a', assert.fail, { signal }),
+      rast.request('GET', '/kv/lock/aborted/a', { waitMs: 600_000, signal }),
     ];
     await rast.get('absent');
     controller.abort(new Error('shutdown'));
-    waits.push(rast.put('aborted/late', 'x', { signal }), rast.register('aborted/late', 'x', assert.fail, { signal }));
+    const late = 'lock/aborted/late';
+    waits.push(rast.put(late, 'x', { signal }), rast.register(late, 'x', assert.fail, { signal }));
     for (const { reason } of await Promise.allSettled(waits)) assert.equal(reason, signal.reason);
     assert.equal(lock.signal.reason, signal.reason);
   }, { signal });
-  assert.deepEqual(await rast.list('aborted/'), []);
+  assert.deepEqual(await rast.list('lock/aborted/'), []);
 });
 
 await test('leaving a loop closes its watch', async () => {
@@ -163,28 +164,67 @@ await test('a lock does not count as held after a suspend', async () => {
 });
 
 await test('a lock names its holder, and keeps its value', async () => {
-  for (const key of ['lock/named/a b', 'election/..', `lock/${'long'.repeat(252)}`, 'javascript/named', '.']) {
+  for (const key of ['lock/named/a b', 'election/a/../%2F?', 'lock/election/a', `lock/${'long'.repeat(248)}`]) {
     const entry = await rast.lock(key, () => rast.entry(key), { value: 'mine' });
     assert.equal(entry.value, 'mine');
     assert.match(entry.contentType, new RegExp(`^text/plain; process=${process.pid}; host=.`));
   }
 });
 
-await test('a released lock writes nothing', async () => {
-  const lock = new Lock(rast, 'lock/released', '', 60_000);
-  assert.equal(await lock.acquire('me'), true);
-  assert.equal(await lock.acquire('me'), false);
-  await lock.release();
-  await assert.rejects(lock.acquire('me'), TypeError);
-  assert.equal(await rast.get('lock/released'), null);
+await test('a key that other clients would not lock is refused', async () => {
+  const client = new Rast({ fetch: assert.fail });
+  for (const key of ['report', 'jobs/report', 'lock', 'lock/', 'lock/lock/a', 'election/election/a', 'lock/..']) {
+    await assert.rejects(client.lock(key, assert.fail), TypeError, key);
+  }
+});
+
+await test('a lock that is lost at the last moment fails its block, unless the block has its own error', async () => {
+  const key = 'lock/last-moment';
+  const losses = [() => rast.delete(key), ({ lease }) => rast.call('DELETE', `/leases/${lease}`)];
+  for (const lose of losses) await assert.rejects(rast.lock(key, lose), { code: 'lock_lost', mayBeApplied: true });
+  await assert.rejects(rast.lock(key, () => rast.delete(key).then(() => JSON.parse(''))), SyntaxError);
+  assert.equal(await rast.lock(key, lock => lock.release().then(() => rast.get(key))), null);
+});
+
+await test('a holder can rewrite the key of its lock', async () => {
+  await rast.lock('election/rewritten', async lock => {
+    await rast.update(lock.key, () => 'ready');
+    assert.ok((await rast.transaction({ if: [lock.guard] })).succeeded);
+  });
+});
+
+await test('a delayed request does not hide the deletion of a lock', async () => {
+  let deliver;
+  function delayingFetch(url, init) {
+    if (deliver || !url.includes('/lock/')) return fetch(url, init);
+    deliver = () => fetch(url, { ...init, signal: undefined });
+    throw new Error('the request is delayed');
+  }
+  const holding = new Rast({ fetch: delayingFetch }).lock('lock/delayed', async lock => {
+    await rast.delete(lock.key);
+    assert.equal((await deliver()).status, 201);
+  });
+  await assert.rejects(holding, { code: 'lock_lost' });
 });
 
 await test('the waiters of one client cost a few writes each', async () => {
-  for (const key of ['lock/crowded', 'javascript/crowded']) {
-    const commitIndex = async () => (await rast.call('GET', '/status')).raft.commitIndex;
-    const before = await commitIndex();
-    await Promise.all(Array.from({ length: 100 }, () => rast.lock(key, () => {}, { ttl: 60 })));
-    assert.ok(await commitIndex() - before <= 500, key);
+  const commitIndex = async () => (await rast.call('GET', '/status')).raft.commitIndex;
+  const before = await commitIndex();
+  await Promise.all(Array.from({ length: 100 }, () => rast.lock('lock/crowded', () => {}, { ttl: 60 })));
+  assert.ok(await commitIndex() - before <= 500);
+});
+
+await test('a write with a large response is never sent without its key', async () => {
+  for (const [status, code, mayBeApplied] of [[400, 'answer_too_large', false], [409, 'already_applied', true]]) {
+    let writes = 0;
+    function refusingFetch(url, init) {
+      if (init.method !== 'POST') return fetch(url, init);
+      writes += 1;
+      return Response.json({ code }, { status });
+    }
+    const writing = new Rast({ fetch: refusingFetch }).transaction({ then: [{ add: { key: 'javascript/large' } }] });
+    await assert.rejects(writing, { code, mayBeApplied });
+    assert.equal(writes, 1);
   }
 });
 
@@ -214,7 +254,7 @@ await test('a full idempotency table is reported, and stops neither locks nor re
   await client.get('absent');
   const adding = client.add('full/count', 1, { timeoutMs: 900 });
   await assert.rejects(adding, { code: 'idempotency_full', mayBeApplied: false });
-  await client.lock('lock/full', () => client.lock('full/lock', () => client.register('full/service', 'a', () => {})));
+  await client.lock('lock/full', () => client.register('full/service', 'a', () => {}));
   assert.deepEqual([await rast.get('lock/full'), ...await rast.list('full/')], [null]);
 });
 
@@ -226,9 +266,8 @@ await test('locks and registrations recognize their own writes after lost respon
     return response;
   }
   const client = new Rast({ fetch: losingFetch });
-  for (const key of ['lock/own', 'javascript/own']) {
-    await client.lock(key, async lock => assert.equal((await rast.entry(key)).revision, lock.fence), { value: 'me' });
-  }
+  const check = async lock => assert.equal((await rast.entry(lock.key)).revision, lock.fence);
+  await client.lock('lock/own', check, { value: 'me' });
   assert.equal((await client.register('javascript/own', 'me', () => rast.entry('javascript/own'))).version, 1);
 });
 
@@ -294,16 +333,4 @@ await test('a token goes to another host only with TLS', () => {
   delete process.env.RAST_CACERT;
   const { endpoints } = new Rast({ endpoints: 'localhost,kv.invalid' });
   assert.deepEqual(endpoints, ['http://localhost:8001', 'https://kv.invalid:8001']);
-});
-
-await test('calls of the released example client work', async () => {
-  const lease = (await rast.call('POST', '/leases', { ttl: '60s' })).id;
-  const revision = await rast.put('javascript/a', '1', { headers: { 'If-None-Match': '*' }, query: { lease } });
-  const { text } = await rast.request('GET', '/kv/javascript/a', { query: { after: revision - 1 }, waitMs: 1000 });
-  assert.equal(text, '1');
-  const lock = new Lock(rast, 'javascript/manual', lease, 60_000);
-  assert.equal(await lock.acquire('me'), true);
-  assert.equal(await new Lock(rast, 'javascript/manual', lease, 60_000).acquire('you'), false);
-  await lock.release();
-  assert.equal(await rast.get('javascript/a'), null);
 });

@@ -6,8 +6,7 @@ import { Rast, RastError } from 'rast-client';
 
 const [name, seed, taskCount, kindList] = process.argv.slice(2);
 const kinds = kindList.split(',');
-// One lock uses the queue of the nodes, and the other one does not.
-const LOCKS = ['lock/shared', 'jobs/shared'];
+const LOCKS = ['lock/shared', 'election/shared'];
 const BURST = 300;
 // The longest pause between rounds, in seconds. Impatient calls abandon their connections and do not slow down with
 // the cluster, so frequent ones would swamp a slow machine with TLS handshakes.

@@ -166,7 +166,7 @@ let package = Package(
         // The shell: system calls, server and command line.
         .target(name: "CRastLinux", path: "Sources/Bindings/CRastLinux"),
         library("CRastOpenSSL", pkgConfig: "openssl", apt: "libssl-dev"),
-        target(.system, "RastTLS", ["CRastOpenSSL"]),
+        target(.system, "RastTLS", ["CRastOpenSSL", "RastJSON"]),
         target(.system, "RastSystem", ["CRastLinux", "RastCollections", "RastTLS"]),
         target(
             .system, "RastProgramSupport",
@@ -294,10 +294,10 @@ let package = Package(
         .testTarget(name: "TidyTests", path: "Tests/Unit/TidyTests", swiftSettings: common),
         .target(
             name: "TestSupport", dependencies: ["RaftCore", "RastHTTP"], path: "Tests/Support",
-            exclude: ["Cluster"],
+            exclude: ["CCurl", "Cluster"],
             swiftSettings: common + [unoptimised]),
         // Tests with real processes.
-        .target(name: "CCurl", path: "Tests/CCurl", linkerSettings: [.linkedLibrary("curl")]),
+        .target(name: "CCurl", path: "Tests/Support/CCurl", linkerSettings: [.linkedLibrary("curl")]),
         .target(
             name: "ClusterSupport", dependencies: ["TestSupport", "CCurl"], path: "Tests/Support/Cluster",
             swiftSettings: common + [unoptimised]),

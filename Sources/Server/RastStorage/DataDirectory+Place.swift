@@ -26,9 +26,11 @@ extension DataDirectory {
 
     private var hasLock: Bool { (try? isReachable(rawLock, as: "/lock")) == true }
 
-    /// Either path is enough: a link in ``path`` may be deleted, or follow its target to a new name.
+    /// The next start opens ``path``, so if that leads anywhere, it must lead here, and not to a copy. The
+    /// resolved path counts only while it leads nowhere, because a deployment may delete a link in it.
     private func isReachable(_ raw: Int32, as name: String) throws(DiskFailure) -> Bool {
-        try Self.leads(absolutePath + name, to: raw) || (try? Self.leads(path + name, to: raw)) == true
+        var status = stat()
+        return try Self.leads((stat(path, &status) == 0 ? path : absolutePath) + name, to: raw)
     }
 
     /// Creates `log` or `snapshot` again after its loss, under the same descriptor. Returns whether it has

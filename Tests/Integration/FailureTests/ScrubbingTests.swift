@@ -135,6 +135,19 @@ extension Failures {
             }
         }
 
+        @Test("a node takes no more writes once the link in --data points at a copy")
+        func linkToCopy() throws {
+            try withCluster(of: 1, isStarted: false) { cluster in
+                let (data, shell) = (cluster[1].data, try ShellSession())
+                try shell.run("mkdir '\(data)-old' && ln -s '\(data)-old' '\(data)'")
+                try cluster.start(1)
+                try cluster.store(1, "old")
+                try shell.run("cp -a '\(data)-old' '\(data)-new' && ln -sfn '\(data)-new' '\(data)'")
+                try #require(cluster.logs(1, "move it back or correct --data, and restart", seconds: 30))
+                try shell.run("rast put new 1 --timeout 200ms --endpoints \(cluster[1].url)", 3)
+            }
+        }
+
         @Test("a deployment may delete the working directory of a node with a relative --data")
         func deletedWorkingDirectory() throws {
             try withCluster(of: 1, isStarted: false) { cluster in

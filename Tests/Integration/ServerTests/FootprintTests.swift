@@ -92,7 +92,7 @@ struct FootprintTests {
             // A later allocation keeps malloc from shortening the heap by itself.
             try cluster.store(1, "b", value)
             try #require(resident() > empty + 30_000_000)
-            #expect(try TestClient(cluster[1].port).ask("DELETE", "/kv?prefix=a").status == 200)
+            #expect(try TestClient(cluster[1].port).ask("DELETE", "/kv?prefix=a&partial").status == 200)
             #expect(Clock.poll(seconds: 20) { resident() < empty + 15_000_000 }, "\(resident() - empty)")
         }
     }
@@ -139,7 +139,7 @@ struct FootprintTests {
             try cluster.start()
             try cluster.ready()
             #expect(Clock.poll(seconds: 60) { kibibytes("AnonHugePages:") > 0 })
-            #expect(try TestClient(cluster[1].port).ask("DELETE", "/kv?prefix=a").status == 200)
+            #expect(try TestClient(cluster[1].port).ask("DELETE", "/kv?prefix=a&partial").status == 200)
             #expect(Clock.poll(seconds: 90) { (0..<empty + 20_000).contains(kibibytes("Rss:")) })
         }
     }

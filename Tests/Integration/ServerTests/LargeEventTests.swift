@@ -104,7 +104,7 @@ struct LargeEventTests {
             #expect(try writer.ask("POST", "/txn", body).status == 200)
         }
         let live = try (0..<3).map { _ in try watch(node, "/watch?prefix=d") }
-        #expect(try writer.ask("DELETE", "/kv?prefix=d").text.contains("\"deleted\":10000"))
+        #expect(try writer.ask("DELETE", "/kv?prefix=d&partial").text.contains("\"deleted\":10000"))
         // These begin while the others are served.
         let late = try (0..<3).map { _ in try watch(node, "/watch?prefix=d&since=11") }
         let seen = try events(10_000, of: live[0])

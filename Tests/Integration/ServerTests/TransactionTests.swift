@@ -33,7 +33,8 @@ import Testing
         #expect(first.status == 200 && first.head.contains("Rast-Revision: 2\r\n"))
         let other = try TestClient(follower.port)
         let again =
-            #"{"if":[{"key":"a","exists":false}],"else":[{"delete":{"prefix":"a"}},{"get":{"key":"a"}}]}"#
+            #"{"if":[{"key":"a","exists":false}],"#
+            + #""else":[{"delete":{"prefix":"a","partial":true}},{"get":{"key":"a"}}]}"#
         let redirected = try Self.transact(other, again)
         #expect(redirected.status == 307)
         #expect(redirected.head.contains("Location: http://127.0.0.1:\(leader.port)/txn\r\n"))
@@ -78,7 +79,7 @@ import Testing
         for key in ["a/1", "a/2", "b/1", "c"] {
             #expect(try caller.ask("PUT", "/kv/\(key)?redirect=no", [1]).status == 201)
         }
-        #expect(try caller.ask("DELETE", "/kv?prefix=a").status == 307)
+        #expect(try caller.ask("DELETE", "/kv?prefix=a/").status == 307)
         let deleted = try caller.ask("DELETE", "/kv?prefix=a%2F&redirect=no")
         #expect(deleted.text == "{\"deleted\":2,\"revision\":6}\n" && deleted.has("Rast-Revision: 6"))
         #expect(

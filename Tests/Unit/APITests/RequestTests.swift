@@ -41,7 +41,7 @@ func methods(index: Int) throws {
     for method in ["GET", "HEAD", "PUT", "POST", "DELETE", "PATCH"] {
         let fields = "Content-Length: 0|Content-Type: application/json|"
         // A range delete needs a range.
-        let target = method == "DELETE" && path == "/kv" ? "/kv?prefix=a" : path
+        let target = method == "DELETE" && path == "/kv" ? "/kv?prefix=a/" : path
         let refused = try refusal("\(method) \(target)", fields)
         if !methods.contains(method) {
             #expect(refused?.code == .methodNotAllowed)

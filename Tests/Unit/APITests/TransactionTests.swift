@@ -127,7 +127,7 @@ struct TransactionTests {
             .duplicateKey, "/then/2/put/key:"
         ),
         (
-            #"{"else":[{"put":{"key":"a/b","value":""}},{"delete":{"prefix":"a"}}]}"#, .duplicateKey,
+            #"{"else":[{"put":{"key":"a/b","value":""}},{"delete":{"prefix":"a/"}}]}"#, .duplicateKey,
             "/else/1/delete/prefix:"
         ),
         (
@@ -285,7 +285,7 @@ struct TransactionTests {
             #expect(try refusal("DELETE /kv?\(query)")?.code == .unknownParameter, "\(query)")
         }
         #expect(try refusal("GET /kv?all")?.code == .unknownParameter)
-        #expect(try refusal("DELETE /kv?prefix=a", "If-Match: \"5\"|")?.code == .badRequest)
+        #expect(try refusal("DELETE /kv?prefix=a/", "If-Match: \"5\"|")?.code == .badRequest)
     }
 
     @Test("the response has a result for each operation, and the store's revision")

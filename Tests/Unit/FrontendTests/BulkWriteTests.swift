@@ -155,7 +155,7 @@ struct BulkWriteTests {
         connection.ask("DELETE", "/kv?prefix=f/")
         connection.ask("PUT", "/kv/f/later", "1")
         send("PUT /kv/small", "1")
-        let smallRange = send("DELETE /kv?prefix=e/1")
+        let smallRange = send("DELETE /kv?prefix=e/1&partial")
         cluster.run(milliseconds: 1_000)
         #expect(revision(of: "small") == 10)
         #expect(try smallRange.response()?.text.contains(#""deleted":11"#) == true)

@@ -185,7 +185,7 @@ struct FrontendTests {
         let (writer, reader) = (LocalClient(node), LocalClient(node, capacity: 1_000))
         for number in 0..<20 { try writer.ask("PUT /kv/k\(number)", String(repeating: "v", count: 10_000)) }
         reader.send("GET /kv?prefix=k", fields: lines)
-        try writer.ask("DELETE /kv?prefix=k")
+        try writer.ask("DELETE /kv?prefix=k&partial")
         let text = try #require(try reader.response()).text
         #expect(text.split(separator: "\n").count { $0.contains(#""key":"k"#) } == 20)
         #expect(try node.metric("rast_http_connection_bytes") == 0)

@@ -89,7 +89,7 @@ struct HistoryRouteTests {
         let requests = [
             ("DELETE /kv/app/b?history", ""), ("DELETE /kv?prefix=app/&history", ""),
             ("GET /kv/app/b?history", ""),
-            ("POST /revert", #"{"prefix":"ap","to":3}"#),
+            ("POST /revert", #"{"prefix":"ap","partial":true,"to":3}"#),
             ("POST /revert", #"{"key":"app/a","to":3,"dryRun":true}"#),
         ]
         for (line, body) in requests {
@@ -105,7 +105,7 @@ struct HistoryRouteTests {
     func writers() throws {
         let token = try node.createToken(
             #"{"name":"ci","grants":[{"prefix":"app/","write":true}]}"#, as: admin)
-        _ = try node.ask("DELETE /kv?prefix=app/a", as: token)
+        _ = try node.ask("DELETE /kv?prefix=app/a&partial", as: token)
         #expect(try node.ask("DELETE /cluster/tokens/ci", as: admin).status < 300)
         for target in ["/kv/app/a?history", "/kv?prefix=app/a&history"] {
             let text = try node.ask("GET \(target)", as: admin).text

@@ -72,7 +72,7 @@ extension LocalNode {
                     #"POST /txn {"if":[{"start":"a","exists":false}],"else":[\#(steps)]}"#, 200,
                     #"{"count":1}"#
                 ),
-                ("DELETE /kv?prefix=n&previous", 200, #""previous":[{"key":"n","value":"-15""#),
+                ("DELETE /kv?prefix=n&partial&previous", 200, #""previous":[{"key":"n","value":"-15""#),
             ], on: node)
         for _ in 1...2 {
             #expect(

@@ -47,7 +47,7 @@ struct SlotTests {
             ("PUT /kv/a", "1"), ("POST /kv/n?add=1", ""), ("DELETE /kv/a", nil),
             ("POST /undo", #"{"revisions":[4]}"#),
             ("POST /txn", #"{"then":[{"delete":{"key":"a"}}]}"#), ("POST /revert", #"{"key":"a","to":2}"#),
-            ("DELETE /kv?prefix=n", nil), ("POST /leases", #"{"id":"7","ttl":"9s"}"#),
+            ("DELETE /kv?prefix=n&partial", nil), ("POST /leases", #"{"id":"7","ttl":"9s"}"#),
             ("DELETE /leases/7", nil),
         ]
         for (sequence, (line, body)) in writes.enumerated() {

@@ -26,7 +26,7 @@ private let valid: [(String, answers: Int)] = [
     ("PUT /kv/k HTTP/1.1|Host: a|Expect: 100-Continue|Transfer-Encoding: chunked||1|a|0||", 1),
     ("DELETE /kv/absent HTTP/1.1|Host: a||", 1),
     ("DELETE /kv/absent HTTP/1.1|Host: a|If-Match: *|Content-Length: 2||\\{}", 1),
-    ("DELETE /kv?prefix=absent&redirect=no HTTP/1.1|Host: a||", 1),
+    ("DELETE /kv?prefix=absent/&redirect=no HTTP/1.1|Host: a||", 1),
     (
         "POST /txn HTTP/1.1|Host: a|Content-Length: 92||\\{\"if\":[\\{\"key\":\"k\",\"exists\":true}],"
             + "\"then\":[\\{\"get\":\\{\"key\":\"k\"}},\\{\"list\":\\{\"prefix\":\"absent\"}}]}", 1

@@ -10,6 +10,7 @@ public enum ErrorCode: String, Sendable, CaseIterable {
     case badKey = "bad_key"
     case badJSON = "bad_json"
     case unknownParameter = "unknown_parameter"
+    case partialPrefix = "partial_prefix"
     case duplicateKey = "duplicate_key"
     case answerTooLarge = "answer_too_large"
     case crossOrigin = "cross_origin"
@@ -159,6 +160,19 @@ public struct Refusal: Error, Equatable, Sendable {
         Refusal(
             400, .badKey, "The key is too long: \(count) bytes, and the limit is \(Command.shortKeyBytesMax)."
         )
+    }
+
+    /// Refuses a prefix such as `tenants/1`, which would also affect `tenants/10/`.
+    ///
+    /// Only the text is checked, and not the store, so that a script fails on its first run. Callers have
+    /// their own rule for an empty prefix. `option` is how this request allows a partial prefix.
+    public static func requireSeparator(endingPrefix prefix: [UInt8], or option: String) throws(Refusal) {
+        if prefix.isEmpty || Notation.endsInSeparator(prefix) { return }
+        let text = (prefix.count > 128 ? "…" : "") + String(decoding: prefix.suffix(128), as: UTF8.self)
+        throw Refusal(
+            400, .partialPrefix,
+            "The prefix \"\(text)\" also matches longer names. End it with a separator, as in \"\(text)/\", "
+                + "or add \(option). Nothing was changed.")
     }
 
     /// A range delete or a transaction would change too many keys.

@@ -108,6 +108,8 @@ struct ListParameters: Sendable, Equatable {
     var isForAll = false
     /// Without any bound, `all` counts only with its value.
     var isAllSpelledOut = false
+    /// For a range delete: whether its prefix may end within a name.
+    var allowsPartialPrefix = false
     /// Whether prefix, start or end is given, but empty.
     var hasEmptyBound = false
 
@@ -121,6 +123,7 @@ struct ListParameters: Sendable, Equatable {
             throw Refusal.badRequest(
                 "Specify a non-empty prefix, or both start and end. To delete more, add all=true.")
         }
+        if !allowsPartialPrefix { try Refusal.requireSeparator(endingPrefix: prefix, or: "partial=yes") }
     }
 
     /// Adds all parameters to a checksum, with their lengths, so that different parameters stay different.

@@ -7,7 +7,7 @@ internal import RastKeyValue
 private enum QueryParameter: UInt8, CaseIterable {
     case timeout, redirect, format, consistency
     case ttl, lease, wait, after, minRevision, maxStaleness, force
-    case prefix, start, end, limit, keys, delimiter, reverse, cursor, all
+    case prefix, start, end, limit, keys, delimiter, reverse, cursor, all, partial
     case key, since, initial
     case at, previous, add, count, history, lockID, creator
     case expiring, earliest
@@ -34,6 +34,7 @@ private enum QueryParameter: UInt8, CaseIterable {
         case .reverse: "reverse"
         case .cursor: "cursor"
         case .all: "all"
+        case .partial: "partial"
         case .key: "key"
         case .since: "since"
         case .initial: "initial"
@@ -68,7 +69,7 @@ private enum QueryParameter: UInt8, CaseIterable {
         case .prefix, .start, .end: action == .list || action == .deleteRange
         case .limit, .cursor: action == .list || action == .leases
         case .keys, .delimiter, .reverse, .count, .expiring, .earliest: action == .list
-        case .all: action == .deleteRange
+        case .all, .partial: action == .deleteRange
         case .lockID: action == .terraform
         case .creator: action == .leases
         }
@@ -81,7 +82,8 @@ private enum QueryParameter: UInt8, CaseIterable {
             .force:
             true
         case .wait, .after, .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .cursor, .all, .key,
-            .since, .initial, .at, .previous, .add, .count, .history, .expiring, .earliest, .lockID, .creator:
+            .since, .initial, .at, .previous, .add, .count, .history, .expiring, .earliest, .lockID, .creator,
+            .partial:
             false
         }
     }
@@ -119,7 +121,7 @@ extension Request {
             switch name {
             case .cursor: cursor = value
             case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .all, .key, .since, .initial,
-                .at, .previous, .add, .count, .history, .expiring, .earliest, .lockID, .creator:
+                .at, .previous, .add, .count, .history, .expiring, .earliest, .lockID, .creator, .partial:
                 try read(name, value, into: &list)
             case .wait:
                 guard let time = milliseconds(value.span), time <= WaitRequest.millisecondsMax else {
@@ -266,7 +268,8 @@ extension Request {
             }
             try setExpiry(id)
         case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .cursor, .all, .wait, .after, .key,
-            .since, .initial, .at, .previous, .add, .count, .history, .expiring, .earliest, .lockID, .creator:
+            .since, .initial, .at, .previous, .add, .count, .history, .expiring, .earliest, .lockID, .creator,
+            .partial:
             break
         }
     }
@@ -317,6 +320,9 @@ extension Request {
                 throw Refusal.badRequest("all is empty; to delete all keys, use all=true.")
             }
             list.isForAll = try flag(value.span, of: name)
+        case .partial:
+            guard !value.isEmpty else { throw Refusal.badRequest("partial is empty; use partial=yes.") }
+            list.allowsPartialPrefix = try flag(value.span, of: name)
         case .limit:
             guard let limit = unsignedInteger(0..<value.count, in: value.span), limit >= 1,
                 limit <= UInt64(ListRequest.limitMax)

@@ -18,11 +18,11 @@ public struct RevertRequest: Sendable {
         var reader = TransactionReader(valueBytesMax: 0)
         var seen = TransactionReader.SeenNames()
         var (key, prefix, point): ([UInt8]?, [UInt8]?, PastPoint?)
-        var (isDryRun, isForAll, isAfterDelete) = (false, false, false)
+        var (isDryRun, isForAll, isAfterDelete, isPartial) = (false, false, false, false)
         try reader.begin(body)
         try reader.expectObject(body, "{\"prefix\":\"app/\",\"to\":41}")
         while let name = try reader.nextName(
-            body, of: ["key", "prefix", "to", "dryRun", "afterDelete", "all"], &seen)
+            body, of: ["key", "prefix", "to", "dryRun", "afterDelete", "partial", "all"], &seen)
         {
             switch name {
             case 0: key = try reader.key(body)
@@ -30,6 +30,7 @@ public struct RevertRequest: Sendable {
             case 2: point = try reader.pastPoint(body)
             case 3: isDryRun = try reader.boolean(body)
             case 4: isAfterDelete = try reader.boolean(body)
+            case 5: isPartial = try reader.boolean(body)
             default: isForAll = try reader.boolean(body)
             }
         }
@@ -44,6 +45,7 @@ public struct RevertRequest: Sendable {
         guard key != nil || prefix?.isEmpty == false || isForAll else {
             throw .badRequest("Specify the key or prefix to revert, or \"all\":true for all keys.")
         }
+        if !isPartial { try Refusal.requireSeparator(endingPrefix: prefix ?? [], or: #""partial":true"#) }
         keys = key.map(WatchedKeys.key) ?? .prefix(prefix ?? [])
         range = key.map { KeyRange(key: $0) } ?? KeyRange(prefix: prefix ?? [])
         (self.point, self.isDryRun, self.isAfterDelete) = (point, isDryRun, isAfterDelete)

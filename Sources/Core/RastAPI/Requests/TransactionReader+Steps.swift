@@ -5,6 +5,7 @@ internal import RastKeyValue
 
 extension TransactionReader {
     private static let stepNames: [StaticString] = ["put", "get", "list", "delete", "add", "count", "expire"]
+    private static let deleteNames: [StaticString] = ["key", "prefix", "previous", "keyBase64", "partial"]
 
     /// Parses an operation, after the start of its object.
     mutating func step(_ body: Span<UInt8>) throws(Refusal) -> Transaction.Step {
@@ -152,11 +153,13 @@ extension TransactionReader {
         var seen = SeenNames()
         var step: Transaction.Step?
         try expectObject(body, "{\"key\":\"a\"}")
-        var hasPrevious = false
-        while let name = try nextName(body, of: ["key", "prefix", "previous", "keyBase64"], &seen) {
-            guard step == nil || name == 2 else { throw bad("specify key or prefix, not both") }
+        var (hasPrevious, isPartial) = (false, false)
+        while let name = try nextName(body, of: Self.deleteNames, &seen) {
+            guard step == nil || name == 2 || name == 4 else { throw bad("specify key or prefix, not both") }
             if name == 2 {
                 hasPrevious = try boolean(body)
+            } else if name == 4 {
+                isPartial = try boolean(body)
             } else if name == 0 {
                 step = .delete(key: try key(body))
             } else if name == 3 {
@@ -173,6 +176,9 @@ extension TransactionReader {
             }
         }
         guard let step else { throw bad("key or prefix is missing") }
+        if case .deleteAll(let prefix) = step, !isPartial {
+            try Refusal.requireSeparator(endingPrefix: prefix, or: #""partial":true"#)
+        }
         return hasPrevious ? .withPrevious(step) : step
     }
 

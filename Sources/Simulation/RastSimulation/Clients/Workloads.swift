@@ -150,7 +150,7 @@ final class Workloads: RequestOwner {
         case .putWithTTL(let ttl): return write("PUT /kv/~passing/\(client.index)?ttl=\(ttl)ms&", "passing")
         case .page: return read("GET /kv?\(client.traversal?.query ?? "")&")
         case .putListKey(let number): return write("PUT /kv/~list/\(number / 10)\(number % 10)?", "listed")
-        case .deleteListRange(let tens): return write("DELETE /kv?prefix=~list/\(tens)&")
+        case .deleteListRange(let tens): return write("DELETE /kv?prefix=~list/\(tens)&partial&")
         case .audit(let past): return network.request("POST /v3/kv/txn", body: Array(audit(at: past).utf8))
         case .compact(let first):
             return network.request(

@@ -1,0 +1,50 @@
+// A prefix that destroys or grants keys must end in a separator, so that tenants/1 spares tenants/10.
+import RastLocalNode
+import Testing
+
+@Suite("Partial prefixes")
+struct PartialPrefixTests {
+    private let node: LocalNode
+
+    init() throws {
+        node = try LocalNode.leader()
+        for key in ["t/1/a", "t/10/a", "t/1/a", "t/10/a"] { _ = try node.ask("PUT /kv/\(key)", "v") }
+    }
+
+    @Test(
+        "a delete, purge or revert changes nothing, unless it asks for a partial prefix",
+        arguments: [
+            ("DELETE /kv?prefix=t/1<>", "", "&partial=yes"),
+            ("DELETE /kv?prefix=t/1&all=true<>", "", "&partial=yes"),
+            ("DELETE /kv?prefix=t/1&start=t&end=u<>", "", "&partial=yes"),
+            ("DELETE /kv?prefix=t/1&history<>", "", "&partial=yes"),
+            ("POST /txn", #"{"then":[{"delete":{"prefix":"t/1"<>}}]}"#, #","partial":true"#),
+            ("POST /txn", #"{"else":[{"delete":{<>"prefix":"t/1"}}]}"#, #""partial":true,"#),
+            ("POST /revert", #"{"prefix":"t/1","to":2<>}"#, #","partial":true"#),
+            ("POST /revert", #"{"prefix":"t/1","to":2,"dryRun":true<>}"#, #","partial":true"#),
+        ])
+    func destroying(line: String, body: String, option: String) throws {
+        func ask(adding text: String) throws -> (status: Int, text: String) {
+            let response = try node.ask(line.replacing("<>", with: text), body.replacing("<>", with: text))
+            return (response.status, response.text)
+        }
+        let history = try node.ask("GET /kv?prefix=t/&history").text
+        let refusal = try ask(adding: "")
+        #expect(refusal.status == 400)
+        #expect(refusal.text.contains("partial_prefix"))
+        #expect(refusal.text.contains(#"as in \"t/1/\""#))
+        #expect(try node.ask("GET /kv?prefix=t/&history").text == history)
+        #expect(try ask(adding: option).status == 200)
+    }
+
+    @Test(
+        "every ASCII character except letters and digits is a separator",
+        arguments: [
+            ("a/", 200), ("user:1:", 200), ("APP_", 200), ("a.", 200), ("a-", 200), ("a%23", 200),
+            ("A", 400), ("z", 400), ("9", 400), ("caf%C3%A9", 400), ("a&partial=no", 400),
+            ("a&partial=", 400), ("&partial=yes", 400),
+        ])
+    func separators(prefix: String, status: Int) throws {
+        #expect(try node.ask("DELETE /kv?prefix=\(prefix)").status == status)
+    }
+}

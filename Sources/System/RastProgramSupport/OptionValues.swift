@@ -38,11 +38,21 @@ package func checkPasswordPath(_ path: String, for option: String) throws(UsageE
             + "because it may be a secret; specify a file, not its contents.")
 }
 
+/// Refuses the path of a credential that does not exist, without quoting it.
+///
+/// CI systems supply secrets as variables, so `RAST_KEY="$(cat key.pem)"` is an easy mistake, and an error
+/// that quotes the path would put the key into the job's log. Later errors may quote a path that has passed.
+package func checkCredentialPath(_ path: String?, for option: String) throws(UsageError) {
+    guard let path, access(path, F_OK) != 0 else { return }
+    throw UsageError(
+        "\(option) cannot be read: \(SystemError("access", code: errno).reason). Check the path, and "
+            + "specify a file, not its contents.")
+}
+
 /// The content of the file that `option` names.
 ///
 /// - Throws: ``UsageError`` if it cannot be read, or has more than `bytesMax` bytes.
 public func contents(of path: String, for option: String, bytesMax: Int) throws(UsageError) -> [UInt8] {
-    try checkPath(path, for: option)
     do throws(SystemError) {
         return try Descriptor.contents(ofFile: path, bytesMax: bytesMax)
     } catch {

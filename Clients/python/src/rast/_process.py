@@ -6,12 +6,14 @@ from collections.abc import Callable
 from typing import Generic, TypeVar
 
 Value = TypeVar("Value")
+# The number is part of Linux's ABI. Pythons that were built with old C headers, as conda's were, lack its name.
+CLOCK_BOOTTIME = 7
 
 
 def now() -> float:
     """Unlike `time.monotonic`, this clock advances while the machine is suspended, as the cluster's time does."""
     if sys.platform == "linux":
-        return time.clock_gettime(time.CLOCK_BOOTTIME)
+        return time.clock_gettime(CLOCK_BOOTTIME)
     elif sys.platform == "darwin":
         return time.clock_gettime(time.CLOCK_MONOTONIC)
     else:

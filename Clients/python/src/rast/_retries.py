@@ -197,10 +197,6 @@ class RetryPlan:
         problem = reply.fields()
         code = str(problem.get("code", reply.status))
         detail = str(problem.get("detail", "the response has no details"))
-        if code == "answer_too_large" and self._uses_slot and not self.is_in_doubt:
-            # Nodes cannot store a large response under a key. Nothing was applied, so one attempt without it is safe.
-            self._uses_slot = False
-            return NodeFailure(detail)
         if code == "idempotency_full":
             self._table_full_detail = detail
         if reply.status in TEMPORARY_STATUSES or code == "tls_required":
@@ -213,6 +209,9 @@ class RetryPlan:
                 is_overload=retry_after > 0, retry_after=retry_after)
         if code in SETTLING_CODES:
             self.is_in_doubt = False
+        elif code == "already_applied":
+            # An earlier attempt has succeeded, and its response was too large to store.
+            self.is_in_doubt = True
         elif code == "idempotency_superseded":
             # A proxy may have delivered an earlier copy, so a retry in a new slot could apply the write twice.
             self.is_in_doubt = True

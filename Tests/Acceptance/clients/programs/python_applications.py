@@ -19,6 +19,7 @@ from rast import AsyncRast, Lock, Rast, RastError
 
 ENDPOINTS = Rast().endpoints
 WRITTEN = (200, {"revision": 2, "value": 1})
+CLOCK_BOOTTIME = 7
 check = unittest.TestCase()
 
 
@@ -134,6 +135,16 @@ async def writes_reuse_a_slot_until_it_is_superseded(kind, name):
     check.assertEqual(sequences, ("1", "2", "3", "1"))
     check.assertEqual([slot == slots[0] for slot in slots], [True, True, True, False])
     check.assertEqual(len(set(uniques)), 4)
+
+
+async def a_write_is_never_repeated_without_its_key(kind, name):
+    responses = iter([(400, {"code": "answer_too_large"}), (409, {"code": "already_applied"})])
+    with FakeNode(lambda _: next(responses)) as node:
+        client = kind(node.url)
+        drain = {"then": [{"list": {"prefix": "inbox/"}}, {"delete": {"prefix": "inbox/"}}]}
+        check.assertFalse((await failure(client.transaction(drain), "answer_too_large")).may_be_applied)
+        check.assertTrue((await failure(client.transaction(drain), "already_applied")).may_be_applied)
+    check.assertEqual([key.split(":")[2] for key in node.header_values("Idempotency-Key")], ["1", "2"])
 
 
 async def a_full_table_is_reported_and_blocks_no_lock(kind, name):
@@ -287,7 +298,7 @@ BOTH_CLIENTS = [
     an_outage_is_reported_and_closing_ends_every_wait, a_balancer_that_forgets_its_connections_costs_one_timeout,
     updates_lose_nothing_and_keep_the_lease_and_type, waiters_acquire_a_lock_in_order_and_name_their_process,
     deleting_a_lock_admits_the_next_waiter, a_token_without_grants_for_the_queue_can_lock,
-    failing_calls_do_not_move_renewals_to_another_node,
+    failing_calls_do_not_move_renewals_to_another_node, a_write_is_never_repeated_without_its_key,
 ]
 
 
@@ -339,7 +350,7 @@ class ApplicationTests(unittest.TestCase):
     def test_a_lock_is_not_held_after_a_long_suspend(self):
         with Rast().lock("suspended", ttl=600) as lock, mock.patch("rast._leases.Lease.renew"):
             clock = time.clock_gettime
-            with mock.patch("time.clock_gettime", lambda which: clock(which) + 700 * (which == time.CLOCK_BOOTTIME)):
+            with mock.patch("time.clock_gettime", lambda which: clock(which) + 700 * (which == CLOCK_BOOTTIME)):
                 self.assertFalse(lock.is_held)
                 self.assertTrue(lock.lost.wait(20))
 

@@ -53,12 +53,3 @@ def tightened(document: Any) -> Any:
         if OPEN_ENUM in node:
             node["enum"] = node.pop(OPEN_ENUM)
     return document
-
-
-def as_generated(document: Any) -> Any:
-    """A copy as openapi-generator reads it for Go: an object is closed unless it says otherwise."""
-    document = copy.deepcopy(document)
-    for _, node in response_parts(document):
-        if "properties" in node:
-            node.setdefault("additionalProperties", False)
-    return document

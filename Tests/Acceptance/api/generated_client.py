@@ -1,16 +1,13 @@
-"""Calls a cluster with clients that are generated from openapi.yaml, and from a released version of that file.
+"""Calls a cluster with a client that is generated from openapi.yaml.
 
-Generators for other languages are stricter than this one. So each response must also match the file of its client.
+Generators for other languages are stricter than this one. So each response must also match the file.
 
-    .build-tools/generator/bin/python Tests/Acceptance/api/generated_client.py [--rast FILE] [--released FILE] [--java]
+    .build-tools/generator/bin/python Tests/Acceptance/api/generated_client.py [--rast FILE] [--java]
 
-The default for --released is the file of 0.5.0, the last one that forbids unknown fields and codes.
 The generator is openapi-python-client, which scripts/setup installs. --java takes openapi-generator instead. For that,
 run `scripts/setup generator`, and use the Python of .build-tools/java-generator.
 """
 import argparse
-import concurrent.futures
-import gzip
 import importlib
 import io
 import json
@@ -165,21 +162,17 @@ def check_incident(client: PythonClient) -> None:
     assert client.put("a", b"", expected=[503]).code == "no_leader"
 
 
-def generate_clients(folder: pathlib.Path, file: pathlib.Path) -> list[PythonClient]:
-    current, released = ROOT / "openapi.yaml", folder / "released.yaml"
-    released.write_bytes(gzip.decompress(file.read_bytes()) if file.suffix == ".gz" else file.read_bytes())
-    new, old = map(YAML(typ="safe").load, (current, released))
-    if closed := list(contract.closed_parts(new)):
+def generate_client(folder: pathlib.Path) -> PythonClient:
+    file = ROOT / "openapi.yaml"
+    document = YAML(typ="safe").load(file)
+    if closed := list(contract.closed_parts(document)):
         sys.exit("\n".join(f"openapi.yaml: {each}" for each in closed))
-    with concurrent.futures.ThreadPoolExecutor() as pool:
-        return list(pool.map(
-            PythonClient, (current, released), (contract.tightened(new), contract.as_generated(old)), [folder] * 2))
+    return PythonClient(file, contract.tightened(document), folder)
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--rast", default=RAST)
-    parser.add_argument("--released", type=pathlib.Path, default=ROOT / "Tests/Releases/openapi.yaml.gz")
     parser.add_argument("--java", action="store_true")
     options = parser.parse_args()
     aliases = re.findall(r"[:-] \*[a-z]\w+", (ROOT / "openapi.yaml").read_text())
@@ -187,24 +180,22 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as scratch:
         folder = pathlib.Path(scratch)
         sys.path.insert(0, scratch)
-        clients = [] if options.java else generate_clients(folder, options.released)
+        client = None if options.java else generate_client(folder)
         secrets = Secrets(options.rast, folder)
         cluster = Cluster("node", options.rast, folder, *SMALL_FILES, "--election-timeout", "2s", secrets=secrets)
         try:
             cluster.start(*NODES)
             cluster.wait_until_ready()
             follower = cluster.leader() % len(NODES) + 1
-            if options.java:
+            if not client:
                 return check(JavaGeneratorClient(folder, cluster.url(follower), secrets), cluster)
-            for client in clients:
-                client.connect(cluster.url(follower), secrets)
-                check(client, cluster)
-                check_other_responses(client)
+            client.connect(cluster.url(follower), secrets)
+            check(client, cluster)
+            check_other_responses(client)
             for node in set(NODES) - {follower}:
                 cluster.running.pop(node).kill()
-            for client in clients:
-                check_incident(client)
-                print(f"ok: the client of {client.name}.yaml reads all responses")
+            check_incident(client)
+            print("ok: the generated client reads all responses")
         finally:
             end_all()
 

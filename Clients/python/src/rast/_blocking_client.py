@@ -145,27 +145,8 @@ class Lock(BaseLock):
 
     def __init__(self, rast: Rast, key: str, ttl: float | str) -> None:
         super().__init__(rast, key, ttl)
-        self.rast = rast
         self.lost = threading.Event()
-        self.released = threading.Event()
-
-    def acquire(self, value: str | bytes) -> bool:
-        """Tries once to acquire a lock that was created directly. After a release or a loss, it can be used again."""
-        if self._tenure and not (self._tenure.is_over or self._tenure.lease.is_inherited):
-            return False
-        with ignoring("lock_timeout"):
-            complete(self._acquire(value, 0, self.lost.set))
-            self.lost.clear()
-            self.released.clear()
-            return True
-        return False
-
-    def renew(self) -> None:
-        """Updates `is_held` immediately. The lock also renews itself automatically."""
-        if self._tenure and not self._tenure.lease.is_inherited:
-            self._tenure.renew()
 
     def release(self) -> None:
         """Releases the lock before the end of its block."""
-        self.released.set()
         complete(self._release())

@@ -123,7 +123,6 @@ class BaseLock:
         cluster = self._client._cluster
         keeper = self._client._keepers.get()
         lease, self.fence = await Acquisition(cluster, keeper, self.key, value_bytes(value), self.ttl, timeout).run()
-        self._is_released = False
         self._tenure = Tenure(cluster, keeper, lease, on_loss)
         self._tenure.start()
 

@@ -3,7 +3,6 @@ import inspect
 import json
 import random
 import re
-import warnings
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, TypeVar
 from urllib.parse import parse_qsl, quote
@@ -50,16 +49,12 @@ class Operations:
     async def put(
         self, /, key: str, value: str | bytes, headers: Mapping[str, str] = {}, *, ttl: str | float | None = None,
         lease: str | int | None = None, if_revision: int | None = None, if_absent: bool = False,
-        timeout: float | str | None = None, previous: None = None, redirect: None = None,
+        timeout: float | str | None = None,
     ) -> int:
         """Stores a value and returns the key's new revision. A failed condition raises `condition_failed`.
 
-        `ttl` is a duration such as "30s", a number of seconds, or "keep". `previous` and `redirect` are deprecated.
+        `ttl` is a duration such as "30s", a number of seconds, or "keep".
         """
-        if previous is not None or redirect is not None:
-            # The blocking client adds two frames.
-            warnings.warn("`previous` and `redirect` have no effect on put(): use request()", DeprecationWarning,
-                          stacklevel=4 if self._cluster.runtime.is_blocking else 2)
         fields = header_fields(headers) | condition_fields(if_revision, if_absent)
         request = Request("PUT", key_path(key), expiry_query(ttl, lease), fields, value_bytes(value))
         return int((await self._json(request, timeout))["revision"])

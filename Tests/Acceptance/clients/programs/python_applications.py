@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 from python_stand_ins import FakeNode, Relay
-from rast import AsyncRast, Lock, Rast, RastError
+from rast import AsyncRast, Rast, RastError
 
 ENDPOINTS = Rast().endpoints
 WRITTEN = (200, {"revision": 2, "value": 1})
@@ -432,14 +432,6 @@ class ApplicationTests(unittest.TestCase):
         with FakeNode(respond) as node:
             self.assertEqual(asyncio.run(update(AsyncRast(node.url))), "updated")
 
-    def test_a_released_lock_can_be_acquired_again(self):
-        lock = Lock(Rast(), "lock/again", "10s")
-        for _ in range(2):
-            self.assertTrue(lock.acquire("me"))
-            self.assertFalse(lock.released.is_set())
-            lock.release()
-            self.assertIsNone(lock.rast.get("lock/again"))
-
     def test_a_forked_child_has_its_own_slots(self):
         with FakeNode(lambda _: WRITTEN) as node:
             client = Rast(node.url)
@@ -508,11 +500,6 @@ class ApplicationTests(unittest.TestCase):
             client.get.return_value = "mocked"
             self.assertEqual(client.get("k"), "mocked")
         self.assertFalse(inspect.iscoroutinefunction(inspect.unwrap(Rast.get)))
-
-    def test_an_option_without_effect_is_reported(self):
-        with self.assertWarnsRegex(DeprecationWarning, "no effect") as warning:
-            Rast().put("unused-option", "v", previous=True)
-        self.assertEqual(warning.filename, __file__)
 
 
 unittest.main()

@@ -11,7 +11,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
-from rast import AsyncRast, Lock, Rast, RastError
+from rast import AsyncRast, Rast, RastError
 
 
 class PythonTests(unittest.TestCase):
@@ -127,18 +127,11 @@ class PythonTests(unittest.TestCase):
     def test_errors_can_cross_processes(self):
         self.assertTrue(pickle.loads(pickle.dumps(RastError("unreachable", "silent", True))).may_be_applied)
 
-    def test_calls_of_the_released_example_client_work(self):
-        rast = Rast(Rast().endpoints, Rast().token, os.environ["RAST_CACERT"], 30)
-        revision = rast.put("python/a?b", "1", {"If-None-Match": "*"}, ttl=60, timeout="5s")
-        body, _ = rast.request("GET", "/kv/python/a?b", None, {}, 1, after=revision - 1)
-        self.assertEqual(body, b"1")
+    def test_a_question_mark_in_a_raw_request_belongs_to_the_key(self):
+        rast = Rast()
+        revision = rast.put("python/a?b", "1")
+        self.assertEqual(rast.request("GET", "/kv/python/a?b", wait=1, after=revision - 1).body, b"1")
         self.assertEqual(rast.call("GET", "/kv", prefix="python/a?")["count"], 1)
-        lock = Lock(rast, "python/manual", 60)
-        self.assertTrue(lock.acquire("me"))
-        self.assertFalse(Lock(rast, "python/manual", 60).acquire("you"))
-        rast.put("python/attached", "x", lease=lock.lease)
-        lock.release()
-        self.assertIsNone(rast.get("python/attached"))
 
 
 unittest.main()

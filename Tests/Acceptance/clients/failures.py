@@ -16,12 +16,13 @@ class Service:
     def __init__(self, rast, scenario, ttl, **options):
         self.rast = rast.another(**options)
         self.prefix = f"{scenario}/{rast.name}"
+        self.lock_key = f"lock/{self.prefix}"
         self.setting = f"{self.prefix}/setting"
         revision = rast.put(self.setting, "first")
         self.watch = self.rast.start("watch", self.setting, since=revision - 1)
-        self.follow = self.rast.start("follow", self.setting, poll=1)
+        self.follow = self.rast.start("follow", self.setting)
         self.registration = self.rast.start("register", f"{self.prefix}/address", "here", ttl=ttl)
-        self.lock = self.rast.start("lock", f"{self.prefix}/lock", ttl=ttl)
+        self.lock = self.rast.start("lock", self.lock_key, ttl=ttl)
         equal(self.watch.next()["value"], "first")
         self.await_setting("first")
         self.registration.next()
@@ -33,9 +34,11 @@ class Service:
     def await_registration(self, observer):
         wait_until(f"{self.prefix} is registered", lambda: observer.get(f"{self.prefix}/address") == "here")
 
-    def stop(self):
-        """Fails if the lock has reported a loss that the scenario did not expect."""
-        self.lock.release()
+    def stop(self, has_lost_lock=True):
+        if has_lost_lock:
+            self.lock.release_lost()
+        else:
+            self.lock.release()
         self.registration.release()
         self.rast.close()
 
@@ -55,15 +58,16 @@ def a_frozen_node_costs_no_lock(site, clients):
             each.await_setting("second")
         time.sleep(10)
         for each in services:
-            equal(each.rast.entry(f"{each.prefix}/lock")["revision"], each.fence)
-            each.stop()
+            equal(each.rast.entry(each.lock_key)["revision"], each.fence)
+            each.stop(has_lost_lock=False)
         site.cluster.running[node].send_signal(signal.SIGCONT)
         site.cluster.wait_until_ready()
 
 
 def a_revoked_token_is_reported_and_can_be_replaced(site, clients):
     file = site.folder / "rotated.token"
-    file.write_text(site.run("token", "create", "old", "--grant", "revoked/:rw"))
+    grants = ["--grant", "revoked/:rw", "--grant", "lock/revoked/:rw"]
+    file.write_text(site.run("token", "create", "old", *grants))
     services = [Service(rast, "revoked", ttl=3, token_file=str(file)) for rast in clients]
     site.run("token", "revoke", "old")
     for each in services:
@@ -72,8 +76,9 @@ def a_revoked_token_is_reported_and_can_be_replaced(site, clients):
         equal(each.lock.next(), "lost")
         wait_until("the lock is no longer held", lambda: not each.lock.is_held())
         wait_until("the registration expires", lambda: clients[0].get(f"{each.prefix}/address") is None)
+        wait_until("the lock expires", lambda: clients[0].get(each.lock_key) is None)
         clients[0].put(each.setting, "second")
-    file.write_text(site.run("token", "create", "new", "--grant", "revoked/:rw"))
+    file.write_text(site.run("token", "create", "new", *grants))
     for each in services:
         each.await_setting("second")
         each.await_registration(clients[0])
@@ -83,7 +88,7 @@ def a_revoked_token_is_reported_and_can_be_replaced(site, clients):
 def a_lock_that_survives_an_outage_stays_with_its_holder(site, clients):
     """Only the responses to renewals are lost, so the leases survive, as they do while a cluster has no leader."""
     with FaultyProxy(site.cluster) as proxy:
-        locks = [rast.another(endpoints=proxy.url).start("lock", f"survivor/{rast.name}", ttl=6) for rast in clients]
+        locks = [rast.another(endpoints=proxy.url).start("lock", f"lock/kept/{rast.name}", ttl=6) for rast in clients]
         guards = [lock.next()["guard"] for lock in locks]
         proxy.faults = itertools.repeat(LOST_RESPONSE)
         for lock in locks:
@@ -99,17 +104,17 @@ def a_lock_that_survives_an_outage_stays_with_its_holder(site, clients):
 def services_recover_from_an_outage_longer_than_their_leases(site, clients):
     """The services know only node 3, so the other nodes let their leases expire while it is frozen."""
     services = [Service(rast, "outage", ttl=5, endpoints=site.cluster.url(3), timeout=2) for rast in clients]
-    standbys = [each.rast.start("lock", f"{each.prefix}/lock") for each in services]
+    standbys = [each.rast.start("lock", each.lock_key) for each in services]
     site.cluster.running[3].send_signal(signal.SIGSTOP)
     for each in services:
-        wait_until("the lock expires", lambda: clients[0].get(f"{each.prefix}/lock") is None, every=0.02)
+        wait_until("the lock expires", lambda: clients[0].get(each.lock_key) is None, every=0.02)
         equal(each.lock.next(seconds=0), "lost")
         equal(each.lock.is_held(), False)
     for each in services:
         wait_until("the registration expires", lambda: clients[0].get(f"{each.prefix}/address") is None)
         clients[0].put(each.setting, "second")
     site.cluster.kill()
-    for call in [rast.start("lock", "outage/bounded", timeout=3) for rast in clients]:
+    for call in [rast.start("lock", "lock/bounded", timeout=3) for rast in clients]:
         call.fails("unreachable")
     site.cluster.start(*NODES)
     for each, standby in zip(services, standbys):

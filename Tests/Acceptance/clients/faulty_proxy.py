@@ -17,6 +17,7 @@ class FaultyProxy(http.server.ThreadingHTTPServer):
         self.cluster = cluster
         self.url = f"https://127.0.0.1:{self.server_port}/store"
         self.faults = iter(())
+        self.faulty_methods = {"PUT", "POST", "DELETE"}
         self.requests = []
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(cluster.secrets.folder / "node.pem", cluster.secrets.folder / "node-key.pem")
@@ -41,7 +42,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         assert self.path.startswith("/store/"), self.path
         path = self.path.removeprefix("/store")
         self.server.requests.append({"path": path, "headers": self.headers, "port": self.client_address[1]})
-        fault = next(self.server.faults, None) if self.command != "GET" or path.startswith("/watch") else None
+        may_fail = self.command in self.server.faulty_methods or path.startswith("/watch")
+        fault = next(self.server.faults, None) if may_fail else None
         self.close_connection = fault == LOST_RESPONSE or isinstance(fault, bytes)
         if isinstance(fault, bytes):
             self.wfile.write(b"HTTP/1.1 200 OK\r\nRast-Revision: 4\r\nConnection: close\r\n\r\n" + fault)
@@ -49,12 +51,13 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.respond(fault[0], json.dumps(fault[1]).encode())
         else:
             cluster = self.server.cluster
-            status, _, content = call(
+            status, fields, content = call(
                 cluster.ports[1], self.command, path, body, dict(self.headers), 30, cluster.secrets.context)
             if not fault:
-                self.respond(status, content)
+                self.respond(status, content, fields.get("Rast-Revision", 0))
 
     do_GET = do_PUT = do_POST = do_DELETE = relay
 
-    def respond(self, status, content):
-        self.wfile.write(f"HTTP/1.1 {status} Status\r\nContent-Length: {len(content)}\r\n\r\n".encode() + content)
+    def respond(self, status, content, revision=0):
+        head = f"HTTP/1.1 {status} Status\r\nRast-Revision: {revision}\r\nContent-Length: {len(content)}\r\n\r\n"
+        self.wfile.write(head.encode() + content)

@@ -89,6 +89,13 @@ class Call:
         self.driver.start(None, "release", self.number).next()
         equal(self.next(), "released")
 
+    def release_lost(self):
+        """Leaves the block of a lock that was lost, whether or not its holder has been notified yet."""
+        self.driver.start(None, "release", self.number).next()
+        while (result := self.result()).get("value") == "lost":
+            pass
+        equal((result.get("code"), result.get("may_be_applied")), ("lock_lost", True))
+
 
 class Client:
     """Has the methods of `Rast`. `start` runs one of them in the background."""

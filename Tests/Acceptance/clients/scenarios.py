@@ -2,6 +2,8 @@
 import itertools
 import json
 import random
+import ssl
+import threading
 
 from faulty_proxy import LOST_RESPONSE, FaultyProxy
 from lib.cluster import Process, free_port, wait_until
@@ -22,11 +24,7 @@ def keys_and_values_round_trip(site, rast):
         entry = rast.entry("bytes")
         equal((entry["data"], entry["value"]), (data, text))
     rast.put("bytes", b"caf\xe9")
-    if rast.name == "javascript":
-        equal([rast.get("bytes"), rast.get("bytes")], ["caf\ufffd"] * 2)
-        equal(rast.driver.log.read_text().count("is not UTF-8"), 1)
-    else:
-        assert "use entry()" in rast.start("get", "bytes").fails("argument")
+    assert "use entry()" in rast.start("get", "bytes").fails("argument")
     equal((rast.get("absent"), rast.entry("absent"), rast.delete("absent")), (None, None, False))
 
 
@@ -67,6 +65,27 @@ def large_results_are_complete(site, rast):
     equal(rast.delete_prefix("many/"), 1800)
 
 
+def a_repeat_of_a_write_with_a_large_response_is_not_applied(site, rast):
+    drains = f"drains/{rast.name}"
+    rast.put("inbox/large", "x" * 100_000)
+    drain = {"then": [
+        {"add": {"key": drains, "by": 1}}, {"list": {"prefix": "inbox/"}}, {"delete": {"prefix": "inbox/"}}]}
+    with FaultyProxy(site.cluster) as proxy:
+        proxy.faults = iter([LOST_RESPONSE])
+        rast.another(endpoints=proxy.url).start("transaction", drain).fails("already_applied", may_be_applied=True)
+    equal(rast.get(drains), "1")
+
+
+def a_prefix_that_ends_within_a_name_deletes_only_on_request(site, rast):
+    for key in ["tenants/1/a", "tenants/10/a", "tenants/2/a", "tenants/20/a"]:
+        rast.put(key, "x")
+    rast.start("delete_prefix", "tenants/1").fails("partial_prefix")
+    rast.start("transaction", {"then": [{"delete": {"prefix": "tenants/1"}}]}).fails("partial_prefix")
+    equal(rast.delete_prefix("tenants/1", partial=True), 2)
+    rast.transaction({"then": [{"delete": {"prefix": "tenants/2", "partial": True}}]})
+    equal(rast.list("tenants/"), [])
+
+
 def call_reaches_the_administration_routes(site, rast):
     admin = rast.another(token=site.secrets.admin)
     for path in ["/status", "/token", "/usage", "/usage/clients", "/quotas", "/leases", "/cluster/members"]:
@@ -89,8 +108,10 @@ def wrong_arguments_send_nothing(site, rast):
             start("put", "k", "v", if_absent="no"), start("put", "k", "v", if_revision="4"),
             start("put", "k", "v", if_revision=4, if_absent=True), start("put", "k", "v", headers={"A": "b\r\nC: d"}),
             start("list", None), start("list", "\ud800"), start("watch", "k", since="soon"),
-            start("follow", "k", poll=0), start("lock", "k", ttl=0.01), start("lock", "k", timeout="5s"),
-            start("lock", ""), start("register", "k", 8080), start("call", "GET", "status")]
+            start("lock", "lock/k", ttl=0.01), start("lock", "lock/k", timeout="5s"),
+            *(start("lock", key) for key in ("", "report", "jobs/report", "lock", "lock/", "lock/..", "lock/lock/a")),
+            start("follow", None), start("delete_prefix", "k", partial="no"),
+            start("register", "k", 8080), start("call", "GET", "status")]
         for call in calls:
             call.fails("argument")
         equal(proxy.requests, [])
@@ -158,6 +179,19 @@ def token_files_are_read_as_editors_save_them(site, rast):
         assert site.token not in rast.start("connect", **options).fails("argument")
 
 
+def credential_files_are_pem_and_a_missing_one_is_not_named(site, rast):
+    text, file = site.secrets.ca.read_text(), site.folder / "edited.pem"
+    file.write_bytes(text.replace("\n", "\r\n").encode("utf-8-sig"))
+    equal(rast.another(cacert=str(file)).get("absent"), None)
+    for content in [b"", ssl.PEM_cert_to_DER_cert(text)]:
+        file.write_bytes(content)
+        assert "is not PEM" in rast.start("connect", cacert=str(file)).result()["text"]
+    for option in ["token_file", "cacert", "cert"]:
+        message = rast.start("connect", **{option: str(site.folder / "s3cret.pem")}).result()["text"]
+        assert "does not exist" in message and "s3cret" not in message, message
+    rast.start("connect", key=str(file)).fails("argument")
+
+
 def connections_are_reused(site, rast):
     with FaultyProxy(site.cluster) as proxy:
         rast = rast.another(endpoints=proxy.url)
@@ -218,13 +252,88 @@ def a_watch_resumes_after_its_last_complete_event(site, rast):
               [None, "4", "5.0", "7"])
 
 
+def follow_applies_whole_revisions_and_reloads_after_a_gap(site, rast):
+    prefix = f"followed/{rast.name}/"
+    revision = rast.put(f"{prefix}b", "listed")
+
+    def line(kind, position, name="", value="", encoding="utf-8"):
+        event = {"event": kind, "id": position, "revision": int(float(position)), "key": prefix + name, "value": value,
+                 "encoding": encoding, "contentType": "text/plain", "createdRevision": 2, "version": 1}
+        return json.dumps(event).encode() + b"\n"
+
+    def held_back(*responses):
+        """Each response waits until the state before it has been seen, so that `follow` skips none."""
+        for response in responses:
+            seen.acquire(timeout=60)
+            yield response
+
+    def expect(**values):
+        equal(list(follow.next().items()), [(prefix + name, value) for name, value in values.items()])
+        seen.release()
+
+    seen = threading.Semaphore(0)
+    first, second = revision + 1, revision + 2
+    with FaultyProxy(site.cluster) as proxy:
+        proxy.faults = itertools.chain(
+            held_back(line("put", f"{first}.0", "c", "1")),
+            [line("progress", f"{first}.0") + line("put", f"{first}", "a", "1")],
+            held_back(line("delete", f"{second}.0", "b") + line("put", f"{second}", "c", "/w==", "base64"),
+                      line("put", f"{second + 1}.0", "d", "half of a transaction")),
+            [(410, {"code": "compacted"})], itertools.repeat(line("progress", f"{revision}")))
+        client = rast.another(endpoints=proxy.url)
+        follow = client.start("follow", prefix)
+        expect(b="listed")
+        expect(a="1", b="listed", c="1")
+        expect(a="1")
+        expect(b="listed")
+        client.close()
+        equal(sum(each["path"].startswith("/kv?") and "limit" not in each["path"] for each in proxy.requests), 2)
+
+
+def a_block_fails_only_if_its_lock_was_lost(site, rast):
+    key = f"election/{rast.name}"
+    for lose in [lambda: rast.delete(key), lambda: rast.call("DELETE", f"/leases/{held['lease']}")]:
+        lock = rast.start("lock", key, ttl=60)
+        held = lock.next()
+        rast.put("attached", "x", lease=held["lease"])
+        lose()
+        lock.release_lost()
+        equal(rast.get("attached"), None)
+
+    with FaultyProxy(site.cluster) as proxy:
+        lock = rast.another(endpoints=proxy.url).start("lock", key, ttl=60)
+        guard = lock.next()["guard"]
+        rast.put(key, "a new address", ttl="keep")
+        equal(rast.transaction({"if": [guard]})["succeeded"], True)
+        # The repeated revocation finds no lease.
+        proxy.faulty_methods = {"DELETE"}
+        proxy.faults = iter([LOST_RESPONSE])
+        lock.release()
+    equal(rast.get(key), None)
+
+
+def a_late_request_that_recreates_a_lock_does_not_hide_its_loss(site, rast):
+    key = f"lock/late/{rast.name}"
+    with FaultyProxy(site.cluster) as proxy:
+        proxy.faults = iter([None, LOST_RESPONSE])
+        lock = rast.another(endpoints=proxy.url).start("lock", key, ttl=60)
+        lease = lock.next()["lease"]
+        # The renewals must not see the key while it is absent.
+        proxy.faults = itertools.repeat((503, {"code": "no_leader"}))
+        rast.delete(key)
+        rast.call("POST", f"/{key}?lease={lease}")
+        proxy.faults = iter(())
+        equal(lock.next(), "lost")
+        lock.release_lost()
+
+
 def locks_exclude_the_command_and_report_their_loss(site, rast):
     key = f"lock/{rast.name}"
     first = rast.start("lock", key, ttl=60)
     held = first.next()
     words = ["lock", rast.name, "--wait", "2m", "--hold", "10m", "--timeout", "30s", "--", "true"]
     command = Process("lock", [site.cluster.rast, *words], site.folder, site.environment)
-    wait_until("the command waits", lambda: rast.list(f"lock-queue/{rast.name}/"))
+    wait_until("the command waits", lambda: rast.call("GET", f"/{key}")["waiters"])
     rast.start("lock", key, timeout=0.3).fails("lock_timeout")
     equal(command.poll(), None)
     equal(rast.transaction({"if": [held["guard"]]})["succeeded"], True)
@@ -239,7 +348,7 @@ def locks_exclude_the_command_and_report_their_loss(site, rast):
     rast.put(key, "another holder")
     equal(second.next(), "lost")
     equal(second.is_held(), False)
-    second.release()
+    second.release_lost()
     equal(rast.get(key), "another holder")
 
 
@@ -264,5 +373,8 @@ ALL = [
     endpoints_are_completed_or_refused, token_files_are_read_as_editors_save_them, connections_are_reused,
     a_lost_response_does_not_repeat_a_write, errors_say_whether_a_write_may_be_applied,
     a_watch_resumes_after_its_last_complete_event, locks_exclude_the_command_and_report_their_loss,
-    a_registration_returns_but_overwrites_nobody,
+    a_registration_returns_but_overwrites_nobody, a_repeat_of_a_write_with_a_large_response_is_not_applied,
+    a_prefix_that_ends_within_a_name_deletes_only_on_request, credential_files_are_pem_and_a_missing_one_is_not_named,
+    follow_applies_whole_revisions_and_reloads_after_a_gap, a_block_fails_only_if_its_lock_was_lost,
+    a_late_request_that_recreates_a_lock_does_not_hide_its_loss,
 ]

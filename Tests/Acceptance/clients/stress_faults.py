@@ -11,6 +11,9 @@ from collections.abc import Callable
 
 from lib.cluster import NODES, Cluster, free_port, wait_until
 
+# The folders that the workers use.
+FOLDERS = ["count/", "election/", "lock/", "lock-queue/", "pair/", "quiet/", "services/"]
+
 
 class Relay:
     """Passes TCP connections on to a node, as a load balancer does."""
@@ -136,8 +139,8 @@ class Faults:
         def create() -> str:
             # An attempt with an unknown outcome uses up its name.
             self.token_count += 1
-            grant = {"prefix": "", "read": True, "write": True}
-            body = json.dumps({"name": f"app-{self.token_count}", "grants": [grant]})
+            grants = [{"prefix": folder, "read": True, "write": True} for folder in FOLDERS]
+            body = json.dumps({"name": f"app-{self.token_count}", "grants": grants})
             return json.loads(self.cluster.ask(1, "/cluster/tokens", "POST", body))["token"]
         self.next_token = wait_until("a token is created", create)
         self.tokens.append(f"app-{self.token_count}")

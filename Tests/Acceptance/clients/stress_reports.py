@@ -17,8 +17,10 @@ from typing import Any
 Report = dict[str, Any]
 
 # A majority of the nodes is always available, so only calls with a short timeout may give up. A write in doubt keeps
-# its token, which may be revoked before the retry.
-ALLOWED_CODES = defaultdict(lambda: {"unauthorized"}, hurry={"unauthorized", "unreachable", "lock_timeout"})
+# its token, which may be revoked before the retry. A lock with a TTL of 5 s may expire while its node is frozen.
+ALLOWED_CODES = defaultdict(
+    lambda: {"unauthorized"}, lock={"unauthorized", "lock_lost"}, cancel={"unauthorized", "lock_lost"},
+    hurry={"unauthorized", "lock_lost", "unreachable", "lock_timeout"})
 
 
 def grouped(reports: list[Report], event: str, field: str) -> dict[str, list[Report]]:

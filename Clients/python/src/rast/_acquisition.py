@@ -6,22 +6,17 @@ import math
 import os
 import re
 import socket
-from collections.abc import Awaitable, Callable
 
-from ._arguments import check_seconds, key_path
+from ._arguments import check_seconds, lock_path
 from ._cluster import Cluster
 from ._errors import RastError, ignoring, warn
 from ._keeper import Keeper
 from ._leases import Lease
-from ._operations import read_entry
 from ._process import now
 from ._retries import LEASE_STEPS, ONE_ATTEMPT_SECONDS, Lane, Request
 from ._runtime import complete, gate
 from ._scheduler import Job
 
-QUEUED_KEYS = re.compile("(lock|election)/.", re.DOTALL)
-# An older node, a token without grants for the queue, a key that is too long for it, or a proxy's list of routes.
-ROUTE_REFUSALS = ("no_route", "forbidden", "bad_key", "403", "404", "405")
 # Each place in the cluster's queue costs a connection and a lease, so additional waiters queue in the process.
 PLACES_PER_KEY = 64
 # A frozen node holds up the queue for one poll and one attempt's patience.
@@ -33,10 +28,8 @@ STALL_SECONDS_MIN = 5
 class Acquisition:
     """One caller's wait for a lock.
 
-    For a key under `lock/` or `election/`, a node waits in the lock's queue on the caller's behalf. The place belongs
-    to the caller's lease, so the request can be repeated on any node. For other keys, and if the route is refused, one
-    waiter per process polls the key, and tries to create it whenever it is absent. In both cases, creating the key
-    decides, so the two methods exclude each other.
+    A node waits in the lock's queue on the caller's behalf. The place belongs to the caller's lease, so the request can
+    be repeated on any node.
     """
 
     def __init__(
@@ -47,6 +40,7 @@ class Acquisition:
         self._cluster = cluster
         self._keeper = keeper
         self._key = key
+        self._path = lock_path(key)
         self._value = value
         self._ttl = ttl
         self._timeout = timeout
@@ -61,7 +55,8 @@ class Acquisition:
     async def run(self) -> tuple[Lease, int]:
         """Returns the lease that holds the key, and the fencing token."""
         try:
-            return await self._take_turns()
+            async with gate(self._cluster.runtime, self._path, PLACES_PER_KEY, self._wait_until, self._timed_out):
+                return await self._persist()
         except BaseException as error:
             # The lease may have a place in the queue, or even the lock.
             if self._lease:
@@ -70,21 +65,12 @@ class Acquisition:
         finally:
             self._keeper.renewals.cancel(self._renewal)
 
-    async def _take_turns(self) -> tuple[Lease, int]:
-        runtime = self._cluster.runtime
-        async with gate(runtime, ("queue", self._key), PLACES_PER_KEY, self._wait_until, self._timed_out):
-            if QUEUED_KEYS.match(self._key):
-                with ignoring(*ROUTE_REFUSALS):
-                    return await self._persist(self._wait_in_queue)
-            async with gate(runtime, ("poll", self._key), 1, self._wait_until, self._timed_out):
-                return await self._persist(self._compete)
-
-    async def _persist(self, take: Callable[[], Awaitable[tuple[Lease, int]]]) -> tuple[Lease, int]:
+    async def _persist(self) -> tuple[Lease, int]:
         """Continues through outages, and starts again with a new lease if the old one is lost."""
         while True:
             try:
                 with ignoring("lease_not_found", "cluster_changed"):
-                    lease, fence = await take()
+                    lease, fence = await self._wait_in_queue()
                     # After slow writes, as during an election, too little of the TTL is certain.
                     if lease.time_left > self._ttl / 2 or await lease.renew(self._cluster, timeout=self._time_left()):
                         return lease, fence
@@ -104,32 +90,26 @@ class Acquisition:
 
     async def _wait_in_queue(self) -> tuple[Lease, int]:
         lease = await self._own_lease()
-        kind, _, name = self._key.partition("/")
-        path = key_path(name, route=kind)
         # Most locks are free. The first request only joins the queue, so a burst of them can share a few connections.
         wait = 0.001 if self._timeout != 0 else 0
         lane: Lane | None = LEASE_STEPS
         while True:
             with ignoring("lock_held"):
-                reply = await self._cluster.send(Request(
-                    "POST", path, {"lease": lease.id}, _holder_type(), self._value, wait, self._time_left(wait),
-                    lane=lane, cluster_id=lease.cluster_id, is_idempotent=True))
-                return lease, json.loads(reply.body)["revision"]
+                return lease, await self._ask(lease, wait, lane)
             wait = self._next_poll()
             lane = None
 
-    async def _compete(self) -> tuple[Lease, int]:
-        while True:
-            entry = await read_entry(self._cluster, self._key, self._time_left(), LEASE_STEPS)
-            while entry:
-                # The write has succeeded, but its response was lost.
-                if self._lease and self._lease.owns(entry, self._cluster):
-                    return self._lease, entry.revision
-                wait = self._next_poll()
-                entry = await read_entry(self._cluster, self._key, self._time_left(wait), None, wait, entry.revision)
-            lease = await self._own_lease()
-            if fence := await lease.store(self._cluster, self._value, 0, self._time_left(), _holder_type()):
-                return lease, fence
+    async def _ask(self, lease: Lease, wait: float, lane: Lane | None) -> int:
+        """Returns the fencing token, or raises `lock_held`."""
+        try:
+            reply = await self._cluster.send(Request(
+                "POST", self._path, {"lease": lease.id}, _holder_type(), self._value, wait, self._time_left(wait),
+                lane=lane, cluster_id=lease.cluster_id, is_idempotent=True))
+        except RastError as error:
+            lease.has_unanswered_write |= error.may_be_applied
+            raise
+        lease.has_unanswered_write |= reply.follows_unanswered_write
+        return int(json.loads(reply.body)["revision"])
 
     async def _own_lease(self) -> Lease:
         if not self._lease:

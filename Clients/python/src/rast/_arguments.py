@@ -67,6 +67,16 @@ def key_path(key: str, route: str = "kv") -> str:
     return f"/{route}/" + quote(key, safe="/" if is_plain else "")
 
 
+def lock_path(key: str) -> str:
+    """Other spellings are refused: the same word would name different locks here and in `rast lock`."""
+    check_type("key", key, str)
+    route, _, name = key.partition("/")
+    if route not in ("lock", "election") or name in ("", ".", "..") or name.startswith(f"{route}/"):
+        raise ValueError("the key of a lock must be 'lock/NAME', where NAME is as in `rast lock NAME`, "
+                         "or 'election/NAME'")
+    return key_path(name, route)
+
+
 def value_bytes(value: str | bytes) -> bytes:
     check_type("value", value, str, bytes)
     return value.encode() if isinstance(value, str) else value

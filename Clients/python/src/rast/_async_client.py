@@ -4,10 +4,11 @@ import contextlib
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable
 from typing import TypeVar
 
-from ._changes import POLL_SECONDS, ErrorHandler, Follower, Watcher
+from ._changes import ErrorHandler, Watcher
 from ._client import Client
 from ._errors import ignoring, warn
 from ._locks import BaseLock
+from ._mirror import Follower
 from ._operations import Operations
 from ._registration import Registration
 from ._results import Event
@@ -18,7 +19,7 @@ Result = TypeVar("Result")
 
 
 async def _iterate(
-    source: Callable[[], Awaitable[Result]], close: Callable[[], None] = lambda: None,
+    source: Callable[[], Awaitable[Result]], close: Callable[[], None],
 ) -> AsyncGenerator[Result, None]:
     try:
         with ignoring("closed"):
@@ -42,11 +43,10 @@ class AsyncRast(Client, Operations):
         await view._load(timeout)
         return view
 
-    def follow(
-        self, prefix: str, poll: float = POLL_SECONDS, on_error: ErrorHandler = warn,
-    ) -> AsyncGenerator[dict[str, str], None]:
+    def follow(self, prefix: str, *, on_error: ErrorHandler = warn) -> AsyncGenerator[dict[str, str], None]:
         """Yields all text values with a prefix, now and after changes. See `Rast.follow`."""
-        return _iterate(Follower(self._cluster, prefix, poll, on_error).next)
+        follower = Follower(self._cluster, prefix, on_error)
+        return _iterate(follower.next, follower.close)
 
     def watch(
         self, prefix: str, *, since: int | str | None = None, on_error: ErrorHandler = warn,
@@ -73,6 +73,7 @@ class AsyncRast(Client, Operations):
             yield lock
         finally:
             await lock.release()
+        lock._raise_if_lost()
 
     @contextlib.asynccontextmanager
     async def register(

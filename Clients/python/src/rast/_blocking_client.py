@@ -7,10 +7,11 @@ from collections.abc import Callable, Coroutine, Generator, Iterator
 from typing import Any, Concatenate, ParamSpec, TypeVar
 
 from ._blocking_runtime import BlockingRuntime
-from ._changes import POLL_SECONDS, ErrorHandler, Follower, Watcher
+from ._changes import ErrorHandler, Watcher
 from ._client import Client
 from ._errors import ignoring, warn
 from ._locks import BaseLock
+from ._mirror import Follower
 from ._operations import Operations, Value
 from ._registration import Registration
 from ._results import Event
@@ -35,7 +36,7 @@ def _blocking(
 
 
 def _iterate(
-    source: Callable[[], Coroutine[Any, Any, Result]], close: Callable[[], None] = lambda: None,
+    source: Callable[[], Coroutine[Any, Any, Result]], close: Callable[[], None],
 ) -> Generator[Result, None, None]:
     try:
         with ignoring("closed"):
@@ -79,15 +80,14 @@ class Rast(Client):
         complete(view._load(timeout))
         return view
 
-    def follow(
-        self, prefix: str, poll: float = POLL_SECONDS, on_error: ErrorHandler = warn,
-    ) -> Generator[dict[str, str], None, None]:
+    def follow(self, prefix: str, *, on_error: ErrorHandler = warn) -> Generator[dict[str, str], None, None]:
         """Yields all text values with a prefix, now and after changes. Each result is the state at one revision.
 
         It retries forever, and raises only if the first read is refused. After a call of `on_error`, the values may be
-        stale until the next result. A frozen node delays it by little more than `poll` seconds.
+        stale until the next result.
         """
-        return _iterate(Follower(self._cluster, prefix, poll, on_error).next)
+        follower = Follower(self._cluster, prefix, on_error)
+        return _iterate(follower.next, follower.close)
 
     def watch(
         self, prefix: str, *, since: int | str | None = None, on_error: ErrorHandler = warn,
@@ -105,7 +105,8 @@ class Rast(Client):
     ) -> Iterator["Lock"]:
         """Holds a distributed lock for a `with` block. The key `lock/NAME` is the lock of `rast lock NAME`.
 
-        It waits through any outage, or raises `RastError` after `timeout` seconds.
+        It waits through any outage, or raises `RastError` after `timeout` seconds. If the lock is lost, the
+        block is not interrupted, but raises `lock_lost` at its end.
         """
         lock = Lock(self, key, ttl)
         try:
@@ -113,6 +114,7 @@ class Rast(Client):
             yield lock
         finally:
             lock.release()
+        lock._raise_if_lost()
 
     @contextlib.contextmanager
     def register(

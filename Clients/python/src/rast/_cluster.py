@@ -78,4 +78,5 @@ class Cluster:
             return failure
         reply.sent_at = sent_at
         reply.cluster_id = cluster_id
+        reply.follows_unanswered_write = plan.is_in_doubt
         return plan.classify(reply)

@@ -27,6 +27,13 @@ class Keeper:
         self._revocations = Scheduler(16, delays_exit=True)
         self.pending_revocations: set[Future[None]] = set()
 
+    async def release(self, client: Cluster, revoke: Callable[[], Coroutine[Any, Any, None]]) -> None:
+        """Runs a revocation to its end. Cancelling the caller ends only its wait."""
+        if client.runtime.is_blocking:
+            await revoke()
+        else:
+            await client.runtime.join([self.start_revocation(revoke)])
+
     def start_revocation(self, revoke: Callable[[], Coroutine[Any, Any, None]]) -> Future[None]:
         def work() -> None:
             try:

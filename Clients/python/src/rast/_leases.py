@@ -8,7 +8,7 @@ from ._errors import RastError, ignoring, logger
 from ._keeper import Keeper
 from ._process import now
 from ._results import Entry
-from ._retries import GRANTS, LEASE_STEPS, REVOCATIONS, Request
+from ._retries import GRANTS, LEASE_STEPS, REVOCATIONS, Lane, Request
 
 # The longest that a thread of the keeper spends on one request.
 UPKEEP_SECONDS_MAX = 10
@@ -35,6 +35,8 @@ class Lease:
         """When the last successful grant or renewal was sent. The lease is certain to last for its TTL from then."""
         self.cluster_id = cluster_id
         """After a restore, the same lease id may be granted to another client."""
+        self.has_unanswered_write = False
+        """Whether a delayed request could create the key with this lease again, after it has been deleted."""
         self._process = os.getpid()
 
     @classmethod
@@ -56,24 +58,23 @@ class Lease:
     def owns(self, entry: Entry, cluster: Cluster) -> bool:
         return entry.lease == self.id and cluster.nodes.cluster_id == self.cluster_id
 
-    async def store(
-        self, cluster: Cluster, value: bytes, if_revision: int, timeout: float | None, headers: dict[str, str] = {},
-    ) -> int | None:
+    async def store(self, cluster: Cluster, value: bytes, if_revision: int, timeout: float | None) -> int | None:
         """Returns the key's revision, or None if the key has changed, perhaps by an earlier attempt of this write."""
         with ignoring("condition_failed"):
             reply = await cluster.send(Request(
-                "PUT", key_path(self.key), {"lease": self.id}, headers | condition_fields(if_revision), value,
+                "PUT", key_path(self.key), {"lease": self.id}, condition_fields(if_revision), value,
                 timeout=timeout, lane=LEASE_STEPS, cluster_id=self.cluster_id, is_idempotent=True))
             return int(json.loads(reply.body)["revision"])
         return None
 
     async def renew(
         self, cluster: Cluster, survives_restore: bool = False, timeout: float = UPKEEP_SECONDS_MAX,
+        lane: Lane | None = None,
     ) -> bool:
         """Returns whether the lease has the key. A lease outlives a key that was deleted or overwritten."""
         with ignoring("lease_not_found", "cluster_changed"):
             reply = await cluster.send(Request(
-                "POST", f"/leases/{self.id}/keepalive", timeout=min(0.6 * self.ttl, timeout), lane=None,
+                "POST", f"/leases/{self.id}/keepalive", timeout=min(0.6 * self.ttl, timeout), lane=lane,
                 patience=min(self.ttl / 5, 1), cluster_id=None if survives_restore else self.cluster_id))
             self.renewed_at = max(self.renewed_at, reply.sent_at)
             if self.key in json.loads(reply.body)["keys"]:
@@ -95,13 +96,6 @@ class Lease:
             logger.warning("rast: cannot revoke the lease of %r, so it will expire: %s", self.key, error)
         if client.runtime.is_closed:
             keeper.close_idle_connections()
-
-    async def release(self, keeper: Keeper, client: Cluster) -> None:
-        """Revokes the lease. Cancelling the caller ends only its wait."""
-        if client.runtime.is_blocking:
-            await self.revoke(keeper, client)
-        else:
-            await client.runtime.join([keeper.start_revocation(lambda: self.revoke(keeper, client))])
 
     async def abandon(self, keeper: Keeper, client: Cluster, error: BaseException) -> None:
         """Revokes the lease of a failed call. An outage must not keep the caller for longer than its timeout."""

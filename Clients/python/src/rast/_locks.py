@@ -4,18 +4,22 @@ import time
 from collections.abc import Callable
 
 from ._acquisition import Acquisition
-from ._arguments import check_not_empty, value_bytes
+from ._arguments import value_bytes
 from ._client import Client
 from ._cluster import Cluster
-from ._errors import logger
+from ._errors import RastError, logger
 from ._keeper import Keeper
-from ._leases import Lease, lease_ttl
+from ._leases import UPKEEP_SECONDS_MAX, Lease, lease_ttl
+from ._operations import read_entry
 from ._process import now
+from ._retries import REVOCATIONS, Lane
 from ._runtime import complete
 from ._scheduler import Job
 
 # The holder is notified while this part of the TTL remains, which leaves it time to stop working.
 NOTICE_PART = 0.2
+# The longest that an outage delays a release, while the holder checks that it still has the lock.
+LAST_CHECK_SECONDS = 2
 
 
 class Tenure:
@@ -29,9 +33,12 @@ class Tenure:
     interrupt its work must not lose a lock that the cluster has kept for it.
     """
 
-    def __init__(self, cluster: Cluster, keeper: Keeper, lease: Lease, on_loss: Callable[[], None]) -> None:
+    def __init__(self, cluster: Cluster, keeper: Keeper, lease: Lease, fence: int, on_loss: Callable[[], None]) -> None:
         self.lease = lease
         self.is_over = False
+        self.is_lost = False
+        """Whether the lock ended before its release. An outage that the lock has survived does not count."""
+        self._fence = fence
         self._cluster = cluster
         self._keeper = keeper
         self._on_loss = on_loss
@@ -45,22 +52,38 @@ class Tenure:
         self._keeper.renewals.add(self._renewal, self.lease.renewed_at + self._interval - now())
         self._keeper.expiry_checks.add(self._expiry_check, self._interval)
 
-    def renew(self) -> None:
-        if not complete(self.lease.renew(self._keeper.cluster)) and not self.is_over:
-            self._stop()
-            self._notify("its key has expired, or was deleted or replaced")
-            # The lease's place in the queue would keep the next waiter from the free lock.
-            self._keeper.start_revocation(lambda: self.lease.revoke(self._keeper, self._cluster))
-
     async def release(self) -> None:
         if not self.lease.is_inherited:
             self._stop()
-            await self.lease.release(self._keeper, self._cluster)
+            await self._keeper.release(self._cluster, self._check_and_revoke)
+
+    async def _check_and_revoke(self) -> None:
+        """The revocation's response cannot reveal a loss: a retry finds no lease, and a lease may have other keys."""
+        may_have_expired = self.lease.time_left <= 0
+        try:
+            self.is_lost = self.is_lost or not await self._renew(LAST_CHECK_SECONDS, REVOCATIONS)
+        except RastError:
+            self.is_lost = may_have_expired
+        finally:
+            await self.lease.revoke(self._keeper, self._cluster)
+
+    async def _renew(self, timeout: float = UPKEEP_SECONDS_MAX, lane: Lane | None = None) -> bool:
+        """Returns whether the lock has been held without interruption."""
+        cluster = self._keeper.cluster
+        if not await self.lease.renew(cluster, timeout=timeout, lane=lane):
+            return False
+        if not self.lease.has_unanswered_write:
+            return True
+        entry = await read_entry(cluster, self.lease.key, min(timeout, self.lease.ttl / 3), lane)
+        return entry is not None and entry.created_revision == self._fence
 
     def _keep_renewing(self) -> float:
         # A refused token may be about to be replaced, so every error is worth a retry.
         with contextlib.suppress(Exception):
-            self.renew()
+            if not complete(self._renew()) and not self.is_over:
+                self.is_lost = True
+                self._stop()
+                self._notify("its key has expired, or was deleted or replaced")
         return self._interval
 
     def _check_expiry(self) -> float | None:
@@ -89,7 +112,6 @@ class BaseLock:
     """What the locks of both clients have in common."""
 
     def __init__(self, client: Client, key: str, ttl: float | str) -> None:
-        check_not_empty("key", key)
         self._client = client
         self._tenure: Tenure | None = None
         self._is_released = False
@@ -117,16 +139,20 @@ class BaseLock:
     @property
     def guard(self) -> dict[str, object]:
         """A transaction condition that fails once the lock has expired or was released."""
-        return {"key": self.key, "revision": self.fence}
+        return {"key": self.key, "createdRevision": self.fence}
 
     async def _acquire(self, value: str | bytes, timeout: float | None, on_loss: Callable[[], None]) -> None:
         cluster = self._client._cluster
         keeper = self._client._keepers.get()
         lease, self.fence = await Acquisition(cluster, keeper, self.key, value_bytes(value), self.ttl, timeout).run()
-        self._tenure = Tenure(cluster, keeper, lease, on_loss)
+        self._tenure = Tenure(cluster, keeper, lease, self.fence, on_loss)
         self._tenure.start()
 
     async def _release(self) -> None:
         if self._tenure and not self._is_released:
             self._is_released = True
             await self._tenure.release()
+
+    def _raise_if_lost(self) -> None:
+        if self._tenure and self._tenure.is_lost and not self._tenure.lease.is_inherited:
+            raise RastError("lock_lost", f"the lock {self.key!r} was lost before its block ended", may_be_applied=True)

@@ -62,7 +62,7 @@ class Operations:
     async def add(
         self, key: str, amount: int = 1, *, ttl: str | float | None = None, timeout: float | None = None,
     ) -> int:
-        """Adds to a 64-bit counter atomically, and returns the sum. `ttl` applies only if the key is new."""
+        """Adds to a 64-bit counter atomically, and returns the sum. `ttl` applies only if the key has no expiry."""
         check_type("amount", amount, int)
         query = {"add": str(amount)} | expiry_query(ttl, None)
         return int((await self._json(Request("POST", key_path(key), query), timeout))["value"])
@@ -80,10 +80,15 @@ class Operations:
         request = Request("DELETE", key_path(key), headers=condition_fields(if_revision))
         return bool((await self._json(request, timeout))["deleted"])
 
-    async def delete_prefix(self, prefix: str, *, timeout: float | None = None) -> int:
-        """Atomically deletes all keys with a prefix, at most 10,000, and returns their number."""
+    async def delete_prefix(self, prefix: str, *, partial: bool = False, timeout: float | None = None) -> int:
+        """Atomically deletes all keys with a prefix, at most 10,000, and returns their number.
+
+        The prefix must end in a separator such as `/`, unless `partial` is true.
+        """
         check_not_empty("prefix", prefix)
-        return int((await self._json(Request("DELETE", "/kv", {"prefix": prefix}), timeout))["deleted"])
+        check_type("partial", partial, bool)
+        query = {"prefix": prefix, "partial": "yes"} if partial else {"prefix": prefix}
+        return int((await self._json(Request("DELETE", "/kv", query), timeout))["deleted"])
 
     async def list(self, prefix: str, *, timeout: float | None = None) -> Entries:
         """Returns all entries with a prefix, at one revision."""
@@ -191,19 +196,17 @@ async def _try_update(
     headers = condition_fields(entry.revision if entry else 0)
     if entry:
         headers["content-type"] = entry.content_type
-    with ignoring("condition_failed"):
+    # `ttl=keep` refuses a key that was deleted in the meantime.
+    with ignoring("condition_failed", "key_not_found"):
         await cluster.send(Request(
             "PUT", key_path(key), {"ttl": "keep"}, headers, value_bytes(value), timeout=deadline.left, lane=lane))
         return value
     return None
 
 
-async def read_entry(
-    cluster: Cluster, key: str, timeout: float | None, lane: Lane | None = CALLS, wait: float = 0, after: int = 0,
-) -> Entry | None:
-    query = {"format": "json", "after": str(after)} if wait else {"format": "json"}
+async def read_entry(cluster: Cluster, key: str, timeout: float | None, lane: Lane | None = CALLS) -> Entry | None:
     with ignoring("key_not_found"):
-        reply = await cluster.send(Request("GET", key_path(key), query, wait=wait, timeout=timeout, lane=lane))
+        reply = await cluster.send(Request("GET", key_path(key), {"format": "json"}, timeout=timeout, lane=lane))
         return entry_from(json.loads(reply.body))
     return None
 

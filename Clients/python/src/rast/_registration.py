@@ -1,4 +1,6 @@
 """Keeps a key present through any outage, by the rules of `rast register`."""
+from functools import partial
+
 from ._arguments import call_timeout, check_not_empty, value_bytes
 from ._client import Client
 from ._errors import ignoring, logger
@@ -54,7 +56,7 @@ class Registration:
         self._is_stopped = True
         if self._lease and not self._lease.is_inherited:
             self._keeper.registrations.cancel(self._maintenance)
-            await self._lease.release(self._keeper, self._cluster)
+            await self._keeper.release(self._cluster, partial(self._lease.revoke, self._keeper, self._cluster))
 
     def _maintain(self) -> float:
         try:

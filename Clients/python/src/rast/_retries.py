@@ -74,7 +74,6 @@ class Request:
     is_idempotent: bool = False
     # Whether a response that has begun may take longer than the timeout.
     may_finish_late: bool = False
-    accepts_unchanged: bool = False
     is_stream: bool = False
 
 
@@ -191,7 +190,7 @@ class RetryPlan:
 
     def classify(self, reply: Reply) -> Reply | NodeFailure | RastError:
         """Decides whether a response is a success, a temporary error or a final one."""
-        if reply.status < 300 or (reply.status == 304 and self._request.accepts_unchanged):
+        if reply.status < 300:
             self._table_full_detail = None
             return reply
         problem = reply.fields()

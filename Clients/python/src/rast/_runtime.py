@@ -68,6 +68,7 @@ class Reply:
     stream: Stream | None = None
     sent_at: float = 0
     cluster_id: str | None = None
+    follows_unanswered_write: bool = False
 
     @property
     def revision(self) -> int:

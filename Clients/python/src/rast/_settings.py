@@ -4,16 +4,16 @@ import contextlib
 import os
 import re
 import ssl
-import warnings
 from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from ._arguments import TIMEOUT_MAX, check_seconds, check_type
-from ._errors import logger
 
 FilePath = str | os.PathLike[str]
 TOKEN_BYTES_MAX = 4096
+# A secret is sometimes given in place of its file, so no message quotes a path that does not exist.
+MISSING_FILE = "does not exist: specify its path, not its content"
 ENDPOINT = re.compile(
     r"(?P<scheme>https?://)?(?P<host>[\w-]+(\.[\w-]+)*\.?|\[[0-9a-fA-F:.]+\])(:(?P<port>\d{1,5}))?"
     r"(?P<path>/[\w.~%:/-]*)?", re.ASCII)
@@ -51,10 +51,10 @@ class Settings(ABC):
 
         cacert = _path(cacert, "RAST_CACERT")
         cert = _path(cert, "RAST_CERT")
-        # Scripts may use the name RAST_KEY for a key in the store, so it counts only with a certificate.
-        self._tls_files = (cacert, cert, _path(key, "RAST_KEY") if cert else None)
+        key = _path(key, "RAST_KEY")
         if key and not cert:
-            warnings.warn("`key` has no effect without `cert`", stacklevel=2)
+            raise ValueError("a private key needs its certificate: set `cert` or RAST_CERT, or unset `key` or RAST_KEY")
+        self._tls_files = (cacert, cert, key)
         self.endpoints = _urls(endpoints or _default_endpoints(), bool(cacert or cert), bool(self.token))
 
         self._tls_versions = self._current_tls_versions()
@@ -111,43 +111,22 @@ def _path(argument: FilePath | None, variable: str) -> str | None:
     return os.fspath(argument) if argument else os.environ.get(variable) or None
 
 
-def _shown(path: str) -> str:
-    """A secret is sometimes given in place of its file, so messages quote only what is evidently a path."""
-    folder = os.path.dirname(path)
-    is_path = re.search(r"\.[a-z]{2,5}$", path) or (folder.strip("/") and os.path.isdir(folder))
-    if is_path and path.isprintable() and "-----BEGIN" not in path:
-        return path
-    return "(specify a path, not the content)"
-
-
 def _tls_context(cacert: str | None, cert: str | None, key: str | None) -> ssl.SSLContext:
-    loading = f"the CA file {_shown(cacert)}" if cacert else "the system's CAs"
+    for name, path in [("the CA file", cacert), ("the certificate file", cert), ("the key file", key)]:
+        if path and not os.path.exists(path):
+            raise FileNotFoundError(f"{name} {MISSING_FILE}")
+    loading = f"the CA file {cacert}" if cacert else "the system's CAs"
     try:
         context = ssl.create_default_context(cafile=cacert)
         if cert:
-            loading = f"the certificate {_shown(cert)}" + (f" with the key {_shown(key)}" if key else "")
+            loading = f"the certificate {cert}" + (f" with the key {key}" if key else "")
             context.load_cert_chain(cert, key, password="")
     except OSError as error:
-        reason = _encoding_problem(cacert, cert, key) or error.strerror
-        failure = type(error)(error.errno, f"cannot load {loading}: {reason}")
-    else:
-        # As for the `rast` command, the CA file may contain only an intermediate CA.
-        context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
-        return context
-    # Outside the handler, the new error does not keep the original, which may quote the path, as its context.
-    raise failure
-
-
-def _encoding_problem(*paths: str | None) -> str | None:
-    for path in filter(os.path.isfile, filter(None, paths)):
-        with contextlib.suppress(OSError), open(path, "rb") as file:
-            start = file.read(2)
-            if start in (codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE):
-                return f"{path} is UTF-16 text: save it as ASCII or UTF-8"
-            # A DER file starts with an ASN.1 sequence and its length.
-            if start in (b"\x30\x81", b"\x30\x82"):
-                return f"{path} is in the binary DER format: convert it to PEM"
-    return None
+        cause = ". Most likely, a file is not PEM text in ASCII or UTF-8" if isinstance(error, ssl.SSLError) else ""
+        raise type(error)(error.errno, f"cannot load {loading}: {error.strerror}{cause}") from None
+    # As for the `rast` command, the CA file may contain only an intermediate CA.
+    context.verify_flags |= ssl.VERIFY_X509_PARTIAL_CHAIN
+    return context
 
 
 def _checked_token(text: str, source: str) -> str:
@@ -161,24 +140,22 @@ def _checked_token(text: str, source: str) -> str:
 
 
 def _read_token(path: str) -> str:
+    if not os.path.exists(path):
+        raise ValueError(f"the token file {MISSING_FILE}")
     try:
         with open(path, "rb") as file:
             content = file.read(4 * TOKEN_BYTES_MAX)
     except OSError as error:
-        reason = error.strerror
-    else:
-        # PowerShell redirects output as UTF-16.
-        encoding = "utf-16" if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig"
-        return _checked_token(content.decode(encoding, errors="replace"), f"the token file {path}")
-    raise ValueError(f"cannot read the token file {_shown(path)}: {reason}")
+        raise ValueError(f"cannot read the token file {path}: {error.strerror}") from None
+    # PowerShell redirects output as UTF-16.
+    encoding = "utf-16" if content.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)) else "utf-8-sig"
+    return _checked_token(content.decode(encoding, errors="replace"), f"the token file {path}")
 
 
 def _default_endpoints() -> str:
-    if endpoints := os.environ.get("RAST_ENDPOINTS"):
-        return endpoints
     if os.environ.get("RAST_CONTEXT"):
-        logger.warning("rast: using 127.0.0.1, because RAST_CONTEXT applies only to commands: set RAST_ENDPOINTS")
-    return "http://127.0.0.1:8001"
+        raise ValueError("RAST_CONTEXT applies only to commands: unset it and set RAST_ENDPOINTS, or pass `endpoints`")
+    return os.environ.get("RAST_ENDPOINTS") or "http://127.0.0.1:8001"
 
 
 def _urls(endpoints: str | Sequence[str], uses_tls: bool, has_token: bool) -> list[str]:

@@ -38,7 +38,7 @@ WRITES: Fields = {
     }],
     "add": [{"key": [str], "by": [int], **EXPIRY}],
     "expire": [{"key": [str], **EXPIRY}],
-    "delete": [{"key": [str], "keyBase64": [str], "prefix": BYTES, "previous": [bool]}],
+    "delete": [{"key": [str], "keyBase64": [str], "prefix": BYTES, "partial": [bool], "previous": [bool]}],
 }
 PARTS = {"if": CONDITION, "then": READS | WRITES, "else": READS | WRITES}
 

@@ -9,56 +9,65 @@ from collections.abc import Awaitable, Generator, ItemsView, Iterator, KeysView,
 from typing import TypeVar
 
 from ._arguments import call_timeout, check_callable
-from ._changes import POLL_SECONDS, REPORT_SECONDS, ErrorHandler, Follower, State
+from ._changes import ErrorHandler
 from ._cluster import Cluster
-from ._errors import ignoring, logger
+from ._errors import logger
+from ._mirror import Mirror
 from ._process import PerProcess, now
-from ._runtime import Background
+from ._snapshots import Snapshot
 
 Self = TypeVar("Self", bound="BaseView")
+# A view is stale once no node has confirmed it for this many seconds.
+STALE_SECONDS = 5
+# The longest that the first read in a forked child waits for current values.
+FORK_WAIT_SECONDS = 2
 
 
 class BaseView(Mapping[str, str]):
-    """Each poll replaces the whole dictionary of values, so every read sees the state at one revision."""
+    """Every read uses one snapshot, so it sees the state at one revision."""
 
     def __init__(self, cluster: Cluster, prefix: str, on_error: ErrorHandler) -> None:
         check_callable("on_error", on_error)
         self._runtime = cluster.runtime
         self._prefix = prefix
         self._on_error = on_error
-        self._follower = Follower(cluster, prefix, POLL_SECONDS, self._report)
-        self._background: Background | None = None
+        self._mirror = Mirror(cluster, prefix, self._report, self._note_update)
         self._process = os.getpid()
-        self._final_state: State | None = None
+        self._final_snapshot: Snapshot | None = None
 
     @property
     def revision(self) -> int:
-        """The store's revision at which the values were last confirmed."""
-        return self._state().revision
+        """The view contains every change of its prefix up to this revision of the store."""
+        return self._snapshot().revision
 
     @property
     def is_stale(self) -> bool:
         """Whether the values may be out of date, because no node has confirmed them for a few seconds."""
-        is_overdue = self._state().confirmed_at + POLL_SECONDS + REPORT_SECONDS < now()
-        return is_overdue or self._follower.has_failed or self._is_closed
+        if self._is_closed:
+            return True
+        self._resume()
+        return self._mirror.needs_load or self._mirror.confirmed_at + STALE_SECONDS < now()
 
     def __getitem__(self, key: str) -> str:
-        return self._state().values[key]
+        value = self._snapshot().get(key)
+        if value is None:
+            raise KeyError(key)
+        return value
 
     def __iter__(self) -> Iterator[str]:
-        return iter(self._state().values)
+        return iter(self._snapshot().values)
 
     def __len__(self) -> int:
-        return len(self._state().values)
+        return len(self._snapshot().values)
 
     def keys(self) -> KeysView[str]:
-        return self._state().values.keys()
+        return self._snapshot().values.keys()
 
     def values(self) -> ValuesView[str]:
-        return self._state().values.values()
+        return self._snapshot().values.values()
 
     def items(self) -> ItemsView[str, str]:
-        return self._state().values.items()
+        return self._snapshot().values.items()
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} of {self._prefix!r}>"
@@ -71,37 +80,31 @@ class BaseView(Mapping[str, str]):
 
     @property
     def _is_closed(self) -> bool:
-        return self._final_state is not None or self._runtime.is_closed
+        return self._final_snapshot is not None or self._runtime.is_closed
 
-    def _state(self) -> State:
+    def _snapshot(self) -> Snapshot:
         if not self._is_closed:
             self._resume()
-        return self._final_state or self._follower.state
+        return self._final_snapshot or self._mirror.snapshot
 
     @abstractmethod
     def _resume(self) -> None:
-        """Starts polling again if a fork, or the end of an event loop, has stopped it."""
+        """Starts the updates again if a fork, or the end of an event loop, has stopped them."""
 
     async def _load(self, timeout: float | None) -> None:
-        await self._follower.read(call_timeout(timeout), may_finish_late=False)
+        await self._mirror.load(call_timeout(timeout), may_finish_late=False)
         self._start()
 
-    def _start(self, refreshed: threading.Event | None = None) -> None:
-        async def poll() -> None:
-            with ignoring("closed"):
-                while not self._is_closed:
-                    await self._follower.refresh()
-                    if refreshed:
-                        refreshed.set()
-
+    def _start(self) -> None:
         self._process = os.getpid()
-        self._background = self._runtime.background()
-        self._background.start(poll())
+        self._mirror.start()
 
     def _stop(self) -> None:
-        self._final_state = self._final_state or self._follower.state
-        if self._background and self._process == os.getpid():
-            self._background.stop()
+        self._final_snapshot = self._final_snapshot or self._mirror.snapshot
+        self._mirror.stop()
+
+    def _note_update(self) -> None:
+        """The mirror has a new snapshot."""
 
     def _report(self, error: Exception) -> None:
         try:
@@ -118,27 +121,14 @@ class View(BaseView):
         super().__init__(cluster, prefix, on_error)
         self._first_reads = PerProcess(lambda: (itertools.count(), threading.Event()))
         self._creator = os.getpid()
-        self._copying = threading.local()
 
     def close(self) -> None:
         """Stops the updates. The values remain readable."""
         self._stop()
 
-    def keys(self) -> KeysView[str]:
-        # `dict(view)` calls this method, and then looks up each key in turn, while another thread may replace the
-        # values. Those lookups must see the same revision. Any other use of the keys must not keep old values alive.
-        values = self._state().values
-        self._copying.rest = (iter(values.items()), now() + 1)
-        return values.keys()
-
-    def __getitem__(self, key: str) -> str:
-        if rest := getattr(self._copying, "rest", None):
-            items, valid_until = rest
-            expected, value = next(items, (None, ""))
-            if key is expected and now() < valid_until:
-                return str(value)
-            self._copying.rest = None
-        return super().__getitem__(key)
+    def _note_update(self) -> None:
+        _, refreshed = self._first_reads.get()
+        refreshed.set()
 
     def _resume(self) -> None:
         if os.getpid() == self._creator:
@@ -146,10 +136,10 @@ class View(BaseView):
         # A worker's first request may come hours after the fork, so it waits briefly for current values.
         reads, refreshed = self._first_reads.get()
         if next(reads) == 0:
-            self._follower.has_failed = True
-            self._start(refreshed)
+            self._mirror.needs_load = True
+            self._start()
         if not refreshed.is_set():
-            refreshed.wait(POLL_SECONDS)
+            refreshed.wait(FORK_WAIT_SECONDS)
             refreshed.set()
 
 
@@ -167,13 +157,13 @@ class AsyncView(BaseView):
     async def __aexit__(self, *exception: object) -> None:
         await self.close()
 
-    def _start(self, refreshed: threading.Event | None = None) -> None:
+    def _start(self) -> None:
         self._loop = asyncio.get_running_loop()
         super()._start()
 
     def _resume(self) -> None:
         if self._process != os.getpid() or self._loop.is_closed():
-            self._follower.has_failed = True
+            self._mirror.needs_load = True
             # Without a running loop, the view remains stale.
             with contextlib.suppress(RuntimeError):
                 self._start()

@@ -60,7 +60,7 @@ def run_blocking(number, method, **command):
             releases[number] = threading.Event()
             with result as lock:
                 locks[number] = lock
-                report(number, value=lock and {"fence": lock.fence, "guard": lock.guard})
+                report(number, value=lock and {"fence": lock.fence, "guard": lock.guard, "lease": lock.lease})
                 if lock:
                     threading.Thread(target=report_loss, args=[lock], daemon=True).start()
                 releases[number].wait()
@@ -83,7 +83,7 @@ async def run_async(number, method, **command):
             releases[number] = asyncio.Event()
             async with result as lock:
                 locks[number] = lock
-                report(number, value=lock and {"fence": lock.fence, "guard": lock.guard})
+                report(number, value=lock and {"fence": lock.fence, "guard": lock.guard, "lease": lock.lease})
                 monitor = lock and asyncio.create_task(report_loss(lock))
                 await releases[number].wait()
             if monitor:

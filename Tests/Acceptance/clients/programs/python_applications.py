@@ -6,8 +6,8 @@ import asyncio
 import inspect
 import os
 import pathlib
+import random
 import socket
-import ssl
 import threading
 import time
 import unittest
@@ -16,6 +16,7 @@ from unittest import mock
 
 from python_stand_ins import FakeNode, Relay
 from rast import AsyncRast, Rast, RastError
+from rast._snapshots import Snapshot
 
 ENDPOINTS = Rast().endpoints
 WRITTEN = (200, {"revision": 2, "value": 1})
@@ -71,6 +72,10 @@ async def failure(call, code, seconds=20):
 async def take_lock(client, key, **options):
     async with client.lock(key, **options):
         pass
+
+
+def waiter_count(client, key):
+    return len(client.call("GET", f"/{key}")["waiters"])
 
 
 async def drain(items):
@@ -151,13 +156,14 @@ async def a_full_table_is_reported_and_blocks_no_lock(kind, name):
     def respond(request):
         if "Idempotency-Key" in request.headers:
             return 429, {"code": "idempotency_full"}
-        return (404, {"code": "key_not_found"}) if request.command == "GET" else (200, {"id": "7", "revision": 2})
+        if request.command == "GET":
+            return 404, {"code": "key_not_found"}
+        return 200, {"id": "7", "revision": 2, "keys": ["lock/a"]}
 
     with FakeNode(respond) as node:
         client = kind(node.url)
         check.assertFalse((await failure(client.add("k", timeout=2), "idempotency_full")).may_be_applied)
-        for key in ("lock/a", "other"):
-            await take_lock(client, key, ttl=600, timeout=10)
+        await take_lock(client, "lock/a", ttl=600, timeout=10)
         with Rast(node.url).register("service", "here", ttl=600, timeout=10):
             pass
 
@@ -193,16 +199,31 @@ async def distant_nodes_can_object_to_a_foreign_cluster(kind, name):
 
 async def a_view_reloads_when_its_cluster_is_replaced(kind, name):
     def respond(request):
-        if "If-None-Match" not in request.headers:
-            return 200, {"key": "k", "value": node.cluster_id, "encoding": "utf-8", "contentType": "",
-                         "revision": 2, "createdRevision": 2, "version": 1}
-        time.sleep(0.1)
-        is_restarting = node.cluster_id == "a"
-        node.cluster_id = "b"
-        return (None, None) if is_restarting else (304, None)
+        if request.path.startswith("/watch"):
+            node.cluster_id = "b"
+            return None, None
+        return 200, {"key": "k", "value": node.cluster_id, "encoding": "utf-8"}
 
-    with FakeNode(respond) as node, await kind(node.url).view("") as view:
+    reports = []
+    with FakeNode(respond) as node, await kind(node.url).view("", on_error=reports.append) as view:
         await until(lambda: view["k"] == "b")
+        check.assertEqual(reports, [])
+
+
+async def a_quiet_view_stays_current_and_a_slow_follower_skips_to_the_latest_state(kind, name):
+    client = kind()
+    with await client.view(name) as view:
+        states = client.follow(name)
+        check.assertEqual(await anext(states), {})
+        for number in range(50):
+            revision = await client.put(name, str(number))
+        await until(lambda: view.revision >= revision)
+        # Nodes send progress events less often than a view needs a confirmation.
+        deadline = time.monotonic() + 7
+        await until(lambda: view.is_stale or time.monotonic() > deadline)
+        check.assertFalse(view.is_stale)
+        check.assertEqual(await anext(states), {name: "49"})
+    await client.close()
 
 
 async def an_outage_is_reported_and_closing_ends_every_wait(kind, name):
@@ -229,7 +250,7 @@ async def an_outage_is_reported_and_closing_ends_every_wait(kind, name):
 async def a_balancer_that_forgets_its_connections_costs_one_timeout(kind, name):
     with Relay(ENDPOINTS[0]) as relay:
         client = kind(relay.url)
-        async with client.lock(name) as lock:
+        async with client.lock(f"lock/{name}") as lock:
             await asyncio.gather(*(client.get(name) for _ in range(100)))
             relay.forget()
             # Waiting for each of the idle connections would take minutes.
@@ -242,7 +263,7 @@ async def a_balancer_that_forgets_its_connections_costs_one_timeout(kind, name):
 async def updates_lose_nothing_and_keep_the_lease_and_type(kind, name):
     client = kind()
     check.assertEqual(await client.update(name, repr), "None")
-    async with client.lock(f"{name}/owner", ttl="1m") as lock:
+    async with client.lock(f"lock/{name}", ttl="1m") as lock:
         await client.put(name, "0", {"Content-Type": "text/x-count"}, lease=lock.lease)
         results = await asyncio.gather(*(client.update(name, lambda text: str(int(text) + 1)) for _ in range(20)))
         check.assertEqual(sorted(map(int, results)), list(range(1, 21)))
@@ -250,6 +271,15 @@ async def updates_lose_nothing_and_keep_the_lease_and_type(kind, name):
         check.assertEqual((entry.lease, entry.content_type), (lock.lease, "text/x-count"))
         with check.assertRaises(TypeError):
             await client.update(name, lambda _: None)
+        await client.update(lock.key, lambda _: "ready")
+        check.assertTrue((await client.transaction({"if": [lock.guard]}))["succeeded"])
+
+    def delete_first(value):
+        Rast().delete(name)
+        return repr(value)
+
+    await client.put(name, "deleted during the update")
+    check.assertEqual(await client.update(name, delete_first), "None")
 
 
 async def waiters_acquire_a_lock_in_order_and_name_their_process(kind, name):
@@ -270,20 +300,27 @@ async def waiters_acquire_a_lock_in_order_and_name_their_process(kind, name):
         waiters = []
         for number in range(6):
             waiters.append(asyncio.create_task(wait(number)))
-            await until(lambda: len(observer.list(f"lock-queue/{name}/")) == number + 2)
+            await until(lambda: waiter_count(observer, key) == number + 1)
         await failure(take_lock(client, key, timeout=0.3), "lock_timeout")
     await asyncio.gather(*waiters)
     check.assertEqual(order, list(range(6)))
-    await until(lambda: not observer.list(f"lock-queue/{name}/"))
+    await until(lambda: not waiter_count(observer, key))
 
 
 async def deleting_a_lock_admits_the_next_waiter(kind, name):
+    async def hold():
+        async with client.lock(f"lock/{name}", ttl=600) as lock:
+            waiter = asyncio.create_task(take_lock(client, f"lock/{name}", timeout=20))
+            await client.delete(f"lock/{name}")
+            await waiter
+            await until(lock.lost.is_set)
+
     client = kind()
-    async with client.lock(f"lock/{name}", ttl=600) as lock:
-        waiter = asyncio.create_task(take_lock(client, f"lock/{name}", timeout=20))
-        await client.delete(f"lock/{name}")
-        await waiter
-        await until(lock.lost.is_set)
+    await failure(hold(), "lock_lost", 60)
+    with check.assertRaisesRegex(InterruptedError, "the block's own error"):
+        async with client.lock(f"lock/{name}"):
+            await client.delete(f"lock/{name}")
+            raise InterruptedError("the block's own error")
 
 
 async def a_token_without_grants_for_the_queue_can_lock(kind, name):
@@ -299,6 +336,7 @@ BOTH_CLIENTS = [
     updates_lose_nothing_and_keep_the_lease_and_type, waiters_acquire_a_lock_in_order_and_name_their_process,
     deleting_a_lock_admits_the_next_waiter, a_token_without_grants_for_the_queue_can_lock,
     failing_calls_do_not_move_renewals_to_another_node, a_write_is_never_repeated_without_its_key,
+    a_quiet_view_stays_current_and_a_slow_follower_skips_to_the_latest_state,
 ]
 
 
@@ -342,13 +380,12 @@ class ApplicationTests(unittest.TestCase):
             async with AsyncRast() as client:
                 await asyncio.gather(*(take_lock(client, key, ttl=60) for _ in range(100)))
 
-        for key in ("lock/busy", "busy"):
-            before = log_index()
-            asyncio.run(compete(key))
-            self.assertLessEqual(log_index() - before, 5 * 100)
+        before = log_index()
+        asyncio.run(compete("lock/busy"))
+        self.assertLessEqual(log_index() - before, 5 * 100)
 
     def test_a_lock_is_not_held_after_a_long_suspend(self):
-        with Rast().lock("suspended", ttl=600) as lock, mock.patch("rast._leases.Lease.renew"):
+        with Rast().lock("lock/suspended", ttl=600) as lock, mock.patch("rast._leases.Lease.renew"):
             clock = time.clock_gettime
             with mock.patch("time.clock_gettime", lambda which: clock(which) + 700 * (which == CLOCK_BOOTTIME)):
                 self.assertFalse(lock.is_held)
@@ -358,8 +395,8 @@ class ApplicationTests(unittest.TestCase):
         client, stalled, loop = Rast(), AsyncRast(), asyncio.new_event_loop()
         with client.lock("lock/stalled", ttl=60):
             waiter = loop.create_task(take_lock(stalled, "lock/stalled", ttl=2))
-            loop.run_until_complete(until(lambda: len(client.list("lock-queue/stalled/")) == 2))
-            asyncio.run(until(lambda: len(client.list("lock-queue/stalled/")) == 1, seconds=60))
+            loop.run_until_complete(until(lambda: waiter_count(client, "lock/stalled") == 1))
+            asyncio.run(until(lambda: waiter_count(client, "lock/stalled") == 0, seconds=60))
         loop.run_until_complete(waiter)
         loop.run_until_complete(stalled.close())
         loop.close()
@@ -464,19 +501,26 @@ class ApplicationTests(unittest.TestCase):
         with Rast() as client:
             write("1")
             view = client.view("copied/")
-            look_up = type(view).__getitem__
+            items = iter(view.items())
+            copy = dict([next(items)])
+            write("2")
+            asyncio.run(until(lambda: view["copied/c"] == "2"))
+            copy.update(items)
+            self.assertEqual(copy, {f"copied/{key}": "1" for key in "abc"})
 
-            def look_up_after_a_change(view, key):
-                if key == "copied/b":
-                    write("2")
-                    asyncio.run(until(lambda: set(view.values()) == {"2"}))
-                return look_up(view, key)
-
-            with mock.patch.object(type(view), "__getitem__", look_up_after_a_change):
-                # The copy is exact unless it takes more than a second.
-                with mock.patch("rast._views.now", return_value=0):
-                    self.assertEqual(set(dict(view).values()), {"1"})
-            self.assertEqual(view["copied/a"], "2")
+    def test_snapshots_match_a_plain_dictionary_and_never_change(self):
+        chance, snapshot, values, kept = random.Random(1), Snapshot(0, {}), {}, []
+        for revision in range(3000):
+            changes = {str(chance.randrange(3000)): chance.choice([None, "", str(revision)]) for _ in range(5)}
+            snapshot = snapshot.after(revision, changes)
+            values = {key: value for key, value in (values | changes).items() if value is not None}
+            self.assertEqual([snapshot.get(key) for key in changes], list(changes.values()))
+            if chance.random() < 0.01:
+                kept.append((snapshot, values))
+            if chance.random() < 0.002:
+                self.assertEqual(snapshot.values, values)
+        for snapshot, values in kept:
+            self.assertEqual(list(snapshot.values.items()), sorted(values.items()))
 
     def test_the_tls_context_is_rebuilt_when_gevent_replaces_its_class(self):
         client = Rast()
@@ -485,15 +529,10 @@ class ApplicationTests(unittest.TestCase):
             client.reload_credentials()
         self.assertIsNot(client.tls, original)
 
-    def test_certificates_are_loaded_only_for_tls_and_their_encoding_is_explained(self):
-        text = pathlib.Path(os.environ["RAST_CACERT"]).read_text()
+    def test_certificates_are_loaded_only_for_tls(self):
         with mock.patch.dict(os.environ, RAST_CACERT=""), mock.patch("ssl.create_default_context") as create:
             Rast("http://127.0.0.1:1")
             create.assert_not_called()
-        for content, cause in [(text.encode("utf-16"), "UTF-16"), (ssl.PEM_cert_to_DER_cert(text), "DER")]:
-            pathlib.Path("encoded.crt").write_bytes(content)
-            with self.assertRaisesRegex(OSError, cause):
-                Rast(cacert="encoded.crt")
 
     def test_mocks_of_the_blocking_client_block(self):
         for client in (mock.Mock(spec=Rast), mock.create_autospec(Rast, instance=True)):

@@ -23,7 +23,7 @@ class PythonTests(unittest.TestCase):
 
         with contextlib.ExitStack() as held:
             held.enter_context(rast.register("forked/address", "parent", ttl=60))
-            lock = held.enter_context(rast.lock("forked/lock", ttl=60))
+            lock = held.enter_context(rast.lock("lock/forked", ttl=60))
             child = os.fork()
             if not child:
                 status = 1
@@ -40,7 +40,8 @@ class PythonTests(unittest.TestCase):
                 sums = sum(threads.map(work, range(8)), [])
             self.assertEqual(os.waitpid(child, 0)[1], 0)
             self.assertEqual(len(set(sums)), 40)
-            self.assertEqual([entry.value for entry in rast.list("forked/")], ["parent", "45", ""])
+            self.assertEqual([entry.value for entry in rast.list("forked/")], ["parent", "45"])
+            self.assertEqual(rast.entry("lock/forked").lease, lock.lease)
 
     def test_a_client_serves_a_large_batch_in_each_of_several_loops(self):
         rast = AsyncRast()
@@ -57,7 +58,7 @@ class PythonTests(unittest.TestCase):
     def test_cancellation_releases_everything(self):
         async def serve(rast, started):
             since = (await rast.list("cancelled/")).revision
-            async with rast.lock("cancelled/lock"), rast.register("cancelled/address", "here"):
+            async with rast.lock("lock/cancelled"), rast.register("cancelled/address", "here"):
                 async for _ in rast.watch("cancelled/", since=since):
                     started.set()
 
@@ -69,6 +70,7 @@ class PythonTests(unittest.TestCase):
                 task.cancel()
                 await asyncio.wait([task])
                 self.assertEqual(await rast.list("cancelled/"), [])
+                self.assertIsNone(await rast.get("lock/cancelled"))
                 self.assertEqual(asyncio.all_tasks(), {asyncio.current_task()})
 
         asyncio.run(main())
@@ -94,12 +96,17 @@ class PythonTests(unittest.TestCase):
         for secret in (key, key.replace("\n", "\\n"), base64.b64encode(key.encode()).decode(), f"/{Rast().token}"):
             for options in ({"token_file": secret}, {"cacert": secret}, {"cert": secret},
                             {"cert": "secrets/alice.pem", "key": secret}):
-                with self.assertRaisesRegex((OSError, ValueError), "specify a path") as raised:
+                with self.assertRaisesRegex((OSError, ValueError), "does not exist") as raised:
                     Rast(**options)
                 self.assertNotIn(secret[-44:-30], str(raised.exception))
                 self.assertIsNone(raised.exception.__context__)
-        with self.assertRaisesRegex(OSError, "absent/ca.pem"):
-            Rast(cacert="absent/ca.pem")
+
+    def test_variables_that_would_have_no_effect_are_refused(self):
+        for name in ("RAST_CONTEXT", "RAST_KEY"):
+            with mock.patch.dict(os.environ, {name: "prod"}), self.assertRaisesRegex(ValueError, name):
+                Rast()
+        with mock.patch.dict(os.environ, RAST_CONTEXT="prod"):
+            self.assertIsNone(Rast(os.environ["RAST_ENDPOINTS"]).get("absent"))
 
     def test_a_token_goes_to_another_host_only_with_tls(self):
         with mock.patch.dict(os.environ, RAST_CACERT=""):

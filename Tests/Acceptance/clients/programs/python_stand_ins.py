@@ -92,9 +92,9 @@ class FakeHandler(http.server.BaseHTTPRequestHandler):
         if status is None:
             self.close_connection = True
             return
-        parts = body if isinstance(body, list) else [json.dumps(body).encode() if status != 304 else b""]
+        parts = body if isinstance(body, list) else [json.dumps(body).encode()]
         self.wfile.write(f"HTTP/1.1 {status} Status\r\nContent-Length: {sum(map(len, parts))}\r\n"
-                         f"Retry-After: 1\r\nRast-Revision: 2\r\nETag: W/\"2-1\"\r\n\r\n".encode() + parts[0])
+                         "Retry-After: 1\r\nRast-Revision: 2\r\n\r\n".encode() + parts[0])
         for part in parts[1:]:
             time.sleep(0.1)
             self.wfile.write(part)

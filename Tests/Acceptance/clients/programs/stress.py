@@ -18,8 +18,7 @@ from rast import AsyncRast, Rast, RastError
 
 NAME, SEED, TASK_COUNT, KINDS = sys.argv[1], sys.argv[2], int(sys.argv[3]), sys.argv[4].split(",")
 IS_ASYNC = NAME == "asyncio"
-# One lock uses the queue of the nodes, and the other one does not.
-LOCKS = ["lock/shared", "jobs/shared"]
+LOCKS = ["lock/shared", "election/shared"]
 BURST = 300
 # The longest pause between rounds, in seconds. Impatient calls abandon their connections and do not slow down with
 # the cluster, so frequent ones would swamp a slow machine with TLS handshakes.

@@ -1,6 +1,6 @@
-// Reads tokens and TLS files. Messages never quote a secret, even if it was given in place of a path.
+// Reads tokens and TLS files. Messages never quote a path that does not exist, because it may be the secret itself.
 import { X509Certificate } from 'node:crypto';
-import { closeSync, existsSync, openSync, readSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { createSecureContext } from 'node:tls';
 
 /**
@@ -9,7 +9,6 @@ import { createSecureContext } from 'node:tls';
  */
 
 const TOKEN_BYTES_MAX = 4096;
-const PEM_BYTES_MAX = 1 << 20;
 
 /** A value that is read from files, and read again when they change. */
 export class Reloaded {
@@ -65,8 +64,7 @@ export function checkedToken(text, source) {
 
 /** @param {string} path */
 export function readToken(path) {
-  const content = readStart('the token file', path, 4 * TOKEN_BYTES_MAX);
-  return checkedToken(new TextDecoder(encodingOf(content)).decode(content), `the token file ${path}`);
+  return checkedToken(readText('the token file', path), `the token file ${path}`);
 }
 
 /**
@@ -76,61 +74,39 @@ export function readToken(path) {
 export function readTlsFiles({ cacert, cert, key }) {
   const ca = cacert && readCertificates('the CA file', cacert);
   const chain = cert && readCertificates('the certificate file', cert);
-  const privateKey = key ? readPem('the key file', key) : chain;
-  const pem = { ...(ca && { ca }), ...(chain && { cert: chain, key: privateKey }) };
+  const privateKey = key ? readText('the key file', key) : chain;
+  // Like the command, trust any certificate in the CA file, even if it is not a root.
+  const pem = { ...(ca && { ca, allowPartialTrustChain: true }), ...(chain && { cert: chain, key: privateKey }) };
   try {
     return { pem, context: createSecureContext(pem) };
   } catch (/** @type {any} */ error) {
-    throw new TypeError(`${key || cert} must contain the unencrypted private key of ${cert}: ${error.code}`);
+    throw new TypeError(`${key || cert} is not PEM, or lacks the unencrypted private key of ${cert}: ${error.code}`);
   }
 }
 
 /** @param {string} kind @param {string} path */
 function readCertificates(kind, path) {
-  const text = readPem(kind, path);
+  const text = readText(kind, path);
   try {
     // Node.js would ignore an invalid CA, and then trust no node.
     new X509Certificate(text);
   } catch {
-    throw new TypeError(`${kind} ${path} contains no valid certificate`);
+    throw new TypeError(`${kind} ${path} is not PEM, or contains no certificate`);
   }
   return text;
 }
 
-/** @param {string} kind @param {string} path */
-function readPem(kind, path) {
-  const content = readStart(kind, path, PEM_BYTES_MAX);
-  const text = new TextDecoder().decode(content);
-  if (text.includes('-----BEGIN')) return text;
-  if (encodingOf(content) !== 'utf-8') throw new TypeError(`${kind} ${path} is in UTF-16: save it as UTF-8`);
-  // DER starts with the tag of a sequence.
-  throw new TypeError(`${kind} ${path} ${content[0] === 0x30 ? 'is in DER format: convert it to' : 'is not'} PEM`);
-}
-
 /**
- * PowerShell redirects output as UTF-16, with a byte order mark.
- * @param {Uint8Array} content
+ * Reads UTF-8, or the UTF-16 with a byte order mark that PowerShell writes.
+ * @param {string} kind @param {string} path
  */
-function encodingOf(content) {
-  return { '255,254': 'utf-16le', '254,255': 'utf-16be' }[content.subarray(0, 2).join()] ?? 'utf-8';
-}
-
-/** @param {string} kind @param {string} path @param {number} bytesMax */
-function readStart(kind, path, bytesMax) {
-  const content = new Uint8Array(bytesMax);
-  let length = 0;
-  let file;
+function readText(kind, path) {
+  if (!existsSync(path)) throw new TypeError(`${kind} does not exist: specify its path, not its contents`);
   try {
-    file = openSync(path, 'r');
-    for (let count = 1; count && length < bytesMax; length += count) count = readSync(file, content.subarray(length));
-    return content.subarray(0, length);
+    const content = readFileSync(path);
+    const encoding = { '255,254': 'utf-16le', '254,255': 'utf-16be' }[content.subarray(0, 2).join()];
+    return new TextDecoder(encoding).decode(content);
   } catch (/** @type {any} */ error) {
-    // A secret in Base64 can start with a slash, but has neither an extension nor an existing folder.
-    const folder = /^(.*[^/])\/[^/]*$/.exec(path)?.[1];
-    const isPath = (/\.[a-z]{2,5}$/.test(path) || (folder && existsSync(folder))) && !/-----BEGIN|\n/.test(path);
-    const advice = isPath ? '' : " (specify the file's path, not its contents)";
-    throw new TypeError(`cannot read ${kind}${isPath ? ` ${path}` : ''}: ${error.code}${advice}`);
-  } finally {
-    if (file !== undefined) closeSync(file);
+    throw new TypeError(`cannot read ${kind} ${path}: ${error.code}`);
   }
 }

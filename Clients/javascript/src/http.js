@@ -127,7 +127,8 @@ export class Lane {
   #failureFrom({ code = '', message }, mayBeApplied) {
     if (UNKNOWN_CA_ERRORS.test(code)) {
       const variable = this.#settings.fetch ? 'fetch ignores RAST_CACERT: set NODE_EXTRA_CA_CERTS' : 'set RAST_CACERT';
-      return new NodeFailure(`${message} (${variable} to the cluster's CA file)`, { isTlsMismatch: true });
+      const advice = `${variable} to the cluster's CA file, including the root certificate`;
+      return new NodeFailure(`${message} (${advice})`, { isTlsMismatch: true });
     }
     if (CERTIFICATE_ERRORS.test(code)) return new NodeFailure(message, { isTlsMismatch: true });
     return new NodeFailure(message || code, { mayBeApplied });

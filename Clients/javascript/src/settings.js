@@ -26,12 +26,12 @@ export class Settings {
     this.#tokenFile = !token && tokenFile ? new Reloaded([tokenFile], () => readToken(tokenFile)) : undefined;
     this.token = this.#tokenFile?.value ?? token;
     this.timeoutMs = Math.min(options.timeoutMs ?? 30_000, TIMEOUT_MS_MAX);
-    // These runtimes imitate `node:http` only in part, and `fetch` is their native interface.
-    this.fetch = options.fetch ?? (versions.bun || versions.deno ? (url, init) => fetch(url, init) : undefined);
+    this.fetch = options.fetch;
 
     const paths = tlsPaths(options, Boolean(this.fetch));
     const hasTlsFiles = Boolean(paths.cacert || paths.cert);
     this.endpoints = urls(options.endpoints ?? defaultEndpoints(), Boolean(this.token), hasTlsFiles);
+    if (versions.bun && !this.fetch) this.endpoints.forEach(refuseProxyOfBun);
     const files = Object.values(paths).flatMap(path => path || []);
     if (files.length && !this.fetch && this.endpoints.some(url => url.startsWith('https:'))) {
       this.#tlsFiles = new Reloaded(files, () => readTlsFiles(paths));
@@ -62,16 +62,27 @@ function tlsPaths(options, usesFetch) {
     throw new TypeError('cacert, cert and key do not apply to fetch, which has its own TLS settings');
   }
   const cert = options.cert ?? env.RAST_CERT;
-  if (options.key && !cert) throw new TypeError('key requires cert');
-  const key = options.key ?? (cert && !options.cert ? env.RAST_KEY : undefined);
+  const key = options.key ?? (options.cert === undefined ? env.RAST_KEY : undefined);
+  if (key && !cert) throw new TypeError('a private key requires its certificate: set RAST_CERT, or the option cert');
   return { cacert: options.cacert ?? env.RAST_CACERT, cert, key };
 }
 
 function defaultEndpoints() {
-  if (env.RAST_CONTEXT && !env.RAST_ENDPOINTS) {
-    console.warn('rast: using 127.0.0.1, because RAST_CONTEXT applies only to commands: set RAST_ENDPOINTS');
-  }
+  if (env.RAST_CONTEXT) throw new TypeError('RAST_CONTEXT applies only to commands: unset it, and set RAST_ENDPOINTS');
   return env.RAST_ENDPOINTS || 'http://127.0.0.1:8001';
+}
+
+/**
+ * Unlike Node.js and Deno, Bun sends the requests of `node:http` to the environment's proxy, and no option prevents it.
+ * @param {string} endpoint
+ */
+function refuseProxyOfBun(endpoint) {
+  const { protocol, hostname } = new URL(endpoint);
+  const variable = `${protocol.slice(0, -1)}_proxy`;
+  const proxy = [variable, variable.toUpperCase()].find(name => env[name]);
+  const exceptions = env.no_proxy ? 'no_proxy' : 'NO_PROXY';
+  if (!proxy || env[exceptions]?.split(',').some(host => ['*', hostname].includes(host.trim()))) return;
+  throw new TypeError(`Bun would send all requests to the proxy in ${proxy}: add ${hostname} to ${exceptions}`);
 }
 
 /** @param {string | string[]} endpoints @param {boolean} hasToken @param {boolean} hasTlsFiles */

@@ -2,7 +2,7 @@
 import { hrtime } from 'node:process';
 import { Worker } from 'node:worker_threads';
 import { now } from './clock.js';
-import { renewOverdueLeases } from './standby-thread.js';
+import { RENEWING_PROGRAM } from './standby-thread.js';
 
 // A process that takes locks more often than this keeps its thread.
 const IDLE_MS = 10_000;
@@ -29,7 +29,7 @@ function giveUp(error) {
 function startThread() {
   try {
     // The thread needs no file, so it also works in a bundle. It does not inherit the application's preloaded modules.
-    thread = new Worker(`(${renewOverdueLeases})(require)`, { eval: true, execArgv: [], env: {} });
+    thread = new Worker(RENEWING_PROGRAM, { eval: true, execArgv: [], env: {} });
     thread.on('error', giveUp);
     thread.unref();
   } catch (error) {

@@ -2,6 +2,8 @@
 import { Buffer } from 'node:buffer';
 import http from 'node:http';
 import https from 'node:https';
+import { versions } from 'node:process';
+import { now } from './clock.js';
 
 /** @typedef {import('./http.js').Attempt} Attempt */
 
@@ -23,6 +25,8 @@ import https from 'node:https';
 const CONNECT_ERRORS = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|UND_ERR_CONNECT_TIMEOUT)$/;
 // Many proxies close an idle connection after 5 s. A write that meets that moment would be in doubt.
 const IDLE_MS_MAX = 4000;
+// Bun cannot close its idle connections. After one has turned out to be dead, requests avoid them for this long.
+const BUN_AVOIDANCE_MS = 10_000;
 
 /**
  * @param {NonNullable<import('../types.cjs').ClientOptions['fetch']>} fetch
@@ -55,12 +59,14 @@ export class Pool {
   /** @type {Map<string, { agent: any, tls?: object }>} */
   #agents = new Map();
   #isClosed = false;
+  #avoidedUntil = -Infinity;
 
   /** @param {string} url @param {Attempt} attempt @returns {Transfer} */
   send(url, { method, headers, body, credentials, onConnect }) {
     const isSecure = url.startsWith('https:');
     const library = isSecure ? https : http;
-    const agent = this.#agent(library, isSecure ? 'https' : 'http', credentials.tls?.context);
+    const agent = this.#agent(library, isSecure ? 'https' : 'http', credentials.tls);
+    if (versions.bun) agent.keepAlive = !this.#isClosed && now() > this.#avoidedUntil;
     const request = library.request(url, { agent, method, headers: completed(headers, method, body) });
     /** @type {Transfer} */
     const transfer = {
@@ -69,10 +75,11 @@ export class Pool {
         request.on('response', (/** @type {any} */ response) => resolve(headOf(response)));
       }),
       mayBeSent: false,
-      close(isSilent) {
+      close: isSilent => {
         request.destroy();
         // A load balancer that has forgotten one connection has probably forgotten all.
         if (isSilent && request.reusedSocket) closeIdle(agent);
+        if (isSilent) this.#avoidedUntil = now() + BUN_AVOIDANCE_MS;
       },
     };
     function noteConnection() {
@@ -93,13 +100,21 @@ export class Pool {
     for (const { agent } of this.#agents.values()) retire(agent);
   }
 
-  /** @param {any} library @param {string} scheme @param {object | undefined} tls */
+  /** @param {any} library @param {string} scheme @param {Attempt['credentials']['tls']} tls */
   #agent(library, scheme, tls) {
     const known = this.#agents.get(scheme);
     if (known && known.tls === tls) return known.agent;
     // Connections keep the certificate with which they were opened.
     if (known) retire(known.agent);
-    const agent = new library.Agent({ keepAlive: !this.#isClosed, timeout: IDLE_MS_MAX, secureContext: tls });
+    const agent = new library.Agent({
+      keepAlive: !this.#isClosed,
+      timeout: IDLE_MS_MAX,
+      // By default, Node.js 18 tries only the first address of a host.
+      autoSelectFamily: true,
+      secureContext: tls?.context,
+      // Bun ignores the context.
+      ...tls?.pem,
+    });
     this.#agents.set(scheme, { agent, tls });
     return agent;
   }

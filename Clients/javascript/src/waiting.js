@@ -40,16 +40,11 @@ export class Scope {
 }
 
 /**
- * All handlers share one listener, because Node.js warns about a signal with more than ten.
- * @param {AbortSignal} signal
+ * All handlers of an AbortSignal share this listener, because Node.js warns about a signal with more than ten.
+ * @this {AbortSignal}
  */
-function handlersOf(signal) {
-  const handlers = handlersBySignal.get(signal) ?? new Set();
-  if (!handlersBySignal.has(signal)) {
-    handlersBySignal.set(signal, handlers);
-    signal.addEventListener('abort', () => handlers.forEach(each => each()));
-  }
-  return handlers;
+function callHandlers() {
+  handlersBySignal.get(this)?.forEach(handler => handler());
 }
 
 /**
@@ -59,9 +54,18 @@ function handlersOf(signal) {
 export function onAbort(signal, handler) {
   if (!signal) return () => {};
   if (signal.aborted) throw signal.reason;
-  const handlers = signal instanceof Scope ? signal.handlers : handlersOf(signal);
+  if (signal instanceof Scope) {
+    signal.handlers.add(handler);
+    return () => signal.handlers.delete(handler);
+  }
+  const handlers = handlersBySignal.get(signal) ?? new Set();
+  handlersBySignal.set(signal, handlers);
+  if (!handlers.size) signal.addEventListener('abort', callHandlers);
   handlers.add(handler);
-  return () => handlers.delete(handler);
+  return () => {
+    // Node.js never collects the result of `AbortSignal.any` while it has a listener.
+    if (handlers.delete(handler) && !handlers.size) signal.removeEventListener('abort', callHandlers);
+  };
 }
 
 /**

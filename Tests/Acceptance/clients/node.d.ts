@@ -12,10 +12,8 @@ declare module 'node:crypto' {
   export function randomUUID(): string;
 }
 declare module 'node:fs' {
-  export function closeSync(file: number): void;
   export function existsSync(path: string): boolean;
-  export function openSync(path: string, flags: string): number;
-  export function readSync(file: number, buffer: Uint8Array): number;
+  export function readFileSync(path: string): Uint8Array;
   export function statSync(path: string): { isFile(): boolean, ino: number, size: number, ctimeMs: number };
 }
 declare module 'node:http';

@@ -53,7 +53,15 @@ export interface DeleteOptions extends CallOptions {
   ifRevision?: number;
 }
 
-/** Without a TTL or a lease, the key becomes permanent. `ttl: 'keep'` preserves its expiry. */
+export interface DeletePrefixOptions extends CallOptions {
+  /** Allows a prefix that does not end in a separator, such as `tenants/1`, which also matches `tenants/10/`. */
+  partial?: boolean;
+}
+
+/**
+ * Without a TTL or a lease, the key becomes permanent. `ttl: 'keep'` preserves its expiry, and throws `key_not_found`
+ * for an absent key unless `ifAbsent` is set.
+ */
 export interface PutOptions extends DeleteOptions, Expiring {
   lease?: string;
   ifAbsent?: boolean;
@@ -61,7 +69,7 @@ export interface PutOptions extends DeleteOptions, Expiring {
   query?: Query;
 }
 
-/** The TTL applies only if the key is new. */
+/** The TTL applies only if the counter has no expiry yet. */
 export interface AddOptions extends CallOptions, Expiring {}
 
 /** `timeoutMs` limits the first load, and `signal` also closes the view. */
@@ -71,7 +79,7 @@ export interface ViewOptions extends CallOptions {
 }
 
 export interface FollowOptions extends Abortable {
-  /** The length of each long poll. The default is 2 s. */
+  /** @deprecated It has no effect, because `follow` does not poll. */
   pollMs?: number;
   /** After a call, the values may be stale until the next result. The default logs a warning. */
   onError?: ErrorHandler;
@@ -180,7 +188,7 @@ export interface Operation {
   put?: PutOperation;
   add?: Expiry & { key: string, by?: Integer };
   expire?: Expiry & { key: string };
-  delete?: { key?: string, keyBase64?: string, prefix?: Bytes, previous?: boolean };
+  delete?: { key?: string, keyBase64?: string, prefix?: Bytes, partial?: boolean, previous?: boolean };
 }
 
 /** Conditions and operations, as in the HTTP API. */
@@ -270,7 +278,7 @@ export class Rast {
   /** Deletes a key, and returns whether it existed. */
   delete(key: string, options?: DeleteOptions): Promise<boolean>;
   /** Atomically deletes all keys with a prefix, at most 10,000, and returns their number. */
-  deletePrefix(prefix: string, options?: CallOptions): Promise<number>;
+  deletePrefix(prefix: string, options?: DeletePrefixOptions): Promise<number>;
   /** Returns all entries with a prefix, at one revision. */
   list(prefix: string, options?: CallOptions): Promise<Entries>;
   /** Evaluates the conditions, and runs one branch atomically. */
@@ -283,7 +291,6 @@ export class Rast {
    * It retries forever, and throws only if the first read is refused or the signal is aborted. `close` ends it.
    */
   follow(prefix: string, options?: FollowOptions): AsyncGenerator<Map<string, string>, never>;
-  follow(prefix: string, pollMs?: number, onError?: ErrorHandler): AsyncGenerator<Map<string, string>, never>;
   /** Yields every change once and in order, through any outage. It throws `compacted` if events are lost. */
   watch(prefix: string, options?: WatchOptions): AsyncGenerator<WatchEvent, never>;
 

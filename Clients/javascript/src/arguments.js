@@ -13,6 +13,7 @@ const OPTION_TYPES = {
   key: ['string'],
   lease: ['string'],
   onError: ['function'],
+  partial: ['boolean'],
   pollMs: ['number'],
   query: ['Object'],
   signal: ['AbortSignal'],

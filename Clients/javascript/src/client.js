@@ -3,8 +3,9 @@ import {
   checkInteger, checkLockKey, checkNotEmpty, checkOptions, checkRange, checkType, checkedHeaders, checkedLeaseMs,
   checkedQuery, checkedTtl, checkedValue,
 } from './arguments.js';
-import { follow, watch } from './changes.js';
+import { watch } from './changes.js';
 import { Cluster } from './cluster.js';
+import { follow } from './follow.js';
 import { parse, stringify } from './json.js';
 import { readKey, readRange, textOf, writeKey } from './keys.js';
 import { LEAVING_MS, LeasedKey } from './leases.js';
@@ -14,7 +15,7 @@ import { Settings } from './settings.js';
 import { stopIdleThread } from './standby.js';
 import { checkTransaction, isReadOnly } from './transactions.js';
 import { update } from './update.js';
-import { View } from './view.js';
+import { openView } from './view.js';
 import { within } from './waiting.js';
 
 /** @typedef {import('../types.cjs').Rast} DeclaredRast */
@@ -22,6 +23,7 @@ import { within } from './waiting.js';
 /** @typedef {import('../types.cjs').Value} Value */
 
 const WAIT_MS_MAX = 600_000;
+const ENDS_WITHIN_NAME = /[0-9A-Za-z\P{ASCII}]$/u;
 
 /** @implements {DeclaredRast} */
 export class Rast extends Settings {
@@ -88,11 +90,14 @@ export class Rast extends Settings {
     return (await writeKey(this.#cluster, 'delete', key, options)).deleted > 0;
   }
 
-  /** @param {string} prefix @param {CallOptions} options */
+  /** @param {string} prefix @param {import('../types.cjs').DeletePrefixOptions} options */
   async deletePrefix(prefix, options = {}) {
     checkNotEmpty('prefix', prefix);
-    checkOptions(options, 'timeoutMs', 'signal');
-    return (await this.#cluster.send('DELETE', '/kv', { ...options, query: { prefix } })).json().deleted;
+    checkOptions(options, 'partial', 'timeoutMs', 'signal');
+    const { partial, ...limits } = options;
+    // Nodes of 0.9.0 refuse the parameter, so it is sent only for a prefix that needs it.
+    const query = { prefix, ...(partial && ENDS_WITHIN_NAME.test(prefix) && { partial: 'yes' }) };
+    return (await this.#cluster.send('DELETE', '/kv', { ...limits, query })).json().deleted;
   }
 
   /** @param {string} prefix @param {CallOptions} options */
@@ -112,21 +117,15 @@ export class Rast extends Settings {
 
   /** @param {string} prefix @param {import('../types.cjs').ViewOptions} options */
   async view(prefix, options = {}) {
+    checkType('prefix', prefix, 'string');
     checkOptions(options, 'onError', 'timeoutMs', 'signal');
-    const entries = await this.list(prefix, { timeoutMs: options.timeoutMs, signal: options.signal });
-    return new View(this.#cluster, prefix, entries, options);
+    return openView(this.#cluster, prefix, options);
   }
 
-  /**
-   * @param {string} prefix @param {import('../types.cjs').FollowOptions | number} [options]
-   * @param {import('../types.cjs').ErrorHandler} [onError]
-   */
-  follow(prefix, options, onError) {
-    if (typeof options !== 'object') options = { pollMs: options, onError };
-    else if (onError) throw new TypeError('onError belongs in the options');
+  /** @param {string} prefix @param {import('../types.cjs').FollowOptions} options */
+  follow(prefix, options = {}) {
     checkType('prefix', prefix, 'string');
     checkOptions(options, 'pollMs', 'onError', 'signal');
-    if (options.pollMs !== undefined) checkRange('pollMs', options.pollMs, 1, WAIT_MS_MAX);
     return follow(this.#cluster, prefix, options);
   }
 

@@ -47,6 +47,14 @@ export class Cluster {
     return now() + limitOf(timeoutMs ?? this.timeoutMs);
   }
 
+  /**
+   * Returns the terms of each request in such a call.
+   * @param {number | undefined} timeoutMs
+   */
+  limitsOf(timeoutMs) {
+    return { deadline: this.deadlineAfter(timeoutMs), isSingleAttempt: (timeoutMs ?? this.timeoutMs) === 0 };
+  }
+
   endWaits() {
     this.closing.abort(new RastError('closed', 'the client was closed'));
   }
@@ -101,7 +109,7 @@ export class Cluster {
       // A long poll would occupy its place for too long, so only its handshake is throttled.
       const onConnect = plan.isLongPoll ? leaveThrottle : undefined;
       const reply = await lane.exchange(endpoint, { ...attempt, signal, onConnect });
-      if (plan.accepts(reply)) return reply;
+      if (reply.isSuccess) return reply;
       throw plan.classify(reply);
     } catch (error) {
       if (!(error instanceof NodeFailure)) throw error;

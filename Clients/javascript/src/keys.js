@@ -12,8 +12,9 @@ import { stringify } from './json.js';
 /** @typedef {Options & { ifRevision?: number, contentType?: string }} WriteOptions */
 /** @typedef {import('../types.cjs').Entries} Entries */
 
-/** @type {WeakMap<object, string | null | undefined>} The ETag of each list. */
-const tags = new WeakMap();
+// A list may exceed the longest string, so it is decoded in blocks of lines.
+const BLOCK_BYTES = 1 << 16;
+const DECODER = new TextDecoder();
 
 /** @param {string} key */
 function pathOf(key) {
@@ -44,34 +45,31 @@ export function textOf(entry) {
   return entry?.value ?? null;
 }
 
-/**
- * @param {Cluster} cluster @param {Options} options
- * @param {Entries} [known] An earlier result for this range, which the node need not send again.
- * @returns {Promise<Entries>}
- */
-export async function readRange(cluster, options, known) {
-  const tag = known && tags.get(known);
+/** @param {Cluster} cluster @param {Options} options */
+export async function readDocuments(cluster, options) {
   // JSON lines are not split into pages, which could have different revisions.
-  const headers = { accept: 'application/x-ndjson', ...(tag && { 'if-none-match': tag }) };
-  const reply = await cluster.send('GET', '/kv', { ...options, headers, mayBeUnchanged: Boolean(tag) });
-  const isUnchanged = known && reply.status === 304;
-  const entries = isUnchanged ? [...known] : linesOf(reply.data).lines.map(line => entryFrom(JSON.parse(line)));
-  tags.set(entries, reply.header('etag'));
-  return /** @type {Entries} */ (Object.defineProperty(entries, 'revision', { value: reply.revision }));
+  const reply = await cluster.send('GET', '/kv', { ...options, headers: { accept: 'application/x-ndjson' } });
+  return { documents: documentsOf(reply.data), revision: reply.revision };
+}
+
+/** @param {Cluster} cluster @param {Options} options @returns {Promise<Entries>} */
+export async function readRange(cluster, options) {
+  const { documents, revision } = await readDocuments(cluster, options);
+  const entries = Array.from(documents, entryFrom);
+  return /** @type {Entries} */ (Object.defineProperty(entries, 'revision', { value: revision }));
 }
 
 /**
- * Decodes each complete line separately, because a list may exceed the longest string.
- * @param {Uint8Array} rest
+ * Parses each complete line.
+ * @param {Uint8Array} data
  */
-export function linesOf(rest) {
-  const decoder = new TextDecoder();
-  const lines = [];
-  for (let end = rest.indexOf(0x0A); end >= 0; end = rest.indexOf(0x0A)) {
-    lines.push(decoder.decode(rest.subarray(0, end)));
-    rest = rest.subarray(end + 1);
+export function* documentsOf(data) {
+  const last = data.lastIndexOf(0x0A);
+  for (let start = 0; start < last;) {
+    const end = data.indexOf(0x0A, Math.min(start + BLOCK_BYTES, last));
+    for (const line of DECODER.decode(data.subarray(start, end)).split('\n')) yield JSON.parse(line);
+    start = end + 1;
   }
-  return { lines, rest };
 }
 
 /**

@@ -22,7 +22,7 @@ export class Registration {
 
   /** @param {import('../types.cjs').CallOptions} options */
   async start({ timeoutMs, signal }) {
-    const limits = { deadline: this.#leased.cluster.deadlineAfter(timeoutMs), signal };
+    const limits = { ...this.#leased.cluster.limitsOf(timeoutMs), signal };
     // Even this write is conditional, so that a delayed copy of it cannot replace the value of a later process.
     for (let revision = 0; !revision;) {
       const ifRevision = (await this.#leased.read(limits))?.entry.revision ?? 0;

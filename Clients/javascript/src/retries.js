@@ -14,7 +14,6 @@ import { TIMEOUT_MS_MAX } from './settings.js';
  * @property {boolean} [isHarmlessToRepeat] The write needs no idempotency key, so it works while their table is full.
  * @property {boolean} [isStream]
  * @property {boolean} [isSingleAttempt]
- * @property {boolean} [mayBeUnchanged] A 304 is a success.
  * @property {boolean} [survivesClose]
  * @property {(error: RastError) => void} [onFailure] Called after each failed attempt.
  */
@@ -182,11 +181,6 @@ export class RetryPlan {
       silenceMs += waitMs;
     }
     return { query, silenceMs: silenceMs + (request.body?.length ?? 0) / UPLOAD_BYTES_PER_MS };
-  }
-
-  /** @param {import('./http.js').Reply} reply */
-  accepts(reply) {
-    return reply.isSuccess || (reply.status === 304 && this.#request.mayBeUnchanged);
   }
 
   /**

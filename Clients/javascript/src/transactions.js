@@ -39,7 +39,7 @@ const OPERATION = {
   }],
   add: [{ key: TEXT, by: INTEGER, ...EXPIRY }],
   expire: [{ key: TEXT, ...EXPIRY }],
-  delete: [{ key: TEXT, keyBase64: TEXT, prefix: BYTES, previous: ['boolean'] }],
+  delete: [{ key: TEXT, keyBase64: TEXT, prefix: BYTES, partial: ['boolean'], previous: ['boolean'] }],
 };
 
 /** @param {import('../types.cjs').Transaction} transaction */

@@ -17,7 +17,7 @@ const BACKOFF_MS_MAX = 50;
  */
 export async function update(cluster, key, change, options) {
   const signal = new Scope(options.signal, cluster.closing);
-  const limits = { deadline: cluster.deadlineAfter(options.timeoutMs), signal };
+  const limits = { ...cluster.limitsOf(options.timeoutMs), signal };
   let conflicts = 0;
 
   /** Returns undefined after a conflict, or if the time is up. */
@@ -28,7 +28,7 @@ export async function update(cluster, key, change, options) {
     const changed = await within(limits.deadline - now(), changing, signal);
     if (!changed) return undefined;
     const { revision: ifRevision = 0, contentType } = entry ?? {};
-    const write = { ...limits, body: changed.body, ifRevision, contentType, query: { ttl: 'keep' } };
+    const write = { ...limits, body: changed.body, ifRevision, contentType, ...(entry && { query: { ttl: 'keep' } }) };
     if (await writeKey(cluster, 'put', key, write).catch(ignoring('condition_failed'))) return changed;
     conflicts += 1;
     return undefined;
@@ -37,7 +37,7 @@ export async function update(cluster, key, change, options) {
   async function swapUntilDeadline() {
     while (now() < limits.deadline) {
       const changed = await swap();
-      if (changed) return changed;
+      if (changed || limits.isSingleAttempt) return changed;
       await sleep(Math.min(Math.random() * Math.min(2 ** conflicts, BACKOFF_MS_MAX), limits.deadline - now()), signal);
     }
     return undefined;
@@ -45,7 +45,7 @@ export async function update(cluster, key, change, options) {
 
   try {
     const { updateGates } = cluster;
-    const first = updateGates.isInUse(key) ? undefined : await swap();
+    const first = updateGates.isInUse(key) || limits.isSingleAttempt ? undefined : await swap();
     const changed = first ?? await updateGates.run(key, limits.deadline - now(), signal, swapUntilDeadline);
     if (changed) return changed.value;
     throw new RastError('unreachable', `the update of ${JSON.stringify(key)} timed out`);

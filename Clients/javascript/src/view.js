@@ -1,93 +1,88 @@
 // A read-only map that keeps itself current.
-import { states, valuesOf } from './changes.js';
 import { warn } from './errors.js';
+import { Mirror } from './mirror.js';
 import { Scope } from './waiting.js';
 
 /** @typedef {import('../types.cjs').View} DeclaredView */
 
 /**
- * Each change replaces the whole map, so an iteration that has begun continues with the values of one revision.
+ * @param {import('./cluster.js').Cluster} cluster @param {string} prefix
+ * @param {import('../types.cjs').ViewOptions} options
+ */
+export async function openView(cluster, prefix, { onError = warn, timeoutMs, signal }) {
+  // An exception of the handler is reported as unhandled, and does not stop the view.
+  const mirror = new Mirror(cluster, prefix, error => Promise.resolve(error).then(onError));
+  await mirror.load({ timeoutMs, signal });
+  return new View(mirror, new Scope(signal, cluster.closing));
+}
+
+/**
+ * Iterations use a copy, so one that has begun continues with the values of its revision. The first iteration after a
+ * change makes that copy, which keeps the cost of a change independent of the number of keys.
  * @implements {DeclaredView}
  */
-export class View {
-  #values;
-  #revision;
-  #hasProblem = false;
+class View {
+  #mirror;
   #scope;
+  /** @type {Map<string, string> | undefined} */
+  #copy;
 
-  /**
-   * @param {import('./cluster.js').Cluster} cluster @param {string} prefix
-   * @param {import('../types.cjs').Entries} entries @param {import('../types.cjs').ViewOptions} options
-   */
-  constructor(cluster, prefix, entries, { onError = warn, signal }) {
-    this.#values = valuesOf(entries);
-    this.#revision = entries.revision;
-    this.#scope = new Scope(signal, cluster.closing);
-    const noteProblem = (/** @type {unknown} */ error) => {
-      this.#hasProblem = true;
-      // An exception of the handler is reported as unhandled, and does not stop the view.
-      Promise.resolve(error).then(onError);
-    };
-    this.#apply(states(cluster, prefix, { onError: noteProblem, signal: this.#scope }, entries));
+  /** @param {Mirror} mirror @param {Scope} scope */
+  constructor(mirror, scope) {
+    this.#mirror = mirror;
+    this.#scope = scope;
+    mirror.onChange = () => { this.#copy = undefined; };
+    mirror.maintain(scope).catch(error => { if (!scope.aborted) throw error; });
+  }
+
+  get #snapshot() {
+    return this.#copy ??= this.#mirror.snapshot();
   }
 
   get revision() {
-    return this.#revision;
+    return this.#mirror.revision;
   }
 
   get isStale() {
-    return this.#hasProblem || this.#scope.aborted;
+    return this.#mirror.hasProblem || this.#scope.aborted;
   }
 
   get size() {
-    return this.#values.size;
+    return this.#mirror.values.size;
   }
 
   /** @param {string} key */
   get(key) {
-    return this.#values.get(key);
+    return this.#mirror.values.get(key);
   }
 
   /** @param {string} key */
   has(key) {
-    return this.#values.has(key);
+    return this.#mirror.values.has(key);
   }
 
   keys() {
-    return this.#values.keys();
+    return this.#snapshot.keys();
   }
 
   values() {
-    return this.#values.values();
+    return this.#snapshot.values();
   }
 
   entries() {
-    return this.#values.entries();
+    return this.#snapshot.entries();
   }
 
   [Symbol.iterator]() {
-    return this.#values.entries();
+    return this.#snapshot.entries();
   }
 
   /** @param {(value: string, key: string, view: View) => void} callback @param {unknown} [thisArgument] */
   forEach(callback, thisArgument) {
-    this.#values.forEach((value, key) => callback.call(thisArgument, value, key, this));
+    this.#snapshot.forEach((value, key) => callback.call(thisArgument, value, key, this));
   }
 
   close() {
     this.#scope.abort();
-  }
-
-  /** @param {ReturnType<typeof states>} changes */
-  async #apply(changes) {
-    try {
-      for await (const { entries, isNew } of changes) {
-        if (isNew) this.#values = valuesOf(entries);
-        this.#revision = entries.revision;
-        this.#hasProblem = false;
-      }
-    } catch (error) {
-      if (!this.#scope.aborted) throw error;
-    }
   }
 }

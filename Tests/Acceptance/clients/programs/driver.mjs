@@ -19,7 +19,7 @@ function encode(name, value) {
 }
 
 function translate([name, value]) {
-  const isSeconds = ['timeout', 'ttl', 'poll'].includes(name) && typeof value === 'number';
+  const isSeconds = ['timeout', 'ttl'].includes(name) && typeof value === 'number';
   return isSeconds ? [`${name}Ms`, 1000 * value] : [camelCase(name), value];
 }
 

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
-import { once } from 'node:events';
+import dns from 'node:dns';
+import { getEventListeners, once } from 'node:events';
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { test } from 'node:test';
@@ -17,6 +18,15 @@ function runNode(program, variables) {
   return String(execFileSync(process.execPath, ['-e', program], { env: { ...process.env, ...variables } }));
 }
 
+/** Returns a function that makes the same random choices in every run. */
+function picker() {
+  let seed = 1;
+  return choices => {
+    seed = seed * 48271 % 2147483647;
+    return choices[seed % choices.length];
+  };
+}
+
 /** The deadline is shorter than a call's default timeout. */
 async function until(holds) {
   for (const deadline = performance.now() + 20_000; !holds(); await sleep(20)) assert.ok(performance.now() < deadline);
@@ -27,7 +37,7 @@ await test('a signal aborts every kind of wait', async () => {
   const { signal } = controller;
   const events = rast.watch('lock/aborted/', { since: (await rast.list('lock/aborted/')).revision, signal });
   await rast.lock('lock/aborted/a', async lock => {
-    const states = rast.follow('lock/aborted/', { pollMs: 600_000, signal });
+    const states = rast.follow('lock/aborted/', { signal });
     await Promise.all([events.next(), states.next()]);
     const waits = [
       events.next(), states.next(), rast.lock('lock/aborted/a', assert.fail, { signal }),
@@ -41,6 +51,17 @@ await test('a signal aborts every kind of wait', async () => {
     assert.equal(lock.signal.reason, signal.reason);
   }, { signal });
   assert.deepEqual(await rast.list('lock/aborted/'), []);
+});
+
+await test('a finished call leaves no listener on its signal', async () => {
+  const { signal } = new AbortController();
+  await Promise.all([rast.get('absent', { signal }), rast.update('javascript/signal', () => 'x', { signal })]);
+  await rast.lock('lock/signal', () => rast.register('javascript/signal', 'x', () => {}, { signal }), { signal });
+  (await rast.view('javascript/signal', { signal })).close();
+  for await (const _ of rast.follow('javascript/signal', { signal })) break;
+  const since = await rast.put('javascript/signal', 'y') - 1;
+  for await (const _ of rast.watch('javascript/signal', { since, signal })) break;
+  assert.deepEqual(getEventListeners(signal, 'abort'), []);
 });
 
 await test('leaving a loop closes its watch', async () => {
@@ -68,11 +89,7 @@ await test('a large batch uses a limited number of connections', async () => {
 });
 
 await test('random documents keep their integers and strings', () => {
-  let seed = 1;
-  function pick(choices) {
-    seed = seed * 48271 % 2147483647;
-    return choices[seed % choices.length];
-  }
+  const pick = picker();
   const text = () => Array.from({ length: 5 }, () => pick(['"', '\\', ':', '-', '$1', '9007199254740993'])).join('');
   const scalar = () => pick([null, 2 ** 53 - 1, 2n ** 53n + 1n, -(2n ** 63n), 0.12345678901234568, 1e-20]);
   const value = () => pick([text, scalar, () => [value(), value()], () => ({ [text()]: value() })])();
@@ -102,20 +119,36 @@ await test('a write in doubt keeps its token', async () => {
 await test('a secret in place of a path is not printed', () => {
   const key = readFileSync('secrets/alice-key.pem', 'utf-8');
   for (const option of ['tokenFile', 'cacert', 'cert', 'key']) {
-    for (const secret of [key, `./${key}`, key.split('\n')[1].replace(/^\/+/, '')]) {
+    for (const secret of [key, `./${key}`, key.split('\n')[1], `secrets/${key.split('\n')[1]}.pem`]) {
       const options = { cert: 'secrets/alice.pem', key: 'secrets/alice-key.pem', [option]: secret };
       assert.throws(() => new Rast(options), error => !inspect(error).includes(key.split('\n')[1].slice(8)));
     }
   }
 });
 
+await test('TLS files are read as Windows saves them', async () => {
+  for (const encoding of ['utf-8', 'utf-16le']) {
+    const options = { cacert: process.env.RAST_CACERT, cert: 'secrets/alice.pem', key: 'secrets/alice-key.pem' };
+    for (const [name, path] of Object.entries(options)) {
+      options[name] = `windows-${name}.pem`;
+      writeFileSync(options[name], `\ufeff${readFileSync(path, 'utf-8').replaceAll('\n', '\r\n')}`, encoding);
+    }
+    assert.equal(await new Rast({ ...options, endpoints: process.env.MUTUAL_TLS_ENDPOINT }).get('absent'), null);
+  }
+});
+
+await test('a CA file needs no root certificate, where Node.js allows that', async () => {
+  const reading = new Rast({ cacert: 'secrets/node.pem' }).get('absent');
+  if (process.version.startsWith('v18.')) await assert.rejects(reading, /including the root certificate/);
+  else assert.equal(await reading, null);
+});
+
 await test('an unusable TLS file is refused with its cause', () => {
-  const pem = readFileSync(process.env.RAST_CACERT, 'utf-8');
-  writeFileSync('utf-16.pem', `\ufeff${pem}`, 'utf-16le');
-  writeFileSync('der.pem', new X509Certificate(pem).raw);
-  assert.throws(() => new Rast({ cacert: 'utf-16.pem' }), /is in UTF-16/);
-  assert.throws(() => new Rast({ cacert: 'der.pem' }), /is in DER format/);
-  assert.throws(() => new Rast({ cacert: 'secrets/alice-key.pem' }), /no valid certificate/);
+  writeFileSync('der.pem', new X509Certificate(readFileSync(process.env.RAST_CACERT)).raw);
+  assert.throws(() => new Rast({ cacert: 'der.pem' }), /der.pem is not PEM/);
+  assert.throws(() => new Rast({ cacert: 'secrets/alice-key.pem' }), /contains no certificate/);
+  assert.throws(() => new Rast({ cacert: 'secrets' }), /cannot read the CA file secrets: EISDIR/);
+  assert.throws(() => new Rast({ cacert: 'missing.pem' }), /the CA file does not exist/);
   assert.throws(() => new Rast({ cert: 'secrets/alice.pem', key: 'secrets/node-key.pem' }), /private key of/);
   assert.throws(() => new Rast({ cacert: process.env.RAST_CACERT, fetch }), /do not apply to fetch/);
 });
@@ -285,26 +318,147 @@ await test('update repeats after a conflict, and keeps the expiry and the type',
   await assert.rejects(rast.update(key, () => new Promise(() => {}), { timeoutMs: 500 }), { mayBeApplied: false });
 });
 
-await test('a view reports an outage within seconds, and sees other values at the same revisions', async () => {
-  await rast.put('javascript/view', 'old');
-  let isDown = false;
-  let value = 'old';
-  async function replacingFetch(url, init) {
-    const response = await fetch(url, init);
-    if (isDown) throw new Error('the node is down');
-    if (response.status !== 200) return response;
-    return new Response((await response.text()).replace('"old"', `"${value}"`), response);
+await test('a timeout of 0 allows one attempt of an update', async () => {
+  let attempts = 0;
+  const interfere = () => rast.put('javascript/contested', String(attempts += 1)).then(() => 'lost');
+  await assert.rejects(rast.update('javascript/contested', interfere, { timeoutMs: 0 }), { code: 'condition_failed' });
+  assert.equal(attempts, 1);
+});
+
+await test('an update creates a key that is deleted during its change', async () => {
+  for (const key of ['javascript/vanishing', '.']) {
+    await rast.put(key, 'old', { ttl: '1h' });
+    assert.equal(await rast.update(key, value => rast.delete(key).then(() => `after ${value}`)), 'after null');
+    await rast.delete(key);
   }
-  const client = new Rast({ fetch: replacingFetch, timeoutMs: 300_000 });
-  const view = await client.view('javascript/view', { onError() {} });
-  assert.deepEqual([view.isStale, [...view]], [false, [['javascript/view', 'old']]]);
-  isDown = true;
+});
+
+/** A client whose watches receive only the events that the test sends. */
+function clientWithScriptedWatch() {
+  const script = { lists: 0, positions: [], refusal: undefined, isDown: false, stream: undefined };
+  script.send = (event, id, key, value) => {
+    script.stream.enqueue(Buffer.from(`${JSON.stringify({ event, id, key, value, encoding: value && 'utf-8' })}\n`));
+  };
+  async function scriptedFetch(url, init) {
+    if (script.isDown) throw new Error('the node is down');
+    if (url.includes('/kv?') && !url.includes('limit=')) script.lists += 1;
+    if (!url.includes('/watch?')) return fetch(url, init);
+    const { refusal } = script;
+    script.refusal = undefined;
+    if (refusal) return refusal;
+    script.positions.push(init.headers['last-event-id']);
+    return new Response(new ReadableStream({
+      start(stream) {
+        script.stream = stream;
+        script.send('progress', init.headers['last-event-id']);
+        init.signal.addEventListener('abort', () => stream.error(init.signal.reason));
+      },
+    }));
+  }
+  return { script, client: new Rast({ fetch: scriptedFetch, timeoutMs: 300_000 }) };
+}
+
+await test('a view shows a transaction only when its last event has arrived', async () => {
+  const { script, client } = clientWithScriptedWatch();
+  await rast.put('halves/a', 'old');
+  const view = await client.view('halves/');
+  const next = view.revision + 1;
+  await until(() => script.positions.length === 1);
+  script.send('delete', `${next}.0`, 'halves/a');
+  script.stream.close();
+  await until(() => script.positions.length === 2);
+  assert.deepEqual([script.positions[1], view.revision, ...view], [`${next}.0`, next - 1, ['halves/a', 'old']]);
+  script.send('put', `${next}`, 'halves/b', 'new');
+  await until(() => view.revision === next);
+  assert.deepEqual([script.lists, ...view], [1, ['halves/b', 'new']]);
+  await client.close();
+});
+
+await test('a view reloads after a gap and after an outage, which it reports', async () => {
+  const { script, client } = clientWithScriptedWatch();
+  const view = await client.view('gaps/', { onError() {} });
+  await until(() => script.positions.length === 1);
+  await rast.put('gaps/a', 'missed');
+  script.send('put', `${view.revision + 1}.0`, 'gaps/half', 'never');
+  script.refusal = Response.json({ code: 'compacted' }, { status: 410 });
+  script.stream.close();
+  await until(() => script.positions.length === 2);
+  assert.deepEqual([view.isStale, ...view], [false, ['gaps/a', 'missed']]);
+
+  script.isDown = true;
   await until(() => view.isStale);
-  [isDown, value] = [false, 'new'];
+  await rast.put('gaps/a', 'current');
+  script.isDown = false;
   await until(() => !view.isStale);
-  assert.equal(view.get('javascript/view'), 'new');
+  assert.deepEqual([...view], [['gaps/a', 'current']]);
   await client.close();
   await assert.rejects(client.get('absent'), { code: 'closed' });
+});
+
+await test('a view equals a list after random changes, which it does not download again', async () => {
+  let lists = 0;
+  function countingFetch(url, init) {
+    if (url.includes('/kv?')) lists += 1;
+    return fetch(url, init);
+  }
+  const view = await new Rast({ fetch: countingFetch }).view('random/');
+  const pick = picker();
+  const names = ['a', 'a/b', 'B', 'é', '\ufeff', '\uff5e', '😀', '😁', '\n'];
+  const operations = [
+    key => ({ put: { key, value: pick(['', 'x', 'é'.repeat(50_000)]) } }),
+    key => ({ put: { key, value: key } }),
+    key => ({ put: { key, base64: '/w==' } }),
+    key => ({ delete: { key } }),
+  ];
+  for (let round = 0; round < 30; round += 1) {
+    const [before, iteration] = [[...view], view.entries()];
+    const keys = new Set(Array.from({ length: 4 }, () => `random/${pick(names)}`));
+    const then = [...Array.from(keys, key => pick(operations)(key)), { add: { key: 'random/rounds' } }];
+    const { revision } = await rast.transaction({ then });
+    await until(() => view.revision >= revision);
+    const texts = (await rast.list('random/')).filter(({ value }) => value !== null);
+    assert.deepEqual([...view], texts.map(({ key, value }) => [key, value]));
+    assert.deepEqual([...iteration], before);
+  }
+  view.close();
+  assert.equal(lists, 1);
+});
+
+await test('follow skips to the latest values, and a dropped follow lets the process exit', async () => {
+  const { script, client } = clientWithScriptedWatch();
+  const states = client.follow('latest/');
+  assert.equal((await states.next()).value.size, 0);
+  const waiting = states.next();
+  await until(() => script.positions.length === 1);
+  for (const step of [1, 2, 3]) script.send('put', `${Number(script.positions[0]) + step}`, 'latest/a', `${step}`);
+  assert.deepEqual([...(await waiting).value], [['latest/a', '3']]);
+  // The unattended watch is closed, so only a new list can show this write.
+  await until(() => script.stream.desiredSize === null);
+  await rast.put('latest/a', 'listed');
+  assert.deepEqual([...(await states.next()).value], [['latest/a', 'listed']]);
+  await rast.follow('latest/').next();
+});
+
+await test('every address of a host is tried', async () => {
+  const { lookup } = dns;
+  const addresses = [{ address: '::1', family: 6 }, { address: '127.0.0.1', family: 4 }];
+  dns.lookup = (_, { all }, done) => setImmediate(() => all ? done(null, addresses) : done(null, '::1', 6));
+  try {
+    const endpoints = rast.endpoints[0].replace('127.0.0.1', 'localhost');
+    assert.equal(await new Rast({ endpoints }).get('absent'), null);
+  } finally {
+    dns.lookup = lookup;
+  }
+});
+
+await test('variables that would be ignored are refused', () => {
+  for (const [name, message] of [['RAST_CONTEXT', /set RAST_ENDPOINTS/], ['RAST_KEY', /set RAST_CERT/]]) {
+    process.env[name] = 'secrets/alice-key.pem';
+    assert.throws(() => new Rast(), message);
+    // Options replace the variables.
+    new Rast({ endpoints: rast.endpoints, cert: '' });
+    delete process.env[name];
+  }
 });
 
 await test('a short timeout leaves time for another node, and is an upper limit', async () => {

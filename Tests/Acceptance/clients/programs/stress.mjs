@@ -176,7 +176,7 @@ await rast.lock(`election/${name}`, async leadership => {
   if (leadership.signal.aborted) report('failure', { text: 'the lock of the election was lost' });
 }, { ttlMs: 20_000 });
 if (kinds.includes('cancel')) await attempt('cancel', closeWhileWaiting);
-await rast.close?.();
+await rast.close();
 for (const kind of kinds) report('done', { kind, rounds: successes[kind] });
 report('closed');
 await input.next();

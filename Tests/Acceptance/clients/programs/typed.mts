@@ -15,7 +15,8 @@ export async function accepted(): Promise<unknown[]> {
   });
   const stock: number = results[0].add.value;
   await rast.lock('lock/a', lock => rast.transaction({ if: [lock.guard] }), { ttl: '30s' });
-  // Programs that were written for untyped transactions.
+  await rast.deletePrefix('tenants/1', { partial: true });
+  // Transactions that are built at run time need no types.
   const operations: object[] = [];
   const transaction: Transaction = { if: operations, then: operations };
   return [next, text, settings, first, stock, (await rast.transaction(transaction)).results[0].get.value];

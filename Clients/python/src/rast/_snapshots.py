@@ -1,4 +1,6 @@
 """The values of a prefix at one revision."""
+import bisect
+import itertools
 from collections.abc import Mapping
 
 # Each revision copies the recent changes. Once there are this many, merging them into the base is cheaper.
@@ -28,14 +30,12 @@ class Snapshot:
         base, recent = self._layers
         if not recent:
             return base
-        merged = base.copy()
+        merged = _with_keys(base, sorted(key for key, value in recent.items() if value is not None and key not in base))
         for key, value in recent.items():
             if value is None:
                 merged.pop(key, None)
             else:
                 merged[key] = value
-        if any(value is not None and key not in base for key, value in recent.items()):
-            merged = {key: merged[key] for key in sorted(merged)}
         self._layers = (merged, {})
         return merged
 
@@ -44,3 +44,18 @@ class Snapshot:
         if len(recent) >= RECENT_CHANGES_MAX:
             base, recent = self.values, {}
         return Snapshot(revision, base, {**recent, **changes})
+
+
+def _with_keys(values: dict[str, str], new_keys: list[str]) -> dict[str, str]:
+    """Returns a copy with empty values for the sorted new keys. Sorting all keys again would take twice as long."""
+    if not new_keys:
+        return values.copy()
+    result: dict[str, str] = {}
+    keys, items, copied = list(values), iter(values.items()), 0
+    for key in new_keys:
+        position = bisect.bisect(keys, key, copied)
+        result.update(itertools.islice(items, position - copied))
+        result[key] = ""
+        copied = position
+    result.update(items)
+    return result

@@ -41,7 +41,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         assert self.path.startswith("/store/"), self.path
         path = self.path.removeprefix("/store")
-        self.server.requests.append({"path": path, "headers": self.headers, "port": self.client_address[1]})
+        self.server.requests.append(
+            {"path": path, "headers": self.headers, "body": body, "port": self.client_address[1]})
         may_fail = self.command in self.server.faulty_methods or path.startswith("/watch")
         fault = next(self.server.faults, None) if may_fail else None
         self.close_connection = fault == LOST_RESPONSE or isinstance(fault, bytes)

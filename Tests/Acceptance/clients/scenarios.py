@@ -6,7 +6,7 @@ import ssl
 import threading
 
 from faulty_proxy import LOST_RESPONSE, FaultyProxy
-from lib.cluster import Process, free_port, wait_until
+from lib.cluster import Process, call, free_port, wait_until
 from remote import equal, integer
 
 
@@ -71,9 +71,17 @@ def a_repeat_of_a_write_with_a_large_response_is_not_applied(site, rast):
     drain = {"then": [
         {"add": {"key": drains, "by": 1}}, {"list": {"prefix": "inbox/"}}, {"delete": {"prefix": "inbox/"}}]}
     with FaultyProxy(site.cluster) as proxy:
+        client = rast.another(endpoints=proxy.url)
+        equal(client.transaction(drain)["results"][1]["list"]["count"], 1)
+        # A late copy of the first attempt would have a small response, because the inbox is empty now.
+        late = next(each for each in proxy.requests if each["path"].startswith("/txn"))
+        call(site.cluster.ports[1], "POST", late["path"], late["body"], dict(late["headers"]), 30, site.secrets.context)
+        equal(rast.get(drains), "1")
+
+        rast.put("inbox/large", "x" * 100_000)
         proxy.faults = iter([LOST_RESPONSE])
-        rast.another(endpoints=proxy.url).start("transaction", drain).fails("already_applied", may_be_applied=True)
-    equal(rast.get(drains), "1")
+        client.start("transaction", drain).fails("already_applied", may_be_applied=True)
+        equal(rast.get(drains), "2")
 
 
 def a_prefix_that_ends_within_a_name_deletes_only_on_request(site, rast):
@@ -112,8 +120,8 @@ def wrong_arguments_send_nothing(site, rast):
             *(start("lock", key) for key in ("", "report", "jobs/report", "lock", "lock/", "lock/..", "lock/lock/a")),
             start("follow", None), start("delete_prefix", "k", partial="no"),
             start("register", "k", 8080), start("call", "GET", "status")]
-        for call in calls:
-            call.fails("argument")
+        for each in calls:
+            each.fails("argument")
         equal(proxy.requests, [])
 
 

@@ -180,8 +180,10 @@ async def view(chance, number):
         puts = [{"put": {"key": key, "value": value}} for key in ("pair/a", "pair/b")]
         revision = (await result(rast.transaction({"then": puts})))["revision"]
 
-        def has_caught_up():
-            assert len({value for _, value in pair.items()}) <= 1, "a view shows half of a transaction"
+        async def has_caught_up():
+            # Frameworks such as FastAPI read an asyncio view on other threads.
+            copy = await asyncio.to_thread(lambda: dict(pair.items())) if IS_ASYNC else dict(pair.items())
+            assert copy.get("pair/a") == copy.get("pair/b"), "a view shows half of a transaction"
             return pair.revision >= revision
 
         await until("a view has not caught up", has_caught_up)

@@ -265,8 +265,9 @@ def follow_applies_whole_revisions_and_reloads_after_a_gap(site, rast):
     revision = rast.put(f"{prefix}b", "listed")
 
     def line(kind, position, name="", value="", encoding="utf-8"):
-        event = {"event": kind, "id": position, "revision": int(float(position)), "key": prefix + name, "value": value,
-                 "encoding": encoding, "contentType": "text/plain", "createdRevision": 2, "version": 1}
+        event = {"event": kind, "id": position, "revision": int(float(position)), "key": prefix + name}
+        if kind == "put":
+            event |= {"value": value, "encoding": encoding, "contentType": "a/b", "createdRevision": 2, "version": 1}
         return json.dumps(event).encode() + b"\n"
 
     def held_back(*responses):

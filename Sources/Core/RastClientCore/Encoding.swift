@@ -17,7 +17,7 @@ public func keyPath(_ key: [UInt8]) -> [UInt8] {
         if index > 0 { path += (isOrdinary(index - 1) && isOrdinary(index) ? "/" : "%2F").utf8 }
         // The keys `.` and `..` have no slash to escape.
         let isLoneDots = segments.count == 1 && !isOrdinary(index)
-        appendEscaped(segment, keeping: isLoneDots ? "" : ".", to: &path)
+        path += percentEncoded(segment, marks: isLoneDots ? "" : "-._~")
     }
     return path
 }
@@ -28,20 +28,8 @@ public func appendParameter(_ name: StaticString, _ value: [UInt8]? = nil, to qu
     query.append(contentsOf: String(describing: name).utf8)
     guard let value else { return }
     query.append(UInt8(ascii: "="))
-    appendEscaped(value[...], keeping: "./", to: &query)
+    query += percentEncoded(value, marks: "-._~/")
 }
-
-/// Escapes all bytes except letters, digits, `-`, `_`, `~` and `marks`.
-private func appendEscaped(_ bytes: ArraySlice<UInt8>, keeping marks: String, to out: inout [UInt8]) {
-    for byte in bytes {
-        switch Unicode.Scalar(byte) {
-        case "a"..."z", "A"..."Z", "0"..."9", "-", "_", "~": out.append(byte)
-        default: out += marks.utf8.contains(byte) ? [byte] : Array("%\(hexadecimal(byte).uppercased())".utf8)
-        }
-    }
-}
-
-private func hexadecimal(_ byte: UInt8) -> String { (byte < 16 ? "0" : "") + String(byte, radix: 16) }
 
 /// Formats bytes as one line that is safe to print on a terminal. Control characters, backslashes and invalid
 /// UTF-8 are escaped as in C.
@@ -81,7 +69,7 @@ public func printable(_ bytes: [UInt8], charactersMax: Int = .max) -> String {
     return text
 }
 
-private func escape(_ byte: UInt8) -> String { "\\x" + hexadecimal(byte) }
+private func escape(_ byte: UInt8) -> String { (byte < 16 ? "\\x0" : "\\x") + String(byte, radix: 16) }
 
 /// Control characters can move the cursor, and directional marks can reorder a line.
 private func isUnsafe(_ scalar: Unicode.Scalar) -> Bool {

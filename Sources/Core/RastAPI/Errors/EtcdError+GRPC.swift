@@ -31,18 +31,11 @@ extension EtcdError {
 
     /// The value of the field `grpc-message`.
     public var grpcMessage: [UInt8] {
-        var encoded: [UInt8] = []
         // Clients limit the size of fields, and a text can quote a request.
-        let bytes = text.utf8.prefix(1 << 10)
-        for (offset, byte) in bytes.enumerated() {
-            let isInnerSpace = byte == 0x20 && offset > 0 && offset < bytes.count - 1
-            if isInnerSpace || (0x21...0x7E).contains(byte) && byte != UInt8(ascii: "%") {
-                encoded.append(byte)
-            } else {
-                encoded += "%\(byte < 16 ? "0" : "")\(String(byte, radix: 16, uppercase: true))".utf8
-            }
-        }
-        return encoded
+        var bytes = Array(text.utf8.prefix(1 << 10))[...].drop { $0 == 0x20 }
+        // A field's value must not begin or end with a space (RFC 9113 §8.2.1).
+        while bytes.last == 0x20 { bytes.removeLast() }
+        return percentEncoded(bytes) { (0x20...0x7E).contains($0) && $0 != UInt8(ascii: "%") }
     }
 }
 

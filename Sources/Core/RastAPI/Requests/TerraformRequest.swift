@@ -1,5 +1,6 @@
 // A write of Terraform's `http` backend, as a transaction on the state and its lock (terraform.md).
 public import RastHTTP
+internal import RastJSON
 public import RastKeyValue
 
 /// Stores or deletes a state, or takes or releases its lock.
@@ -85,12 +86,11 @@ public struct TerraformRequest: Sendable {
 
     /// The method and target for the leader; nil if those of the client will do.
     ///
-    /// They are those of the default configuration. A leader of 0.3.0 would take any other request about a
-    /// lock for a change of the state, and no leader gets `Content-MD5`.
+    /// They are those of the default configuration, because the leader does not get the `Content-MD5` that
+    /// tells some requests about a lock from a change of the state.
     public func forwardedLine(query: [UInt8]?) -> [UInt8]? {
         if kind.rawValue == "\(method.name)" { return nil }
-        let digits = Array("0123456789ABCDEF".utf8)
-        let path = stateKey.flatMap { [UInt8(ascii: "%"), digits[Int($0 >> 4)], digits[Int($0 & 15)]] }
+        let path = percentEncoded(stateKey) { _ in false }
         return "\(kind.rawValue) /terraform/".utf8 + path + (query.map { [UInt8(ascii: "?")] + $0 } ?? [])
     }
 

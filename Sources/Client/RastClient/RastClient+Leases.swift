@@ -112,10 +112,10 @@ extension RastClient {
         guard response.isSuccess || response.problem.code == "lease_not_found" else { throw response.error }
     }
 
-    /// Stores the key of a lock or a registration, and returns the revision of that write. Unless it
+    /// Stores the key of a registration, and returns the revision of that write. Unless it
     /// `replaces`, it returns nil if another client has the key.
     func store(
-        _ key: String, _ value: RastValue, ownedBy lease: RastLease, replaces: Bool = false
+        _ key: String, _ value: RastValue, ownedBy lease: RastLease, replaces: Bool
     ) async throws -> UInt64? {
         // Each write has a condition, so that a delayed copy cannot overwrite a later client's value.
         var condition = RastPrecondition.absent

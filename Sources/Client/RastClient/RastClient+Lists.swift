@@ -35,8 +35,8 @@ extension RastClient {
     /// Reads all keys with a prefix, in order, at the current revision or a past one.
     ///
     /// Beyond 10,000 keys or 4 MiB it reads several pages at that revision. The cluster may not keep it that
-    /// long, and before format 3 keeps none. Then further pages show newer states, or with `revision` the
-    /// call throws ``RastError/compacted``.
+    /// long. Then further pages show newer states, or with `revision` the call throws
+    /// ``RastError/compacted``.
     ///
     /// ```swift
     /// for entry in try await client.list(prefix: "config/") { print(entry.key, entry.value.text) }
@@ -54,9 +54,7 @@ extension RastClient {
             // Another node may serve this page, and may be behind.
             if consistency != .linearizable { call.add("min-revision", pinned) }
             let response = try await transport.send(call)
-            let lacksRevision =
-                !response.isSuccess && ["compacted", "unknown_parameter"].contains(response.problem.code)
-            if lacksRevision, revision == nil, pinned != nil {
+            if !response.isSuccess, response.error == .compacted, revision == nil, pinned != nil {
                 pinned = nil
                 continue
             }

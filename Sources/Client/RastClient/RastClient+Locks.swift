@@ -25,6 +25,8 @@ public struct RastLock: Hashable, Sendable {
 extension RastClient {
     /// Waits for a lock, runs `body`, and releases the lock. It excludes `rast lock NAME` too.
     ///
+    /// The lock's key is `lock/NAME`, so a name that starts with `lock/` is an invalid argument.
+    ///
     /// Clients get the lock in order of arrival. It is not reentrant. After `wait`, the call throws
     /// ``RastError/lockHeld``. If the lock is lost, `body` is cancelled, and the call throws
     /// ``RastError/lockLost``. The lock of a crashed client ends after `ttl`.
@@ -40,7 +42,7 @@ extension RastClient {
         _ name: String, ttl: Duration = .seconds(10), wait: Duration? = nil,
         _ body: @escaping @Sendable (RastLock) async throws -> Value
     ) async throws -> Value {
-        try await LockQueue(self, kind: "lock", name: name, value: "").hold(ttl: ttl, wait: wait, body)
+        try await LockContender(self, kind: "lock", name: name, value: "").hold(ttl: ttl, wait: wait, body)
     }
 
     /// Waits until this client leads, runs `body`, and resigns. It ends as ``withLock(_:ttl:wait:_:)`` does.
@@ -57,7 +59,8 @@ extension RastClient {
         of name: String, value: RastValue, ttl: Duration = .seconds(10),
         _ body: @escaping @Sendable (RastLock) async throws -> Value
     ) async throws -> Value {
-        try await LockQueue(self, kind: "election", name: name, value: value).hold(ttl: ttl, wait: nil, body)
+        try await LockContender(self, kind: "election", name: name, value: value)
+            .hold(ttl: ttl, wait: nil, body)
     }
 
     /// The entry of an election's leader, or nil. Its `createdRevision` is the leader's fencing token.

@@ -69,7 +69,7 @@ public struct ClientResponse: Sendable {
 
     /// Whether the key in this response belongs to the lease.
     ///
-    /// Locks and registrations create their keys without an idempotency key. If an attempt succeeds but its
+    /// A registration creates its key without an idempotency key. If an attempt succeeds but its
     /// response is lost, the retry fails with `412`, and the client recognises its key by the lease.
     package func hasLease(_ lease: String) -> Bool { isSuccess && field("Rast-Lease") == Array(lease.utf8) }
 

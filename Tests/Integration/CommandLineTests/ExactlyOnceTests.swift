@@ -45,9 +45,9 @@ extension CLI {
         @Test(
             "a lock is acquired although the response to one of its writes is lost",
             arguments: [
-                // The lease, the queue key, the lock's key, and the shortening of its TTL.
-                (#""id":""#, ""), (#""key":"lock-queue/a/"#, ""), (#""key":"lock/a""#, ""),
-                (#""key":"lock/a""#, "--hold 1h"), (#"{"key":"lock/a","revision":4"#, "--hold 1h"),
+                // The lease, the lock, the TTL of --hold, and its shortening.
+                (#""id":""#, ""), (#""key":"lock/a""#, ""), (#""key":"lock/a""#, "--hold 1h"),
+                (#""version":2"#, "--hold 1h"), (#""version":3"#, "--hold 1h"),
             ])
         func lostResponse(text: String, option: String) throws {
             try withCluster(of: 1) { cluster in
@@ -57,9 +57,9 @@ extension CLI {
                     #expect(proxy.matchCount > 0)
                 }
                 let endpoint = "--endpoints http://127.0.0.1:\(proxy.port)"
-                // The command's fencing token must be the key's revision.
+                // The command's fencing token must be the revision that created the key.
                 let read = "curl -sIL 127.0.0.1:\(cluster[1].port)/kv/lock/a"
-                let check = #"\#(read) | grep -i "^etag: .$RAST_LOCK_REVISION\"""#
+                let check = #"\#(read) | grep -iw "^rast-created-revision: $RAST_LOCK_REVISION""#
                 try ShellSession().run("rast lock a --wait 60s \(option) \(endpoint) -- sh -c '\(check)'")
                 #expect(cluster.get(1, "/kv?prefix=lock-queue/&count")?.object?["count"] as? Int == 0)
                 #expect(cluster.get(1, "/kv/lock/a")?.status == (option.isEmpty ? 404 : 200))

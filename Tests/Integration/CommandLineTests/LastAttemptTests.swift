@@ -5,11 +5,8 @@ import Testing
 extension CLI {
     @Suite("The last attempt", .serialized)
     struct LastAttempts {
-        /// The responses for a lease, a queue key, the queue, the lock's key, and the members.
-        private static let acquired = [
-            (201, #"{"id":"1"}"#), (201, #"{"revision":1}"#), (200, #"{"revision":1,"entries":[]}"#),
-            (201, #"{"revision":2}"#), (200, "{}"),
-        ]
+        /// The responses for a lease, the lock, and the members.
+        private static let acquired = [(201, #"{"id":"1"}"#), (201, #"{"revision":2}"#), (200, "{}")]
         private static let denied = (401, #"{"code":"unauthorized","detail":"Unknown token."}"#)
         private static let none = (0, "")
 

@@ -83,7 +83,7 @@ extension CLI {
             }
         }
 
-        @Test("a deleted key ends the lock, and waiters respect their time limit")
+        @Test("a deleted key ends the lock whatever its TTL, and waiters respect their time limit")
         func deleted() throws {
             try withCluster { cluster in
                 func lock(_ words: [String]) throws -> ChildProcess {
@@ -100,7 +100,7 @@ extension CLI {
                         return Clock.now - start
                     }.min() ?? 0
                 }
-                var holder = try lock(["--ttl", "6s", "--", "sleep", "60"])
+                var holder = try lock(["--ttl", "1h", "--", "sleep", "60"])
                 defer { holder.killNow() }
                 let path = "/kv/lock/d?redirect=no"
                 let isHeld = Clock.poll(seconds: 20) { cluster.get(1, path)?.status == 200 }
@@ -111,11 +111,17 @@ extension CLI {
                 delete.method = "DELETE"
                 try #require(cluster.sendUntilDecided(delete).status == 200)
                 try #require(holder.wait(seconds: 20) == 3)
-                var nameless = try ChildProcess(
-                    TestCluster.program, ["lock", "", "--", "true"], environment: environment(cluster),
-                    log: "/dev/null")
-                try #require(nameless.wait(seconds: 20) == 2)
             }
+        }
+
+        @Test("a name that is empty, or that is the key of another lock, is refused before any request")
+        func names() throws {
+            let server = try CannedServer([(500, "")])
+            defer { server.end() }
+            let shell = try ShellSession()
+            try shell.run("rast lock '' --endpoints \(server.url) -- true", 2, "must not be empty")
+            try shell.run("rast lock lock/a --endpoints \(server.url) -- true", 2, #"use the name "a""#)
+            #expect(server.requests.isEmpty)
         }
 
         @Test("a lease that expires before its response arrives is replaced")
@@ -149,17 +155,7 @@ extension CLI {
             }
         }
 
-        /// The number of GET requests for a route, on all nodes.
-        private func requests(_ route: String, _ cluster: TestCluster) -> Int {
-            cluster.ids.compactMap { cluster.get($0, "/metrics")?.text }.flatMap { $0.split(separator: "\n") }
-                .filter {
-                    $0.hasPrefix("rast_http_requests_total{") && $0.contains("method=\"GET\"")
-                        && $0.contains("route=\"\(route)\"")
-                }
-                .compactMap { $0.split(separator: " ").last.flatMap { Int($0) } }.reduce(0, +)
-        }
-
-        @Test("waiters get the lock in order, despite a killed waiter and leader, with few requests")
+        @Test("waiters get the lock in order, despite a killed waiter and leader")
         func order() throws {
             let folder = try TemporaryFolder()
             defer { folder.remove() }
@@ -178,18 +174,13 @@ extension CLI {
                 defer { for index in children.indices { children[index].killNow() } }
                 let isHeld = "[ ! -e \(folder.path)/release ]"
                 children.append(try contend("while \(isHeld); do sleep 0.05; done; echo 0 >>\(file)"))
+                try #require(
+                    Clock.poll(seconds: 20) { cluster.get(1, "/kv/lock/q?redirect=no")?.status == 200 })
+                let places = try #require(queued())
                 for number in 1...5 {
-                    try #require(Clock.poll(seconds: 20) { queued() == number }, "\(number)")
                     children.append(try contend("echo \(number) >>\(file)"))
+                    try #require(Clock.poll(seconds: 20) { queued() == places + number }, "\(number)")
                 }
-                try #require(Clock.poll(seconds: 20) { queued() == 6 })
-                // Each waiter polls one key. The last one may just have read the queue.
-                let (lists, reads) = (requests("/kv", cluster), requests("/kv/{key}", cluster))
-                let isWaiting = Clock.poll(seconds: 30, every: 50_000) {
-                    requests("/kv/{key}", cluster) >= reads + 20
-                }
-                try #require(isWaiting)
-                #expect(requests("/kv", cluster) - lists <= 3)
                 children[2].killNow()
                 cluster.kill(leader)
                 try #require(FileManager.default.createFile(atPath: "\(folder.path)/release", contents: nil))

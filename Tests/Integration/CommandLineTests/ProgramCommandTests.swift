@@ -218,7 +218,7 @@ extension CLI {
                 try shell.start("rast register r 1 \(options) -- \(job)", until: "begun")
                 try shell.start("rast lock l \(options) -- echo next", until: "")
                 // Each has asked for the members, before its first wait or right after the start.
-                try shell.run("until [ $(rast list lock-queue/ | wc -l) = 2 ]; do sleep 0.1; done; sleep 2")
+                try shell.run("await grep 'waiting for the lock' output-2; sleep 2")
                 cluster.signal(1, SIGSTOP)
                 shell.profile += "; export RAST_ENDPOINTS=\(cluster[2].url)"
                 try shell.run("sleep 13; rast get r && rast get lock/l && ! grep next output-2")

@@ -32,7 +32,7 @@ struct LockCommand: ParsableCommand {
             usage, 3 cluster unreachable or lock lost, 126 or 127 COMMAND could not be run.
             """)
 
-    @Argument(help: .value("name", "The lock's name."))
+    @Argument(help: .value("name", "The lock's name, without the prefix lock/."))
     var name: String
     @OptionGroup var program: CommandArguments
     @Option(help: .time("How soon the lock expires if its holder stops responding, 2s to 1h."))
@@ -52,8 +52,12 @@ struct LockCommand: ParsableCommand {
         return (Array(keys.key.utf8), Array(keys.queue.utf8))
     }
 
+    static func check(name: String) throws(UsageError) {
+        if let refusal = LockKeys.refusal(name: name) { throw UsageError(refusal) }
+    }
+
     func run() throws {
-        guard !name.isEmpty else { throw UsageError("NAME must not be empty.") }
+        try Self.check(name: name)
         let key = try keyBytes("lock/\(name)", isWritten: true)
         let lease = try LeaseTerm(ttl)
         var held: UInt64 = 0
@@ -83,7 +87,7 @@ struct LockCommand: ParsableCommand {
                 if let warning = holder.describeOverrun() { printError("warning: \(warning)") }
                 return .exited(0)
             }
-            let other = holder.describeHolder().map { ": \($0)" } ?? ""
+            let other = holder.otherHolder.map { ": \($0)" } ?? ""
             throw StartFailure("the lock \(quoted(key)) is held by somebody else\(other).")
         }
     }
@@ -102,7 +106,7 @@ struct LockError: CommandFailure {
         }
         return LockError(
             reason: "\(response.endpoint): \(response.errorText)\(response.status == 403 ? grant ?? "" : "")",
-            exitStatus: response.isDenied ? 1 : 3)
+            exitStatus: response.isDenied ? 1 : response.problem?.code == "bad_key" ? 2 : 3)
     }
 
     static let leaseEnded = LockError(reason: "the lock is lost: its lease expired or was revoked.")

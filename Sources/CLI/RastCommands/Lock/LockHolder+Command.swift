@@ -52,8 +52,8 @@ extension LockHolder {
 
     /// Ends the command and all its descendants at once, because another client may get the lock.
     ///
-    /// The lease is kept alive meanwhile, so that no client of the queue does. If that fails, SIGKILL comes
-    /// before the lease can end.
+    /// The lease is kept alive meanwhile, so that the processes get their time to stop. If that fails,
+    /// SIGKILL comes before the lease can end.
     private mutating func end(_ runner: CommandRunner, _ watchdog: LeaseWatchdog) {
         // Somebody has revoked the lease. There is nothing left to protect, so the processes get their time.
         let isRevoked = lease == nil && bootNanoseconds() < leaseValidUntil && !watchdog.hasExpired
@@ -62,7 +62,6 @@ extension LockHolder {
             watchdog.extend(to: limit)
             runner.terminateAll(by: limit - min(limit, term.killMargin))
             wait(for: runner)
-            // The key may be gone, but the lease still protects the time until its end.
             if runner.end == nil, !watchdog.hasExpired { try? keepAlive() }
         }
     }

@@ -1,4 +1,4 @@
-// Acquires and keeps a lock with a lease and a queue (http-api.md §4).
+// Acquires a lock through a node, and keeps it with a lease (http-api.md §4).
 internal import Glibc
 internal import RastBlockingClient
 internal import RastClientCore
@@ -8,13 +8,13 @@ internal import RastSystem
 
 /// A client that acquires a lock and keeps it alive.
 ///
-/// It waits in the queue of `LockKeys`. Its key there and the lock's key have the same lease, so both
-/// disappear at one revision when the lease ends.
+/// The node keeps the queue. This client repeats one request with its lease, which keeps its place on any
+/// node, and returns the same result once the lock is acquired. Revoking the lease gives up both.
 struct LockHolder {
     private var client: ClusterClient
     private let name: String
     private let key: [UInt8]
-    private let queue: [UInt8]
+    private let path: [UInt8]
     let term: LeaseTerm
     /// Nanoseconds for which the lock is kept in any case.
     private let hold: UInt64
@@ -24,8 +24,6 @@ struct LockHolder {
     var reportsWait = false
     private var outage = OutageReport()
     private var members = MemberRefresh()
-    /// The revision of this client's key in the queue, while it waits.
-    private var queueRevision: UInt64?
     /// Nil after the lease has ended, because its id can be reused.
     private(set) var lease: String?
     /// The lease is valid at least until this time of ``bootNanoseconds()``. It counts from the sending of
@@ -33,16 +31,23 @@ struct LockHolder {
     private(set) var leaseValidUntil: UInt64 = 0
     /// The lock's key, once this client has created it.
     private var held: LockKey?
-    /// The key that this client last waited for.
-    private var obstacle: [UInt8]?
+    /// The client that last kept this one from the lock, in words; nil if its key names no host.
+    private(set) var otherHolder: String?
     /// Why keepalives fail. A denied one is retried too, because the token's file may be about to change.
     /// Only a response replaces a denial, because the last attempt can have too little time to get one.
     private(set) var keepAliveError = LockError.noAnswer
 
+    /// The longest time between two checks: of signals while it waits, and of the key while it holds the
+    /// lock. Deleting the key frees the lock immediately, so that check cannot depend on the TTL.
+    private static let checkInterval: UInt64 = 1_000_000_000
+    /// The wait after which the holder is named.
+    private static let silentWait: UInt64 = 100_000_000
+
     init(_ client: ClusterClient, name: String, _ term: LeaseTerm, hold: UInt64 = 0) {
         self.client = client
         self.name = name
-        (key, queue) = LockCommand.keys(of: name)
+        let keys = LockKeys(name: name)
+        (key, path) = (Array(keys.key.utf8), keys.path)
         self.term = term
         self.hold = hold
     }
@@ -52,22 +57,6 @@ struct LockHolder {
 
     /// The lease has ended on the server.
     struct LeaseEnded: Error {}
-
-    /// A key that must be deleted before this client can get the lock.
-    private struct Predecessor {
-        let key: [UInt8]
-        /// The revision at which the key was created, which identifies it. Nil matches any.
-        let created: UInt64?
-        /// The store's revision when the key was last seen. A long poll from here notices its deletion.
-        var seen: UInt64
-    }
-
-    private enum PutResult {
-        case done(revision: UInt64)
-        /// Another client has the key.
-        case refused(by: Predecessor)
-        case leaseEnded
-    }
 
     /// Waits for the lock, also through outages.
     ///
@@ -82,9 +71,9 @@ struct LockHolder {
         let deadline = timeout.map { bootNanoseconds() + $0 } ?? .max
         while true {
             do {
-                return try waitInQueue(until: deadline, check: check)
+                return try waitForLock(until: deadline, check: check)
             } catch is LeaseEnded {
-                (lease, queueRevision) = (nil, nil)
+                lease = nil
             } catch let error as ClientError {
                 let isOutlasted =
                     outlastedOutages == .all || outlastedOutages == .afterFirstAnswer && leaseValidUntil > 0
@@ -97,52 +86,74 @@ struct LockHolder {
         }
     }
 
-    /// After the predecessor's key has gone, the queue is read again, because the predecessor may have given
-    /// up while others are still before it.
-    private mutating func waitInQueue(until deadline: UInt64, check: () throws -> Void) throws -> UInt64? {
-        try check()
-        let place = try queueRevision ?? enqueue()
-        queueRevision = place
-        try keepAlive()
-        var predecessor = try findPredecessor(of: place)
-        outage.succeeded("the cluster is available again.")
+    private mutating func waitForLock(until deadline: UInt64, check: () throws -> Void) throws -> UInt64? {
         while true {
             try check()
-            if predecessor == nil {
-                // If the outcome stays unknown, the key may exist with this lease. Both are given up then.
-                queueRevision = nil
-                switch try take() {
-                case .done(let revision): return revision
-                // A client outside the queue holds the lock.
-                case .refused(let holder): predecessor = holder
-                case .leaseEnded: throw LeaseEnded()
-                }
-                queueRevision = place
+            // After an outage, the lock may be acquired while its --hold has not begun.
+            if held == nil {
+                try requestLock(until: deadline)
+                outage.succeeded("the cluster is available again.")
             }
-            obstacle = predecessor?.key
-            let now = bootNanoseconds()
-            if now >= deadline { return nil }
-            if let awaited = predecessor {
-                if exchange(&reportsWait, with: false) { reportWait() }
-                refreshMembers()
-                predecessor = try waitForDeletion(of: awaited, within: deadline - now)
-                if predecessor == nil, awaited.key != key { predecessor = try findPredecessor(of: place) }
+            if let held {
+                if try hold == 0 || beginHold(of: held.created) { return held.created }
+                self.held = nil
+                continue
             }
-            try keepAlive()
+            if bootNanoseconds() >= deadline { return nil }
+            if exchange(&reportsWait, with: false) {
+                let holder = otherHolder ?? "another client"
+                printError("waiting for the lock \(quoted(key)), which is held by \(holder).")
+            }
+            refreshMembers()
         }
     }
 
-    private mutating func reportWait() {
-        let holder = describeHolder() ?? "another client"
-        printError("waiting for the lock \(quoted(key)), which is held by \(holder).")
+    /// Asks a node for the lock, and waits briefly. It sets ``held`` if the lock is acquired.
+    private mutating func requestLock(until deadline: UInt64) throws {
+        try keepAlive()
+        var request = LockKey.naming(ClientRequest.repeatable(.post, path))
+        request.add("lease", try lease ?? grant())
+        // An earlier attempt leaves no doubt about a refusal: revoking the lease undoes whatever it did.
+        request.retryAsRead()
+        let left = deadline - min(deadline, bootNanoseconds())
+        request.waitNanoseconds = min(left, term.ttl / 4, reportsWait ? Self.silentWait : Self.checkInterval)
+        let response = try client.send(request)
+        let document = JSONValue(response.body)
+        if response.isSuccess, let revision = document?["revision"]?.number {
+            held = LockKey(key: key, created: revision, heldUntil: 0, expiry: nil)
+            return
+        }
+        switch response.problem?.code {
+        // A free lock is reserved for the first waiter.
+        case "lock_held": otherHolder = (document?["holder"] ?? document?["waiter"]).flatMap(LockKey.holder)
+        case "lease_not_found": throw LeaseEnded()
+        default: throw LockError.refused(response, lock: name)
+        }
     }
 
-    /// The client that kept this one from the lock, in words; nil if its key names no host.
-    mutating func describeHolder() -> String? {
-        if let holder = LockKey.holder(of: key, by: &client) { return holder }
-        // The first client of the queue may be about to create the key.
-        guard let obstacle, obstacle != key else { return nil }
-        return LockKey.holder(of: obstacle, by: &client)
+    /// Gives the key the TTL of --hold instead of the lease. Returns false if the key is gone.
+    private mutating func beginHold(of created: UInt64) throws -> Bool {
+        // A shorter TTL could end before a keepalive has attached the key to the lease again.
+        let ttl = max(hold, term.ttl)
+        var revision = created
+        while true {
+            let expiry = bootNanoseconds() + ttl
+            // If the outcome stays unknown, the command does not run, and ``release()`` removes the TTL.
+            held = LockKey(key: key, created: created, heldUntil: 0, expiry: expiry)
+            let response = try client.send(LockKey.write(key, with: "ttl", LockKey.ttl(ttl), if: revision))
+            if response.isSuccess {
+                held = LockKey(
+                    key: key, created: created, heldUntil: bootNanoseconds() + hold, expiry: expiry)
+                return true
+            }
+            guard response.status == 412 else { throw LockError.refused(response, lock: name) }
+            // The response to an earlier attempt may have been lost.
+            let found = try client.send(.read(keyPath(key)))
+            guard found.number("Rast-Created-Revision") == created, let current = found.keyRevision else {
+                return false
+            }
+            revision = current
+        }
     }
 
     /// A sentence if the lock has existed for longer than this client's --hold.
@@ -164,7 +175,7 @@ struct LockHolder {
                 + "older than --hold. TTLs are paused while the cluster is down. Delete the key to "
                 + "release the lock."
         }
-        return "the command is skipped, because \(describeHolder() ?? "another client") has held the "
+        return "the command is skipped, because \(otherHolder ?? "another client") has held the "
             + "lock \(quoted(key)) for longer than --hold. That job may be stuck."
     }
 
@@ -175,48 +186,6 @@ struct LockHolder {
 
     mutating func refreshMembers() { members.runIfDue(&client, beside: term) }
 
-    /// Creates the lock's key.
-    private mutating func take() throws -> PutResult {
-        let sent = bootNanoseconds()
-        // A shorter TTL could end before a keepalive has attached the key to the lease.
-        let ttl = hold > 0 ? max(hold, term.ttl) : nil
-        let result = try ttl.map { try createKey(ttl: $0) } ?? put(key)
-        guard case .done(let revision) = result else { return result }
-        held = LockKey(
-            key: key, created: revision, heldUntil: bootNanoseconds() + hold, expiry: ttl.map { sent + $0 })
-        return result
-    }
-
-    /// Creates the lock's key with a TTL in nanoseconds, instead of the lease.
-    private mutating func createKey(ttl: UInt64) throws -> PutResult {
-        let response = try client.send(LockKey.creation(key, ttl: ttl, queue: queue, lease: lease ?? ""))
-        guard response.isSuccess, let result = JSONValue(response.body),
-            let revision = result["revision"]?.number
-        else { throw LockError.refused(response, lock: name) }
-        if result["succeeded"]?.boolean == true { return .done(revision: revision) }
-        let entries = result.list("results").map { $0["get"] }
-        guard let created = entries.first??["createdRevision"]?.number,
-            let queued = entries.last??["revision"]?.number
-        else { return .leaseEnded }
-        return created == queued
-            ? .done(revision: created) : .refused(by: Predecessor(key: key, created: created, seen: revision))
-    }
-
-    /// Creates a lease, and a queue key with it. Returns the revision of the queue key.
-    private mutating func enqueue() throws -> UInt64 {
-        // The keys of an earlier attempt would block this one until their lease ends.
-        if let lease, bootNanoseconds() < leaseValidUntil {
-            _ = try client.send(.repeatable(.delete, "/leases/\(lease)".utf8))
-        }
-        lease = nil
-        let id = try grant()
-        switch try put(queue + Array(id.utf8)) {
-        case .done(let queueRevision): return queueRevision
-        case .refused: throw LockError(reason: "the queue key already exists")
-        case .leaseEnded: throw LeaseEnded()
-        }
-    }
-
     /// Creates a lease, and returns its id.
     private mutating func grant() throws -> String {
         let sent = bootNanoseconds()
@@ -226,84 +195,13 @@ struct LockHolder {
         return id
     }
 
-    /// Creates a key with this client's lease.
-    private mutating func put(_ key: [UInt8]) throws -> PutResult {
-        var request = LockKey.write(key)
-        request.add("lease", lease ?? "")
-        WriteCondition.absent.apply(to: &request)
-        let response = try client.send(request)
-        if response.status == 412 {
-            let found = try client.send(.read(keyPath(key)))
-            if found.hasLease(lease ?? ""), let created = found.number("Rast-Created-Revision") {
-                return .done(revision: created)
-            }
-            return .refused(
-                by: Predecessor(key: key, created: nil, seen: response.number("Rast-Revision") ?? 0))
-        }
-        if response.status == 409 {
-            lease = nil
-            return .leaseEnded
-        }
-        guard response.isSuccess, let revision = JSONValue(response.body)?["revision"]?.number else {
-            throw LockError.refused(response, lock: name)
-        }
-        return .done(revision: revision)
-    }
-
-    /// The queue key with the highest created revision below `queueRevision`.
-    private mutating func findPredecessor(of queueRevision: UInt64) throws -> Predecessor? {
-        var entries: [Predecessor] = []
-        var cursor: [UInt8]?
-        repeat {
-            var request = ClientRequest(.get, path: "/kv")
-            request.add("prefix", queue)
-            request.add("keys")
-            if let cursor { request.add("cursor", cursor) }
-            let page = try client.send(request)
-            guard page.isSuccess, let document = JSONValue(page.body),
-                let revision = document["revision"]?.number
-            else {
-                throw LockError.refused(page)
-            }
-            for entry in document["entries"]?.elements ?? [] {
-                guard let name = entry["key"]?.bytes, let created = entry["createdRevision"]?.number else {
-                    continue
-                }
-                entries.append(Predecessor(key: name, created: created, seen: revision))
-            }
-            cursor = document["next"]?.bytes
-        } while cursor != nil
-        return LockKeys(name: name).predecessor(of: queueRevision, among: entries) {
-            ($0.key, $0.created ?? 0)
-        }
-    }
-
-    /// Waits until the key is deleted, but at most 1 s, so that signals and the lease are checked.
-    ///
-    /// Returns nil if the key was deleted, or else the key as last seen.
-    private mutating func waitForDeletion(
-        of awaited: Predecessor, within timeout: UInt64
-    ) throws -> Predecessor? {
-        var request = ClientRequest(.get, path: keyPath(awaited.key))
-        request.add("after", "\(awaited.seen)")
-        request.waitNanoseconds = max(1_000_000, min(term.ttl / 4, 1_000_000_000, timeout))
-        let response = try client.send(request)
-        if response.problem?.code == "key_not_found" { return nil }
-        guard response.isSuccess, let seen = response.number("Rast-Revision"),
-            let created = response.number("Rast-Created-Revision")
-        else { throw LockError.refused(response) }
-        // A delayed attempt of this client may have created the lock's key.
-        guard created == awaited.created ?? created, !response.hasLease(lease ?? "") else { return nil }
-        return Predecessor(key: awaited.key, created: awaited.created, seen: max(seen, awaited.seen))
-    }
-
     /// Extends the lease if it is time to.
     ///
     /// - Throws: ``LeaseEnded`` if the lease has ended, `LockError` if the lock's key is no longer this
     ///   client's, and `ClientError` if no node answers and the lease may end.
     mutating func keepAlive() throws {
         let now = bootNanoseconds()
-        let interval = held == nil ? term.waitingInterval : term.holdingInterval
+        let interval = held == nil ? term.waitingInterval : min(term.holdingInterval, Self.checkInterval)
         guard now + term.ttl - interval > leaseValidUntil, let lease else { return }
         let request = ClientRequest.repeatable(.post, "/leases/\(lease)/keepalive".utf8)
         // Do not wait for a node beyond the time at which the command must be ended. After that, the lease
@@ -351,7 +249,7 @@ struct LockHolder {
         self.held = LockKey(key: key, created: held.created, heldUntil: held.heldUntil, expiry: nil)
     }
 
-    /// Releases the lock and the queue key, if the cluster can be reached.
+    /// Releases the lock or the place in the queue, if the cluster can be reached.
     mutating func release() {
         guard let lease else { return }
         self.lease = nil

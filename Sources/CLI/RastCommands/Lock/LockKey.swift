@@ -4,7 +4,7 @@ internal import RastBlockingClient
 internal import RastClientCore
 internal import RastSystem
 
-/// The key `lock/NAME`, after this client has created it.
+/// The key `lock/NAME`, after this client has acquired the lock.
 ///
 /// With --hold, the key has a TTL instead of the lease until the lease outlasts that time. So the key
 /// survives the holder's machine, and a long command still keeps it.
@@ -28,47 +28,39 @@ struct LockKey {
         return String(host)
     }
 
-    /// A write of the holder's name. The value is only the process id, because scripts rely on that.
-    static func write(_ key: [UInt8]) -> ClientRequest {
-        var request = ClientRequest.repeatable(.put, keyPath(key))
+    /// Adds the holder's name to a request. The value is only the process id, because scripts rely on that.
+    static func naming(_ request: ClientRequest) -> ClientRequest {
+        var request = request
         request.addField("Content-Type", (typePrefix + host).utf8)
-        request.body = Array("\(getpid())".utf8)
+        request.body = value
         return request
     }
 
-    /// A transaction that creates the key with a TTL, and is safe to repeat without an idempotency key.
-    ///
-    /// It requires the client's queue key, so a delayed copy does nothing after the lock has been released.
-    /// It also rewrites the queue key. A retry therefore finds that key at the revision that created the
-    /// lock, if an earlier attempt has succeeded.
-    static func creation(_ key: [UInt8], ttl: UInt64, queue: [UInt8], lease: String) -> ClientRequest {
-        func text(_ bytes: [UInt8]) -> String { String(decoding: bytes, as: UTF8.self) }
-        let (lock, place) = (text(jsonString(text(key))), text(jsonString(text(queue) + lease)))
-        let holder = #""value":"\#(getpid())","contentType":"\#(typePrefix + host)""#
-        let document = """
-            {"if":[{"key":\(lock),"exists":false},{"key":\(place),"exists":true}],
-            "then":[{"put":{"key":\(lock),\(holder),"ttl":"\(Self.ttl(ttl))"}},
-            {"put":{"key":\(place),\(holder),"lease":\(text(jsonString(lease)))}}],
-            "else":[{"get":{"key":\(lock)}},{"get":{"key":\(place)}}]}
-            """
-        var request = ClientRequest.repeatable(.post, "/txn".utf8)
-        request.attach(json: Array(document.utf8))
+    private static var value: [UInt8] { Array("\(getpid())".utf8) }
+
+    /// A write that gives the key another `lease` or `ttl`, if it still has this revision.
+    static func write(
+        _ key: [UInt8], with name: StaticString, _ expiry: String, if revision: UInt64
+    ) -> ClientRequest {
+        var request = naming(.repeatable(.put, keyPath(key)))
+        request.add(name, expiry)
+        WriteCondition.revision(revision).apply(to: &request)
         return request
     }
 
-    /// The holder of a key in words; nil if the key names no host, or cannot be read.
+    /// The client of a key's entry in words; nil if the entry names no host.
     ///
     /// Clients whose value belongs to the application name their process in the content type too.
-    static func holder(of key: [UInt8], by client: inout ClusterClient) -> String? {
-        guard let response = try? client.send(.read(keyPath(key))), response.isSuccess,
-            let type = response.field("Content-Type"), type.starts(with: "text/plain;".utf8)
-        else { return nil }
+    static func holder(in entry: JSONValue) -> String? {
+        guard let type = entry["contentType"]?.bytes, type.starts(with: "text/plain;".utf8) else {
+            return nil
+        }
         let parameters = type.split(separator: UInt8(ascii: ";")).map { $0.drop { $0 == UInt8(ascii: " ") } }
         func value(after name: String) -> [UInt8]? {
             parameters.first { $0.starts(with: name.utf8) }.map { Array($0.dropFirst(name.utf8.count)) }
         }
         guard let host = value(after: "host=") else { return nil }
-        let process = value(after: "process=") ?? response.body
+        let process = value(after: "process=") ?? entry["value"]?.bytes ?? []
         return "process \(printable(process, charactersMax: 20)) on \(printable(host))"
     }
 
@@ -84,7 +76,7 @@ struct LockKey {
         let found = response.number("Rast-Lease").map { "\($0)" }
         let isOurs =
             response.number("Rast-Created-Revision") == created
-            && (found == lease || found == nil && expiry != nil && response.body == Self.write(key).body)
+            && (found == lease || found == nil && expiry != nil && response.body == Self.value)
         guard response.isSuccess && !isOurs || response.problem?.code == "key_not_found" else {
             return response.isSuccess ? response : nil
         }
@@ -96,10 +88,7 @@ struct LockKey {
         _ found: ClientResponse, with name: StaticString, _ value: String, by client: inout ClusterClient
     ) -> Bool {
         guard let revision = found.keyRevision else { return false }
-        var request = Self.write(key)
-        request.add(name, value)
-        WriteCondition.revision(revision).apply(to: &request)
-        return (try? client.send(request))?.isSuccess == true
+        return (try? client.send(Self.write(key, with: name, value, if: revision)))?.isSuccess == true
     }
 
     /// Lets the key live only until ``heldUntil``. Returns whether the lease may be revoked.

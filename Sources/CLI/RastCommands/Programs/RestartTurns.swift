@@ -43,7 +43,7 @@ final class RestartTurns {
     init(_ client: ClusterClient, lock: String?, prefixes: [[UInt8]], minUptime: UInt64) throws(UsageError) {
         let folder = prefixes[0].last == UInt8(ascii: "/") ? prefixes[0].dropLast() : prefixes[0][...]
         let name = lock ?? "restart/\(String(decoding: folder, as: UTF8.self))"
-        guard !name.isEmpty else { throw UsageError("--lock must not be empty.") }
+        try LockCommand.check(name: name)
         _ = try keyBytes("lock-queue/\(name)/\(UInt64.max)", isWritten: true)
         let (key, queue) = LockCommand.keys(of: name)
         if let prefix = prefixes.first(where: { key.starts(with: $0) || queue.starts(with: $0) }) {

@@ -2,6 +2,7 @@
 internal import NIOCore
 internal import NIOHTTP1
 internal import RastClientCore
+internal import RastJSON
 
 #if canImport(FoundationEssentials)
     internal import FoundationEssentials
@@ -31,6 +32,8 @@ struct ClusterCall {
     var needsLeader = true
     /// Replaces the client's timeout. Such a call does not wait behind other requests.
     var deadline: CallDeadline?
+    /// The end of a long poll, from which the timeout counts. Such a call does not wait behind others either.
+    var waitsUntil: CallDeadline?
 
     init(_ method: HTTPMethod, _ path: String) {
         self.method = method
@@ -66,8 +69,11 @@ struct ClusterCall {
     func attempted(until deadline: CallDeadline, isForwarded: Bool) -> ClusterCall {
         if isStream { return self }
         var call = self
+        let now = CallDeadline.now
+        let wait = max((waitsUntil ?? now) - now, .zero)
+        if wait > .zero { call.add("wait", wait.parameter) }
         // The node gives up first, so that it can report the reason and the outcome.
-        let time: Duration = (deadline - CallDeadline.now) * 0.9
+        let time: Duration = (deadline - now - wait) * 0.9
         if !isGeneral { call.add("timeout", min(max(time, .milliseconds(1)), Self.nodeTimeoutMax).parameter) }
         if isForwarded { call.add("redirect", "no") }
         return call
@@ -92,15 +98,7 @@ struct ClusterCall {
 
     /// Slashes and dots are escaped too, unless they are among `marks`, because proxies may normalize them.
     static func escaped(_ text: String, keeping marks: String = "") -> String {
-        var result = ""
-        for byte in text.utf8 {
-            switch Unicode.Scalar(byte) {
-            case "a"..."z", "A"..."Z", "0"..."9", "-", "_": result.unicodeScalars.append(Unicode.Scalar(byte))
-            case _ where marks.utf8.contains(byte): result.unicodeScalars.append(Unicode.Scalar(byte))
-            default: result += (byte < 16 ? "%0" : "%") + String(byte, radix: 16, uppercase: true)
-            }
-        }
-        return result
+        String(decoding: percentEncoded(text.utf8, marks: "-_" + marks), as: UTF8.self)
     }
 }
 

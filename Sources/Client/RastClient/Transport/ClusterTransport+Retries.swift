@@ -25,10 +25,12 @@ extension ClusterTransport {
         -> CallResponse
     {
         let start = now
+        let wait = call.waitsUntil.map { time($0).since(start) } ?? 0
         var terms = RetryTerms(
             isWrite: call.isWrite, isRepeatable: hasKey || call.isRepeatable || !call.isWrite,
-            timeout: time(deadline).since(start),
+            timeout: time(deadline).since(start.advanced(by: wait)),
             patience: UInt64(max(patience / .nanoseconds(1), 0)))
+        terms.wait = wait
         terms.isForwardable = !call.isStream && !call.isGeneral
         if terms.timeout == 0 { throw RastError.unavailable("the request timed out before it was sent") }
         return try await withThrowingTaskGroup(of: AttemptEvent.self) { [terms] tasks in

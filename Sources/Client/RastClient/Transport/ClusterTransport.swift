@@ -49,14 +49,9 @@ final class ClusterTransport: Sendable {
     /// Returns the final response, which may be a refusal. It logs the beginning and the end of an outage.
     func send(_ call: ClusterCall) async throws -> CallResponse {
         let start = CallDeadline.now
+        let response: CallResponse
         do {
-            let response = try await deliver(call)
-            if response.status < 400 || !response.error.isOutage {
-                outages.noteResponse(to: call)
-            } else if !call.isGeneral {
-                outages.noteFailure(of: call, since: start, response.error, kind: .unavailable)
-            }
-            return response
+            response = try await deliver(call)
         } catch let error as RastError where error.isOutage {
             outages.noteFailure(of: call, since: start, error, kind: error.outageKind)
             throw error
@@ -64,17 +59,26 @@ final class ClusterTransport: Sendable {
             outages.noteFailure(of: call, since: start, failure.error, kind: .otherCluster)
             throw failure.error
         }
+        if response.status < 400 || !response.error.isOutage {
+            outages.noteResponse(to: call)
+        } else if !call.isGeneral {
+            outages.noteFailure(of: call, since: start, response.error, kind: .unavailable)
+        }
+        // `RastError.refused` would promise that nothing has changed.
+        if response.status == 409, response.problem.code == RetryDecision.alreadyAppliedCode {
+            throw RastError.outcomeUnknown("\(response.node.endpoint): \(response.error)")
+        }
+        return response
     }
 
     private func deliver(_ call: ClusterCall) async throws -> CallResponse {
-        let deadline = call.deadline ?? .now + timeout
+        let deadline = call.deadline ?? (call.waitsUntil ?? .now) + timeout
         let patience = min(attemptTime, (deadline - .now) / 4)
-        if call.deadline == nil { try await pool.acquireSlot() }
-        defer { if call.deadline == nil { pool.releaseSlot() } }
+        let needsSlot = call.deadline == nil && call.waitsUntil == nil
+        if needsSlot { try await pool.acquireSlot() }
+        defer { if needsSlot { pool.releaseSlot() } }
         if call.isWrite, !call.isRepeatable, call.acceptsIdempotencyKey, usesIdempotencyKeys {
-            let response = try await writeOnce(call, patience: patience, until: deadline)
-            // Nodes keep no response over 64 KiB for a key. No attempt was applied, so the key can go.
-            guard response.status == 400, response.problem.code == "answer_too_large" else { return response }
+            return try await writeOnce(call, patience: patience, until: deadline)
         }
         return try await retry(call, hasKey: false, patience: patience, until: deadline)
     }

@@ -47,23 +47,16 @@ struct ExactlyOnceTests {
         #expect(error?.isTransient == true)
     }
 
-    @Test("a lock needs no idempotency key, and recognises its key after a lost response")
+    @Test("a lock needs no idempotency key, and repeats its request after a lost response")
     func lock() async throws {
-        let entry = [
-            "ETag: \"9\"", "Rast-Revision: 9", "Rast-Created-Revision: 9", "Rast-Version: 1", "Rast-Lease: 7",
-        ]
         let attempts = Recorded<Bool>()
         let server = try ScriptedServer { _, request in
             if request.hasPrefix("POST /leases") { return .response(200, #"{"id":"7"}"#) }
-            if request.hasPrefix("GET /kv?") {
-                return .response(200, #"{"revision":5,"entries":[],"prefixes":[]}"#)
-            }
-            if request.hasPrefix("GET /kv/") { return .response(200, field: entry.joined(separator: "\r\n")) }
             if request.hasPrefix("GET ") { return .sendAndHang("") }
-            guard request.hasPrefix("PUT /kv/lock%2F") else { return written }
+            guard request.hasPrefix("POST /lock/a?lease=7&") else { return written }
             attempts.add(true)
             return attempts.all.count == 1
-                ? .sendAndClose("") : .response(412, #"{"code":"condition_failed"}"#)
+                ? .sendAndClose("") : .response(201, #"{"revision":9}"#)
         }
         let token = try await client(of: server.url).withLock("a", ttl: lastingTTL) { $0.fencingToken }
         #expect(token == 9)

@@ -86,7 +86,42 @@ struct LockTests {
                 try await client.transaction(if: locks.all.map(\.isHeld), then: [])
             }
             #expect(!late.succeeded)
-            #expect(await failure { try await client.withLock("") { _ in } } == "invalidArgument")
+        }
+    }
+
+    @Test("a name that is empty, or that is the key of another lock, is refused before any request")
+    func names() async throws {
+        let server = try ScriptedServer(.response(500))
+        let client = try client(of: server.url)
+        for name in ["", "lock/a"] {
+            #expect(await failure { try await client.withLock(name) { _ in } } == "invalidArgument")
+        }
+        let election = await failure { try await client.withLeadership(of: "election/a", value: "") { _ in } }
+        #expect(election == "invalidArgument")
+        #expect(server.requests.all.isEmpty)
+    }
+
+    @Test(
+        "any other name becomes the lock's key unchanged", arguments: ["locks/a", "..", "/a//b/", "a b?%é"])
+    func unusualName(name: String) async throws {
+        try await withClient { client in
+            let keys = try await client.withLock(name, ttl: lastingTTL) { _ in
+                try await client.list(prefix: "lock/").map(\.key)
+            }
+            #expect(keys == ["lock/\(name)"])
+        }
+    }
+
+    @Test("a waiter gives up after its time, which may span several requests")
+    func waitLimit() async throws {
+        try await withClient { client in
+            try await client.withLock("a", ttl: lastingTTL) { _ in
+                let start = ContinuousClock.now
+                await #expect(throws: RastError.lockHeld) {
+                    try await client.withLock("a", ttl: lastingTTL, wait: .seconds(5)) { _ in }
+                }
+                #expect(.now - start >= .seconds(5))
+            }
         }
     }
 
@@ -111,12 +146,13 @@ struct LockTests {
         #expect(server.requests.all.count { $0.hasPrefix("POST /leases?") } == 1)
     }
 
-    @Test("a client in the queue keeps trying during an outage")
+    @Test("a client in the queue keeps trying during an outage, with the lease that has its place")
     func outage() async throws {
         let server = try ScriptedServer(.response(200, #"{"id":"7"}"#), .overloaded)
         let client = try client(of: server.url, timeout: failoverTimeout)
         let waiting = Task { try await client.withLock("a", ttl: lastingTTL) { _ in } }
-        try await eventually { server.requests.all.count { $0.hasPrefix("POST /leases?") } >= 3 }
+        try await eventually { server.requests.all.count { $0.hasPrefix("POST /lock/a?lease=7&") } >= 3 }
+        #expect(server.requests.all.count { $0.hasPrefix("POST /leases?") } == 1)
         waiting.cancel()
         await #expect(throws: CancellationError.self) { try await waiting.value }
         #expect(await failure { try await client.withLock("a") { _ in } } == "unavailable")

@@ -62,11 +62,20 @@ struct RetryTests {
         #expect(error == (code == "lease_not_found" ? code : "outcomeUnknown"))
     }
 
-    @Test("a write whose response is too large for an idempotency key is sent once without it")
+    @Test("a write whose response is too large is never sent without its idempotency key")
     func largeResponse() async throws {
-        let server = try ScriptedServer(.response(400, #"{"code":"answer_too_large"}"#), .sendAndClose(""))
-        #expect(await failure { try await client(of: server.url).take("a") } == "outcomeUnknown")
-        #expect(server.fields("Idempotency-Key").map { $0 != nil } == [true, false])
+        let server = try ScriptedServer(.response(400, #"{"code":"answer_too_large"}"#))
+        #expect(await failure { try await client(of: server.url).take("a") } == "answer_too_large")
+        #expect(server.fields("Idempotency-Key").map { $0 != nil } == [true])
+    }
+
+    @Test("a write that was applied, but whose results are lost, is neither repeated nor reported as refused")
+    func lostResults() async throws {
+        let server = try ScriptedServer(.sendAndClose(""), .response(409, #"{"code":"already_applied"}"#))
+        let error = await #expect(throws: RastError.self) { try await client(of: server.url).take("a") }
+        #expect(error?.description.hasPrefix("The write may have been applied") == true)
+        #expect(error?.description.contains("already_applied") == true)
+        #expect(server.requests.all.count == 2)
     }
 
     @Test("a node that has changed to TLS is left")
@@ -152,16 +161,14 @@ struct RetryTests {
         #expect(try await client.put("c", "") == 5)
     }
 
-    @Test(
-        "a list reads all pages at one revision, unless the cluster does not have it",
-        arguments: ["unknown_parameter", "compacted"])
-    func pages(refusal: String) async throws {
+    @Test("a list reads all pages at one revision, unless the cluster does not have it")
+    func pages() async throws {
         let page = #"{"revision":2,"entries":[{"key":"a",\#(entry)}],"prefixes":[]"#
         let server = try ScriptedServer { _, request in
             if !request.contains("cursor=") { return .response(200, page + #","next":"c1"}"#) }
             if request.contains("cursor=c1") { return .response(200, page + #","next":"c2"}"#) }
             return request.contains("&at=")
-                ? .response(400, #"{"code":"\#(refusal)"}"#) : .response(200, page + "}")
+                ? .response(410, #"{"code":"compacted"}"#) : .response(200, page + "}")
         }
         #expect(try await client(of: server.url).list(prefix: "").count == 3)
         #expect(await failure { try await client(of: server.url).list(prefix: "", at: 2) } != "none")

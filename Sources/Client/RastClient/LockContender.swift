@@ -1,9 +1,10 @@
-// Acquires and holds a key in order of arrival, with the same keys as `rast lock`.
+// Acquires a lock through a node with a lease of the client, and watches it while it is held.
+internal import NIOHTTP1
 internal import RastClientCore
 internal import Synchronization
 
-/// The queue of one lock or election.
-struct LockQueue {
+/// One contender for a lock or an election. The node keeps the queue, in which the lease has its place.
+struct LockContender {
     private let client: RastClient
     private let keys: LockKeys
     private var key: String { keys.key }
@@ -11,9 +12,11 @@ struct LockQueue {
 
     /// Longer waits have no timer, which could overflow.
     private static let waitMax = Duration.seconds(1 << 30)
+    /// The length of one request's wait. Only after it can the client tell that its node hangs.
+    private static let pollTime = Duration.seconds(2)
 
     init(_ client: RastClient, kind: String, name: String, value: RastValue) throws {
-        if name.isEmpty { throw RastError.invalidArgument("The name of the \(kind) must not be empty.") }
+        if let refusal = LockKeys.refusal(kind: kind, name: name) { throw RastError.invalidArgument(refusal) }
         self.client = client
         self.value = value
         keys = LockKeys(kind: kind, name: name)
@@ -54,51 +57,38 @@ struct LockQueue {
             } catch let error as RastError where error.isOutage {
                 // A standby must outlast an outage. A client gives up only at its start.
                 guard hasQueued.load(ordering: .sequentiallyConsistent) else { throw error }
-                if let deadline, deadline <= .now { throw error }
-                try await Task.sleep(for: .milliseconds(Int.random(in: 100...300)))
+                try await pause(after: error, until: deadline)
             }
         }
     }
 
+    /// Every request has the same lease, so it keeps the place in the queue, or finds the lock acquired.
     private func acquire(with lease: RastLease, until deadline: CallDeadline?) async throws -> RastLock {
-        do {
-            guard let arrival = try await client.store("\(keys.queue)\(lease.id)", "", ownedBy: lease) else {
+        var call = ClusterCall(.POST, String(decoding: keys.path, as: UTF8.self))
+        call.add("lease", lease.id)
+        try call.attach(value)
+        // An earlier attempt leaves no doubt about a refusal: revoking the lease undoes whatever it did.
+        call.isWrite = false
+        while true {
+            let pollEnd = CallDeadline.now + Self.pollTime
+            call.waitsUntil = min(pollEnd, deadline ?? pollEnd)
+            do {
+                let revision = try await client.transport.send(call).decoded(as: WriteDocument.self).revision
+                return RastLock(key: key, fencingToken: revision, lease: lease)
+            } catch RastError.refused(_, "lease_not_found", _) {
                 throw RastError.leaseLost
+            } catch RastError.refused(_, "lock_held", _) {
+                if let deadline, deadline <= .now { throw RastError.lockHeld }
+            } catch let error as RastError where error.isOutage {
+                try await pause(after: error, until: deadline)
             }
-            while true {
-                // The predecessor may have given up while others are still ahead, so the queue is read again.
-                if let predecessor = try await predecessor(of: arrival) {
-                    try await waitForDeletion(of: predecessor, beside: lease, until: deadline)
-                    continue
-                }
-                if let revision = try await client.store(key, value, ownedBy: lease) {
-                    return RastLock(key: key, fencingToken: revision, lease: lease)
-                }
-                // A client outside the queue has created the key.
-                try await waitForDeletion(of: key, beside: lease, until: deadline)
-            }
-        } catch RastError.refused(_, "lease_not_found", _) {
-            throw RastError.leaseLost
         }
     }
 
-    private func predecessor(of arrival: UInt64) async throws -> String? {
-        let entries = try await client.list(prefix: keys.queue)
-        return keys.predecessor(of: arrival, among: entries) { (Array($0.key.utf8), $0.createdRevision) }?.key
-    }
-
-    /// Also returns if the key has this client's lease, because a delayed attempt has created it.
-    private func waitForDeletion(
-        of key: String, beside lease: RastLease, until deadline: CallDeadline?
-    ) async throws {
-        @Sendable func wait() async throws {
-            _ = try await client.states(of: key).contains { $0 == nil || $0?.lease == lease }
-        }
-        guard let deadline else { return try await wait() }
-        try await firstResult(of: wait) {
-            try await Task.sleep(until: deadline)
-            throw RastError.lockHeld
-        }
+    /// Throws the error of an outage if no time is left for another attempt.
+    private func pause(after error: RastError, until deadline: CallDeadline?) async throws {
+        if let deadline, deadline <= .now { throw error }
+        try await Task.sleep(for: .milliseconds(Int.random(in: 100...300)))
     }
 
     /// Throws when the key is deleted or replaced. While the watch is refused, the lease alone decides.

@@ -80,7 +80,7 @@ private struct LeasedKey {
     }
 
     private mutating func runRound() async throws {
-        var next: RegistrationPlan<RastLease>.Step? = plan.firstStep
+        var next = plan.firstStep
         while let step = next { next = plan.next(after: try await perform(step)) }
     }
 
@@ -96,6 +96,9 @@ private struct LeasedKey {
             return .stored
         case .renew(let lease): return .renewed(hasKey: try await renew(lease))
         case .read: return .read(isPresent: try await client.get(key) != nil)
+        case .revoke(let lease):
+            try await client.revoke(lease)
+            return .revoked
         }
     }
 

@@ -103,6 +103,11 @@ public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
     public var authority: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
     public var description: String { "\(isSecure ? "https" : "http")://\(authority)\(pathPrefix)" }
 
+    /// The server and the request target of any HTTP URL, without credentials; nil if it is invalid.
+    package static func parts(ofURL url: String) -> (endpoint: Endpoint, target: [UInt8])? {
+        url.hasPrefix("/") ? nil : (try? Endpoint("http://localhost"))?.resolving(Array(url.utf8))
+    }
+
     /// Resolves the `Location` field of a response from this endpoint: the next endpoint and request target.
     /// Nil if it is not an HTTP URL that this client supports.
     package func resolving(_ location: [UInt8]) -> (endpoint: Endpoint, target: [UInt8])? {

@@ -10,6 +10,9 @@
 /// lease, whose response lists its keys. If the key is missing there, it has expired, was deleted, or another
 /// client has written it. The plan then stores it again with a new lease, but only if it is absent. So two
 /// processes with the same key do not overwrite each other for ever.
+///
+/// While the service is not ready, the key must not exist. Rounds then only revoke the lease. They never
+/// renew it, so the key expires even if no revocation arrives.
 package struct RegistrationPlan<Lease: Sendable>: Sendable {
     package enum Step {
         case grantLease
@@ -17,6 +20,7 @@ package struct RegistrationPlan<Lease: Sendable>: Sendable {
         case store(Lease, replaces: Bool)
         case renew(Lease)
         case read
+        case revoke(Lease)
     }
 
     /// The successful result of the step in the same position.
@@ -26,23 +30,42 @@ package struct RegistrationPlan<Lease: Sendable>: Sendable {
         /// A lease that has ended has no key.
         case renewed(hasKey: Bool)
         case read(isPresent: Bool)
+        case revoked
     }
 
     private let quotedKey: String
     private let report: @Sendable (_ text: String, _ isProblem: Bool) -> Void
     private var lease: Lease?
     private var wasStored = false
+    private var isReady: Bool
+    /// Whether the key was withdrawn since it was last stored, so that its absence is no surprise.
+    private var wasWithdrawn = false
     private var outage = OutageLatch()
 
     /// `report` gets one sentence for each kind of problem, and one when the key is registered again.
-    package init(key: [UInt8], report: @escaping @Sendable (_ text: String, _ isProblem: Bool) -> Void) {
+    package init(
+        key: [UInt8], isReady: Bool = true,
+        report: @escaping @Sendable (_ text: String, _ isProblem: Bool) -> Void
+    ) {
         quotedKey = quoted(key)
+        self.isReady = isReady
         self.report = report
     }
 
-    package var firstStep: Step {
+    /// Nil if the round has nothing to do.
+    package var firstStep: Step? {
+        guard isReady else { return lease.map(Step.revoke) }
         guard wasStored else { return .grantLease }
         return lease.map(Step.renew) ?? .read
+    }
+
+    /// The next round stores the key.
+    package mutating func noteReady() { isReady = true }
+
+    /// The next round deletes the key. `reason` completes "because …".
+    package mutating func withdraw(because reason: String) {
+        (isReady, wasWithdrawn) = (false, true)
+        report("the key \(quotedKey) is being removed, because \(reason).", true)
     }
 
     package mutating func next(after outcome: Outcome) -> Step? {
@@ -52,7 +75,8 @@ package struct RegistrationPlan<Lease: Sendable>: Sendable {
             return .store(granted, replaces: !wasStored)
         case .stored, .renewed(hasKey: true):
             wasStored = true
-            if outage.end() { report("the key \(quotedKey) is registered again.", false) }
+            if outage.end() || wasWithdrawn { report("the key \(quotedKey) is registered again.", false) }
+            wasWithdrawn = false
             return nil
         case .renewed(hasKey: false):
             // A lease without the key is not reused: in a new cluster, its id may be another client's.
@@ -62,13 +86,16 @@ package struct RegistrationPlan<Lease: Sendable>: Sendable {
             note("another client has written \(quotedKey): its value is kept.")
             return nil
         case .read(isPresent: false):
-            note("the key \(quotedKey) has expired or was deleted.")
+            if !wasWithdrawn { note("the key \(quotedKey) has expired or was deleted.") }
             return .grantLease
+        case .revoked:
+            lease = nil
+            return nil
         }
     }
 
     package mutating func noteFailure(_ error: some Error) {
-        let verb = wasStored ? "renewed" : "stored"
+        let verb = !isReady ? "deleted" : wasStored ? "renewed" : "stored"
         note(
             "the key \(quotedKey) cannot be \(verb), and rast keeps trying: \(error)", kind: OutageKind(error)
         )

@@ -11,8 +11,9 @@ struct RegistrationPlanTests {
 
     private let reports = Reports()
 
-    private func plan() -> RegistrationPlan<Int> {
-        RegistrationPlan(key: Array("a".utf8)) { [reports] text, _ in reports.all.withLock { $0.append(text) }
+    private func plan(isReady: Bool = true) -> RegistrationPlan<Int> {
+        RegistrationPlan(key: Array("a".utf8), isReady: isReady) { [reports] text, _ in
+            reports.all.withLock { $0.append(text) }
         }
     }
 
@@ -20,7 +21,7 @@ struct RegistrationPlanTests {
     private func round(
         _ plan: inout RegistrationPlan<Int>, _ outcomes: RegistrationPlan<Int>.Outcome...
     ) -> String {
-        let steps = [plan.firstStep] + outcomes.compactMap { plan.next(after: $0) }
+        let steps = [plan.firstStep].compactMap { $0 } + outcomes.compactMap { plan.next(after: $0) }
         return steps.map { "\($0)" }.joined(separator: " ")
     }
 
@@ -49,6 +50,36 @@ struct RegistrationPlanTests {
             "another client has written \"a\": its value is kept.", "the key \"a\" is registered again.",
         ]
         #expect(reports.all.withLock { $0 } == expected)
+    }
+
+    @Test("the key exists only while the service is ready, and its return is not reported as a loss")
+    func readiness() {
+        var plan = plan(isReady: false)
+        #expect(round(&plan) == "")
+        plan.noteReady()
+        #expect(round(&plan, .granted(1), .stored) == "grantLease store(1, replaces: true)")
+        plan.withdraw(because: "it is sick")
+        #expect(round(&plan, .revoked) == "revoke(1)")
+        #expect(round(&plan) == "")
+        plan.noteReady()
+        #expect(
+            round(&plan, .read(isPresent: false), .granted(2), .stored)
+                == "read grantLease store(2, replaces: false)")
+        let expected = [
+            "the key \"a\" is being removed, because it is sick.", "the key \"a\" is registered again.",
+        ]
+        #expect(reports.all.withLock { $0 } == expected)
+    }
+
+    @Test("a revocation that fails is repeated, and the lease is renewed only once the service is ready")
+    func failedWithdrawal() {
+        var plan = plan()
+        _ = round(&plan, .granted(1), .stored)
+        plan.withdraw(because: "it is sick")
+        plan.noteFailure(Refusal())
+        #expect(round(&plan) == "revoke(1)")
+        plan.noteReady()
+        #expect(round(&plan, .renewed(hasKey: true)) == "renew(1)")
     }
 
     @Test("each kind of failure is reported once per outage, even if the kinds alternate")

@@ -18,11 +18,15 @@ struct RegisterCommand: ParsableCommand {
             The command keeps running during cluster outages. If the key expires or is deleted, it is \
             registered again automatically, but a value written by another client is not overwritten.
 
+            With --check, the key is stored after the first successful check, deleted after three failed \
+            checks in a row, and stored again after two successful ones. The command keeps running.
+
             Manual: docs/guide/programs.md
 
             EXAMPLES:
               rast register services/web/$HOSTNAME http://$HOSTNAME:8080 -- ./server
               rast register services/web/a 10.0.0.1:8080 --wait-for 8080 -- ./server
+              rast register services/web/a a:80 --check http://a/health -- ./server
               rast list services/web/                 the running instances
 
             EXIT STATUS: COMMAND's status (128 + N if killed by signal N), or 1 request rejected, 2 invalid \
@@ -39,6 +43,9 @@ struct RegisterCommand: ParsableCommand {
     @Option(help: .value("[host:]port", "Store the key only once this TCP port is open."))
     var waitFor: String?
     @Option(
+        help: .value("url", "Keep the key only while a GET of this URL returns 2xx. Checked every second."))
+    var check: String?
+    @Option(
         help: .time(
             """
             On SIGTERM, SIGINT or SIGQUIT, delete the key and wait this long before forwarding the \
@@ -53,24 +60,30 @@ struct RegisterCommand: ParsableCommand {
         let (value, term) = (try argumentBytes(value, "VALUE"), try LeaseTerm(ttl))
         let drain = try drain.map { try timeOption("--drain", $0) }
         let port = try waitFor.map { try ServicePort($0) }
+        let check = try check.map { try ServiceCheck($0, timeoutNanoseconds: term.ttl / 4) }
         let client = try options.client()
         // A cluster that does not answer delays the signal by the time of one request.
         job.stopDelayMax = drain.map { $0 + client.timeoutNanoseconds }
         try CommandRunner.run(job, as: DrainTitle.title(drain: drain)) { runner in
-            let registration = Locked(KeyRegistration(client, key: key, value: value, term))
+            let isReady = port == nil && check == nil
+            let registration = Locked(KeyRegistration(client, key: key, value: value, term, isReady: isReady))
             defer { registration.withLock { $0.end() } }
-            try registration.withLock { state in Result { try state.begin(isReady: port == nil) } }.get()
+            try registration.withLock { state in Result { try state.begin() } }.get()
             try runner.start()
             try Thread(named: "registration") {
-                if let port {
-                    Self.wait(for: port, before: key)
-                    registration.withLock { $0.refresh() }
-                }
                 while true {
                     usleep(UInt32(term.waitingInterval / 1_000))
                     registration.withLock { $0.refresh() }
                 }
             }.detach()
+            // Probes have their own thread and hold no lock, so that one that hangs delays no renewal.
+            if !isReady {
+                try Thread(named: "readiness") {
+                    if let port { Self.wait(for: port, before: key) }
+                    guard let check else { return registration.withLock { $0.offer() } }
+                    Self.follow(check, key: key, registration)
+                }.detach()
+            }
             while runner.commandEnd == nil, drain == nil || !runner.isStopping { runner.wait() }
             registration.withLock { $0.end() }
             if let drain, runner.commandEnd == nil {
@@ -96,6 +109,24 @@ struct RegisterCommand: ParsableCommand {
         }
         delay.succeeded("\(port) accepts connections now.")
     }
+
+    private static func follow(_ check: ServiceCheck, key: [UInt8], _ registration: Locked<KeyRegistration>) {
+        var health = ServiceHealth()
+        var delay = OutageReport()
+        while true {
+            let failure = check.failure()
+            let reason = "its health check fails (\(failure ?? ""))"
+            switch health.record(isSuccess: failure == nil) {
+            case .healthy:
+                delay.succeeded("the health check succeeds now.")
+                registration.withLock { $0.offer() }
+            case .sick: registration.withLock { $0.withdraw(because: reason) }
+            case .overdue: delay.failed("\(quoted(key)) is not registered yet, because \(reason).")
+            case nil: break
+            }
+            usleep(UInt32(ServiceHealth.pauseNanoseconds / 1_000))
+        }
+    }
 }
 
 /// Carries out the steps of a `RegistrationPlan`.
@@ -108,20 +139,20 @@ private struct KeyRegistration {
     private var hasEnded = false
     private var members = MemberRefresh()
 
-    init(_ client: ClusterClient, key: [UInt8], value: [UInt8], _ term: LeaseTerm) {
+    init(_ client: ClusterClient, key: [UInt8], value: [UInt8], _ term: LeaseTerm, isReady: Bool) {
         self.client = client
         self.key = key
         self.value = value
         self.term = term
-        plan = RegistrationPlan(key: key) { text, _ in printError(text) }
+        plan = RegistrationPlan(key: key, isReady: isReady) { text, _ in printError(text) }
     }
 
-    /// Checks the grants. Unless the service `isReady`, the key is left to ``refresh()``.
-    mutating func begin(isReady: Bool) throws {
+    /// Checks the grants. Unless the service is ready, the key is left to ``offer()``.
+    mutating func begin() throws {
         // A token that may only write would never see whether the key still exists.
         let found = try client.send(.read(keyPath(key)))
         if found.isDenied { throw Self.refusal(found) }
-        if isReady { try runRound() } else { try checkWriteGrant() }
+        if plan.firstStep != nil { try runRound() } else { try checkWriteGrant() }
         members.runIfDue(&client, beside: term)
     }
 
@@ -133,7 +164,19 @@ private struct KeyRegistration {
         if response.isDenied { throw Self.refusal(response) }
     }
 
-    /// Extends the lease, or stores the key.
+    mutating func offer() {
+        plan.noteReady()
+        refresh()
+    }
+
+    mutating func withdraw(because reason: String) {
+        // A service that is being stopped fails its checks too.
+        if hasEnded { return }
+        plan.withdraw(because: reason)
+        refresh()
+    }
+
+    /// Extends the lease, or stores or deletes the key.
     mutating func refresh() {
         if hasEnded { return }
         do {
@@ -145,7 +188,7 @@ private struct KeyRegistration {
     }
 
     private mutating func runRound() throws {
-        var next: RegistrationPlan<String>.Step? = plan.firstStep
+        var next = plan.firstStep
         while let step = next {
             let outcome = try perform(step)
             next = plan.next(after: outcome)
@@ -162,6 +205,9 @@ private struct KeyRegistration {
             return .stored
         case .renew(let lease): return .renewed(hasKey: try keepAlive(lease))
         case .read: return .read(isPresent: try client.send(.read(keyPath(key))).isSuccess)
+        case .revoke(let lease):
+            try revoke(lease)
+            return .revoked
         }
     }
 
@@ -197,9 +243,12 @@ private struct KeyRegistration {
     mutating func end() {
         hasEnded = true
         guard let lease = plan.takeLease() else { return }
-        let response = try? client.send(.repeatable(.delete, "/leases/\(lease)".utf8))
-        if response?.isSuccess == true || response?.status == 404 { return }
-        plan.noteUndeletedKey()
+        do { try revoke(lease) } catch { plan.noteUndeletedKey() }
+    }
+
+    private mutating func revoke(_ lease: String) throws {
+        let response = try client.send(.repeatable(.delete, "/leases/\(lease)".utf8))
+        guard response.isSuccess || response.status == 404 else { throw Self.refusal(response) }
     }
 
     private static func refusal(_ response: ClientResponse) -> CommandError {

@@ -28,9 +28,9 @@ package enum BearerToken {
         throw InvalidToken(description: "\(source): \(problem); \(advice)")
     }
 
-    /// The error for a file that cannot be read. It omits a path that may be the token itself.
+    /// The error for a file that cannot be read. A path that does not exist may be the token itself.
     package static func unreadable(_ path: String, reason: String, exists: (String) -> Bool) -> InvalidToken {
-        let isPath = MisplacedSecret.isEvidentPath(path, exists: exists)
+        let isPath = exists(path)
         return InvalidToken(
             description: "the token file\(isPath ? " \(path)" : "") cannot be read "
                 + "(\(reason)); specify a file that contains the token")

@@ -27,7 +27,7 @@ struct SystemTrust {
         let folders = variables["SSL_CERT_DIR"]
         var paths = Self.hashedFiles(in: folders ?? "")
         if let file { paths.append(file) }
-        certificates = Set(paths.flatMap { (try? PEMText(path: $0).certificates()) ?? [] })
+        certificates = Set(paths.flatMap { (try? PEMText(path: $0, role: "CA").certificates()) ?? [] })
         remainingRoots =
             switch (file, folders) {
             case (nil, nil): .default

@@ -280,12 +280,45 @@ struct CertificateTests {
             (nil, "name-key.pem", "needs its certificate"),
             ("name-key.pem", "name.pem", "swapped"), ("expired.pem", "expired-key.pem", "expired on"),
             ("server-only.pem", "server-only-key.pem", "not for clients"), ("token", nil, "no certificate"),
-            ("missing.pem", nil, "cannot read it"),
+            ("missing.pem", nil, "The certificate file cannot be read"),
+            ("address.pem", "missing.pem", "The key file cannot be read"),
         ] as [(String?, String?, String)])
     func files(certificate: String?, key: String?, words: String) {
         let credentials = RastCredentials(certificateFile: certificate.map(secret), keyFile: key.map(secret))
         let error = #expect(throws: RastError.self) { try client(1, credentials) }
         #expect(error?.description.contains(words) == true, "\(error as Any)")
+    }
+
+    @Test("a secret that was given as a path is not repeated in the error")
+    func misplacedSecret() {
+        let text = "./hunter2"
+        let mistakes: [RastCredentials] = [
+            .init(tokenFile: text), .init(caFile: text), .init(certificateFile: text), .init(keyFile: text),
+            .init(certificateFile: secret("address.pem"), keyFile: text),
+        ]
+        for credentials in mistakes {
+            let error = #expect(throws: RastError.self) { try client(1, credentials) }
+            #expect(error?.description.contains("hunter2") == false)
+        }
+    }
+
+    @Test(
+        "files that Windows has saved work",
+        arguments: [String.Encoding.utf8, .utf16LittleEndian, .utf16BigEndian])
+    func windows(encoding: String.Encoding) async throws {
+        func saved(_ name: String) throws -> String {
+            let path = secret("windows-\(UUID())")
+            let content = try "\u{FEFF}" + text(of: name).replacing("\n", with: "\r\n")
+            try #require(content.data(using: encoding)).write(to: URL(filePath: path))
+            return path
+        }
+        let credentials = try RastCredentials(
+            caFile: saved("node.pem"), certificateFile: saved("address.pem"),
+            keyFile: saved("address-key.pem"))
+        try await withServer("address", clientCA: "node") { port, _ in
+            let verdict = try await verdict(client(port, credentials))
+            #expect(verdict == "accepted")
+        }
     }
 
     @Test("changed files are read again, and invalid ones leave their last content in use")
@@ -300,9 +333,7 @@ struct CertificateTests {
         try await withServer("address") { port, requests in
             let client = try client(port, .init(tokenFile: token, caFile: ca))
             #expect(try await verdict(client).contains("not signed"))
-            // With a byte order mark, indented, and joined without a newline.
-            let indented = try text(of: "node.pem").replacing("\n", with: "\r\n  ")
-            try write("\u{FEFF}" + text(of: "app.pem").dropLast() + indented, to: ca)
+            try write(text(of: "app.pem") + text(of: "node.pem"), to: ca)
             try write("second\n", to: token)
             #expect(try await verdict(client) == "accepted")
             for path in [ca, token] { try write("two words", to: path) }

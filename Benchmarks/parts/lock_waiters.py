@@ -1,12 +1,14 @@
 """The clients of Benchmarks/locks: tasks of one process that pass one lock among them.
 
 Arguments: the kind of client, the number of tasks, the acquisitions per task, and the ports of the nodes.
-Prints the seconds that all acquisitions took.
+The kind `command` runs the `rast` in LOCK_PROGRAM. Prints the seconds that all acquisitions took.
 """
 import asyncio
 import contextlib
 import json
+import os
 import sys
+import tempfile
 import time
 from collections.abc import AsyncIterator, Callable
 from typing import Any
@@ -67,7 +69,27 @@ async def pass_lock(locks: list[Lock], turns: int) -> None:
                 tokens.append(token)
 
     await asyncio.gather(*map(wait, locks))
-    if tokens != sorted(set(tokens)):
+    check_tokens(tokens, len(locks) * turns)
+
+
+async def run_commands(waiters: int, turns: int) -> None:
+    """Each job appends its fencing token to one file while it holds the lock."""
+    command = [os.environ["LOCK_PROGRAM"], "lock", "bench", "--ttl", "60s", "--", "printenv", "RAST_LOCK_REVISION"]
+    with tempfile.TemporaryFile("a+") as tokens:
+        async def wait() -> None:
+            for _ in range(turns):
+                process = await asyncio.create_subprocess_exec(*command, stdout=tokens, stderr=asyncio.subprocess.PIPE)
+                _, errors = await process.communicate()
+                if process.returncode:
+                    raise SystemExit(errors.decode())
+
+        await asyncio.gather(*(wait() for _ in range(waiters)))
+        tokens.seek(0)
+        check_tokens([int(line) for line in tokens], waiters * turns)
+
+
+def check_tokens(tokens: list[int], count: int) -> None:
+    if len(tokens) != count or tokens != sorted(set(tokens)):
         raise SystemExit("the fencing tokens do not rise")
 
 
@@ -76,12 +98,12 @@ async def main(kind: str, waiters: int, turns: int, ports: list[int]) -> None:
         locks: list[Lock] = []
         if kind == "package":
             locks = [await package_lock(ports, stack)] * waiters
-        while len(locks) < waiters:
+        while kind != "command" and len(locks) < waiters:
             connection = Connection(*await asyncio.open_connection("127.0.0.1", ports[len(locks) % len(ports)]))
             stack.callback(connection.writer.close)
             locks.append(connection.route if kind == "route" else connection.etcd)
         start = time.monotonic()
-        await pass_lock(locks, turns)
+        await (run_commands(waiters, turns) if kind == "command" else pass_lock(locks, turns))
         print(time.monotonic() - start)
 
 

@@ -33,11 +33,13 @@ extension RastClient {
             throw RastError.invalidArgument("RAST_CONTEXT works only for commands: set RAST_ENDPOINTS.")
         }
         let certificate = variables["RAST_CERT"]
-        // Scripts may use the name RAST_KEY for a key of the store, so it counts only beside a certificate.
+        if certificate == nil, variables["RAST_KEY"] != nil {
+            throw RastError.invalidArgument(
+                "RAST_KEY needs its certificate: set RAST_CERT, or unset RAST_KEY.")
+        }
         let credentials = RastCredentials(
             token: variables["RAST_TOKEN"], tokenFile: variables["RAST_TOKEN_FILE"],
-            caFile: variables["RAST_CACERT"], certificateFile: certificate,
-            keyFile: certificate == nil ? nil : variables["RAST_KEY"])
+            caFile: variables["RAST_CACERT"], certificateFile: certificate, keyFile: variables["RAST_KEY"])
         let urls = withSchemes(
             variables["RAST_ENDPOINTS"] ?? "127.0.0.1",
             isSecure: variables["RAST_CACERT"] != nil || certificate != nil,

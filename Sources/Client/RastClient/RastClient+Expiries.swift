@@ -2,10 +2,13 @@
 internal import NIOHTTP1
 
 extension RastClient {
-    /// Writes a key, which keeps its TTL or lease, and returns its new revision. A new key gets neither.
+    /// Writes a key, which keeps its TTL or lease, and returns its new revision.
+    ///
+    /// The cluster refuses an absent key with `key_not_found`, so an expired key cannot return as a permanent
+    /// one. With `if: .absent`, the call creates a key without an expiry.
     ///
     /// ```swift
-    /// try await client.putKeepingTTL("session/7", "cart=3", if: .exists)
+    /// try await client.putKeepingTTL("session/7", "cart=3")
     /// ```
     @discardableResult
     public func putKeepingTTL(
@@ -61,7 +64,7 @@ extension RastClient {
 }
 
 extension RastOperation {
-    /// Writes a key, which keeps its TTL or lease.
+    /// Writes a key, which keeps its TTL or lease. An absent key fails the transaction with `key_not_found`.
     public static func putKeepingTTL(_ key: String, _ value: RastValue) -> RastOperation {
         .put(key, value.marked(as: .keepingExpiry))
     }

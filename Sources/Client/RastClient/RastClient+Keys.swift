@@ -1,5 +1,6 @@
 // Reads, writes and deletions of keys (http-api.md §2).
 internal import NIOHTTP1
+internal import RastJSON
 
 /// The freshness of a read.
 ///
@@ -131,15 +132,29 @@ extension RastClient {
 
     /// Deletes all keys with a prefix at one revision, and returns their number.
     ///
-    /// The cluster refuses an empty prefix, and more than 10,000 keys.
+    /// The prefix must end in a separator such as `/`, because `tenants/1` also matches `tenants/10`. The
+    /// cluster refuses any other with `partial_prefix`, unless `partial` is true. It also refuses an empty
+    /// prefix, and more than 10,000 keys.
     ///
     /// ```swift
     /// let count = try await client.delete(prefix: "session/")
     /// ```
     @discardableResult
-    public func delete(prefix: String) async throws -> Int {
-        var call = ClusterCall(.DELETE, "/kv")
-        call.add("prefix", prefix)
+    public func delete(prefix: String, partial: Bool = false) async throws -> Int {
+        let call = ClusterCall(deleting: prefix, partial: partial)
         return try await transport.send(call).decoded(as: DeletionDocument.self).deleted
     }
+}
+
+extension ClusterCall {
+    init(deleting prefix: String, partial: Bool) {
+        self.init(.DELETE, "/kv")
+        add("prefix", prefix)
+        if partial, prefix.isPartialPrefix { add("partial", "yes") }
+    }
+}
+
+extension String {
+    /// Whether a deletion needs `partial`. Nodes of 0.9.0 refuse that option, so others do not send it.
+    var isPartialPrefix: Bool { !Notation.endsInSeparator(Array(utf8)) }
 }

@@ -80,7 +80,7 @@ public enum RastOperation: Hashable, Sendable {
     case put(String, RastValue, ttl: Duration? = nil, lease: RastLease? = nil)
     /// Deletes a key.
     case delete(String)
-    /// Deletes all keys with a prefix, which must not be empty.
+    /// Deletes all keys with a prefix, which must end in a separator unless the transaction is `partial`.
     case deleteAll(prefix: String)
 }
 
@@ -130,16 +130,20 @@ public struct RastTransactionResult: Hashable, Sendable {
 extension RastClient {
     /// Evaluates the conditions and runs one branch, atomically and at one revision.
     ///
+    /// With `partial`, ``RastOperation/deleteAll(prefix:)`` accepts a prefix that ends within a name.
+    ///
     /// ```swift
     /// try await client.transaction(
     ///     if: [.revision("queue/1", .equal, 7)], then: [.delete("queue/1"), .put("taken/1", "job")])
     /// ```
     @discardableResult
     public func transaction(
-        if conditions: [RastCondition] = [], then success: [RastOperation], else failure: [RastOperation] = []
+        if conditions: [RastCondition] = [], then success: [RastOperation],
+        else failure: [RastOperation] = [], partial: Bool = false
     ) async throws -> RastTransactionResult {
         let document: RequestObject = [
-            "if": conditions.map(\.object), "then": success.map(\.object), "else": failure.map(\.object),
+            "if": conditions.map(\.object), "then": success.map { $0.object(partial: partial) },
+            "else": failure.map { $0.object(partial: partial) },
         ]
         var call = ClusterCall(.POST, "/txn")
         call.body = ByteBuffer(bytes: try RastValue.json(document).bytes)

@@ -9,7 +9,9 @@ private struct PreviousDocument<Previous: Decodable>: Decodable {
 }
 
 extension RastClient {
-    /// Adds to a counter, and returns the sum. An absent key counts as 0. Only it gets `ttl` or `lease`.
+    /// Adds to a counter, and returns the sum. An absent key counts as 0.
+    ///
+    /// A new counter gets `ttl` or `lease`. An existing one keeps its expiry, and gets `ttl` if it has none.
     ///
     /// The value is in decimal digits. The cluster refuses others with `not_a_number`, and sums beyond 64
     /// bits with `counter_overflow`.
@@ -52,14 +54,13 @@ extension RastClient {
         return try await send(call, previous: EntryDocument.self).previous.map(RastEntry.init)
     }
 
-    /// Deletes all keys with a prefix as ``delete(prefix:)`` does, and returns their entries.
+    /// Deletes all keys with a prefix as ``delete(prefix:partial:)`` does, and returns their entries.
     ///
     /// ```swift
     /// for letter in try await client.take(prefix: "inbox/alice/") { print(letter.value.text) }
     /// ```
-    public func take(prefix: String) async throws -> [RastEntry] {
-        var call = ClusterCall(.DELETE, "/kv")
-        call.add("prefix", prefix)
+    public func take(prefix: String, partial: Bool = false) async throws -> [RastEntry] {
+        let call = ClusterCall(deleting: prefix, partial: partial)
         return try await send(call, previous: [EntryDocument].self).previous?.map(RastEntry.init) ?? []
     }
 

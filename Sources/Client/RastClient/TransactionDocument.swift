@@ -78,7 +78,7 @@ extension RastOperation {
         }
     }
 
-    var object: [String: RequestObject] {
+    func object(partial: Bool) -> [String: RequestObject] {
         switch self {
         case .get(let key): ["get": ["key": key]]
         case .list(let prefix, let limit): ["list": ["prefix": prefix, "limit": limit]]
@@ -98,7 +98,8 @@ extension RastOperation {
                 ]
             ]
         case .delete(let key): ["delete": ["key": key]]
-        case .deleteAll(let prefix): ["delete": ["prefix": prefix]]
+        case .deleteAll(let prefix):
+            ["delete": ["prefix": prefix, "partial": partial && prefix.isPartialPrefix ? true : nil]]
         }
     }
 }

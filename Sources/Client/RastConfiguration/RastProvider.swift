@@ -13,7 +13,7 @@ internal import Synchronization
 /// its last values.
 ///
 /// ```swift
-/// let provider = try await RastProvider(client: client, prefix: "shop/", allowEmpty: false)
+/// let provider = try await RastProvider(client: client, prefix: "shop/")
 /// let config = ConfigReader(providers: [EnvironmentVariablesProvider(), provider])
 /// print(config.int(forKey: "db.port", default: 5432))
 /// try await ServiceGroup(services: [provider], logger: Logger(label: "shop")).run()
@@ -35,13 +35,10 @@ public final class RastProvider: Sendable {
     /// The pause before a new attempt, after the cluster has refused one or was unavailable at its start.
     private static let retryDelay = Duration.seconds(1)
 
-    private static let emptyPrefixWarning: Logger.Message =
-        "the prefix contains no keys, so all settings come from other providers or defaults"
-
     private static func emptyPrefixError(_ prefix: String) -> RastError {
         .invalidArgument(
             "The prefix \(quoted(Array(prefix.utf8))) contains no keys. "
-                + "Check the prefix and the endpoints, or store the settings.")
+                + "Check the prefix and the endpoints, or pass `allowEmpty: true` for optional settings.")
     }
 
     /// Loads the keys.
@@ -50,16 +47,16 @@ public final class RastProvider: Sendable {
     ///   - client: its token must be able to read the prefix.
     ///   - prefix: the beginning of all keys, usually with a final slash.
     ///   - allowMissing: whether to start empty if the cluster is unavailable. ``run()`` then loads the keys.
-    ///   - allowEmpty: whether a prefix without keys is valid, as it is for optional overrides. If false, an
-    ///     empty prefix is an error at startup, and the provider keeps its last values if all keys are
-    ///     deleted later. If true, the provider only logs a warning.
+    ///   - allowEmpty: whether a prefix without keys is valid, as it is for optional overrides. By default,
+    ///     an empty prefix is an error at startup, and the provider keeps its last values if all keys are
+    ///     deleted later.
     ///   - bytesDecoder: decodes values that are read as bytes, such as `.base64` or `.hex`. By default, a
     ///     value is returned exactly as stored, and the elements of an array are Base64.
     ///   - secretsSpecifier: the values that swift-configuration redacts in its logs, by their whole keys.
     ///   - logger: gets outages, and the keys of values with a wrong type. By default it is the client's.
     /// - Throws: `RastError`, if the keys cannot be loaded, or if there are none and `allowEmpty` is false.
     public init(
-        client: RastClient, prefix: String, allowMissing: Bool = false, allowEmpty: Bool = true,
+        client: RastClient, prefix: String, allowMissing: Bool = false, allowEmpty: Bool = false,
         bytesDecoder: (any ConfigBytesFromStringDecoder)? = nil,
         secretsSpecifier: SecretsSpecifier<String, RastValue> = .all, logger: Logger? = nil
     ) async throws {
@@ -73,10 +70,7 @@ public final class RastProvider: Sendable {
             _ = outage.begin(error.outageKind)
             logger.warning("starting without the settings from rast", metadata: ["reason": "\(error)"])
         }
-        if state.entries.isEmpty, !state.isStale {
-            guard allowEmpty else { throw Self.emptyPrefixError(prefix) }
-            logger.warning(Self.emptyPrefixWarning)
-        }
+        if state.entries.isEmpty, !state.isStale, !allowEmpty { throw Self.emptyPrefixError(prefix) }
         self.client = client
         self.allowEmpty = allowEmpty
         self.logger = logger
@@ -127,19 +121,16 @@ public final class RastProvider: Sendable {
     }
 
     private func publish(_ state: RastState) {
-        let (hasChanged, hasRecovered) = current.withLock { current in
+        let hasRecovered = current.withLock { current in
             let hasChanged = !state.hasSameWrites(as: current.snapshot.state)
             current.snapshot = SettingsSnapshot(state: state, lookup: lookup)
             if hasChanged {
                 for watcher in current.watchers.values { watcher.yield(current.snapshot) }
             }
-            return (hasChanged, current.outage.end())
+            return current.outage.end()
         }
         let metadata: Logger.Metadata = ["revision": "\(state.revision)"]
         if hasRecovered { logger.notice("the settings from rast are current again", metadata: metadata) }
-        if state.entries.isEmpty, hasChanged || hasRecovered {
-            logger.warning(Self.emptyPrefixWarning, metadata: metadata)
-        }
     }
 
     /// Passes the current snapshot, and each later one. A slow consumer gets only the newest.

@@ -31,8 +31,8 @@ package enum Shop {
     package static func services(
         client: RastClient, local: any ConfigProvider, logger: Logger
     ) async throws -> [any Service] {
-        // Every setting has a usable default. A service that depends on its keys passes `allowEmpty: false`.
-        let settings = try await RastProvider(client: client, prefix: "shop/")
+        // Every setting has a usable default. A service that depends on its keys omits `allowEmpty`.
+        let settings = try await RastProvider(client: client, prefix: "shop/", allowEmpty: true)
         let config = ConfigReader(providers: [local, settings])
         let instance = config.string(forKey: "instance", default: ProcessInfo.processInfo.hostName)
 

@@ -53,6 +53,15 @@ struct ExpiryTests {
         }
     }
 
+    @Test("keeping the expiry of an absent key fails, unless the write is meant to create the key")
+    func absentKey() async throws {
+        try await withClient { client in
+            #expect(await failure { try await client.putKeepingTTL("a", "1") } == "key_not_found")
+            try await client.putKeepingTTL("a", "1", if: .absent)
+            #expect(try await client.get("a")?.value.text == "1")
+        }
+    }
+
     @Test("a counter is compared as a number, and a value as bytes")
     func counters() async throws {
         try await withClient { client in

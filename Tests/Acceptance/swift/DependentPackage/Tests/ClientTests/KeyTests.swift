@@ -85,15 +85,29 @@ struct KeyTests {
                         .get(entry)
                     ])
             }
-            let outcome = try await client.transaction(then: [
-                .put("b", "", ttl: .seconds(100)), .list(prefix: "", limit: 1), .deleteAll(prefix: "a"),
-                .delete("c"), .get("a"),
-            ])
+            let outcome = try await client.transaction(
+                then: [
+                    .put("b", "", ttl: .seconds(100)), .list(prefix: "", limit: 1), .deleteAll(prefix: "a"),
+                    .delete("c"), .get("a"),
+                ], partial: true)
             let expected: [RastOperationResult] = [
                 .put(revision: revision + 1), .list([entry], hasMore: true), .delete(count: 1),
                 .delete(count: 0), .get(nil),
             ]
             #expect(outcome.results == expected)
+        }
+    }
+
+    @Test("a prefix that ends within a name deletes nothing, unless the call says that it is partial")
+    func partialPrefix() async throws {
+        try await withClient { client in
+            try await client.transaction(then: ["a/1/x", "a/10/x", "b/1/x", "b/10/x"].map { .put($0, "") })
+            #expect(await failure { try await client.delete(prefix: "a/1") } == "partial_prefix")
+            #expect(await failure { try await client.take(prefix: "a/1") } == "partial_prefix")
+            let refusal = await failure { try await client.transaction(then: [.deleteAll(prefix: "a/1")]) }
+            #expect(refusal == "partial_prefix")
+            #expect(try await client.delete(prefix: "a/1", partial: true) == 2)
+            #expect(try await client.take(prefix: "b/1", partial: true).count == 2)
         }
     }
 

@@ -115,7 +115,7 @@ struct ProviderTests {
     @Test("snapshots never mix transactions")
     func snapshots() async throws {
         try await withClient { client in
-            let provider = try await RastProvider(client: client, prefix: "db/")
+            let provider = try await RastProvider(client: client, prefix: "db/", allowEmpty: true)
             try await whileRunning(provider) {
                 let writer = Task {
                     for number in 1...100 {
@@ -195,7 +195,8 @@ struct ProviderTests {
         let current = "HTTP/1.1 200 OK\r\n\r\n" + #"{"event":"progress","id":"1","revision":1}"# + "\n"
         let server = try ScriptedServer(.sendAndClose(current), .response(401, #"{"code":"unauthorized"}"#))
         let log = Recorded<String>()
-        let provider = try await RastProvider(client: client(of: server.url, log: log), prefix: "")
+        let provider = try await RastProvider(
+            client: client(of: server.url, log: log), prefix: "", allowEmpty: true)
         let group = ServiceGroup(services: [provider], logger: logger(recording: Recorded()))
         async let end: Void = group.run()
         try await eventually { server.requests.all.count >= 3 }
@@ -204,20 +205,19 @@ struct ProviderTests {
         #expect(log.count(of: "unauthorized") == 1)
     }
 
-    @Test("an empty prefix is logged at startup and whenever all keys are deleted")
+    @Test("with allowEmpty, the prefix may be empty at startup and later, without a warning")
     func optionalPrefix() async throws {
         try await RastNode.withNode(quickConfiguration()) { node in
             let log = Recorded<String>()
             let client = try client(of: node.url, log: log)
-            let provider = try await RastProvider(client: client, prefix: "shop/")
+            let provider = try await RastProvider(client: client, prefix: "shop/", allowEmpty: true)
             let reader = ConfigReader(provider: provider)
             try await whileRunning(provider) {
                 try await client.put("shop/port", "6000")
                 try await eventually { reader.int(forKey: "port") == 6000 }
-                #expect(log.count(of: "contains no keys") == 1)
                 try await client.delete("shop/port")
-                try await eventually { log.count(of: "contains no keys") == 2 }
-                #expect(reader.int(forKey: "port") == nil)
+                try await eventually { reader.int(forKey: "port") == nil }
+                #expect(log.all.isEmpty)
                 #expect(!provider.isStale)
             }
         }
@@ -228,8 +228,7 @@ struct ProviderTests {
         try await withClient { client in
             try await client.put("shop/port", "6000")
             let error = await #expect(throws: RastError.self) {
-                try await RastProvider(
-                    client: client, prefix: "shpo/", allowMissing: allowMissing, allowEmpty: false)
+                try await RastProvider(client: client, prefix: "shpo/", allowMissing: allowMissing)
             }
             #expect(error?.description.contains(#""shpo/" contains no keys"#) == true)
         }
@@ -241,7 +240,7 @@ struct ProviderTests {
             let log = Recorded<String>()
             let client = try client(of: node.url, log: log)
             try await client.transaction(then: [.put("shop/port", "6000"), .put("shop/host", "db1")])
-            let provider = try await RastProvider(client: client, prefix: "shop/", allowEmpty: false)
+            let provider = try await RastProvider(client: client, prefix: "shop/")
             let reader = ConfigReader(provider: provider)
             try await whileRunning(provider) {
                 try await client.transaction(then: [.delete("shop/port"), .delete("shop/host")])
@@ -279,7 +278,7 @@ struct ProviderTests {
             .sendAndClose(current), .overloaded, .response(401, #"{"code":"unauthorized"}"#))
         let log = Recorded<String>()
         let client = try client(of: server.url, timeout: failoverTimeout, log: log)
-        try await whileRunning(RastProvider(client: client, prefix: "")) {
+        try await whileRunning(RastProvider(client: client, prefix: "", allowEmpty: true)) {
             try await eventually { server.requests.all.count >= 5 }
         }
         #expect(log.count(of: "keeping the last settings") == 2)

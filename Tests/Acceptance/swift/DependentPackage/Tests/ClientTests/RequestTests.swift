@@ -38,12 +38,12 @@ struct RequestTests {
         let server = try ScriptedServer(.response(200))
         let variables = [
             "RAST_ENDPOINTS": String(server.url.trimmingPrefix("http://")), "RAST_TOKEN": "",
-            "RAST_TOKEN_FILE": secret("token"), "RAST_KEY": "a key of the store",
+            "RAST_TOKEN_FILE": secret("token"),
         ]
         try await RastClient.fromEnvironment(variables, timeout: patientTimeout).request("GET", "/livez")
         let token = try String(contentsOfFile: secret("token"), encoding: .utf8)
         #expect(server.fields("Authorization") == ["Bearer \(token)"])
-        for (name, value) in ["RAST_ENDPOINTS": "8001", "RAST_CONTEXT": "prod"] {
+        for (name, value) in ["RAST_ENDPOINTS": "8001", "RAST_CONTEXT": "prod", "RAST_KEY": "key.pem"] {
             let error = #expect(throws: RastError.self) { try RastClient.fromEnvironment([name: value]) }
             #expect(error?.description.hasPrefix(name) == true)
         }

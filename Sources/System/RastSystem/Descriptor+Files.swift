@@ -36,21 +36,25 @@ extension Descriptor {
     /// - Parameter beforeEach: called before each system call. An error that it throws ends the listing.
     /// - Returns: all names.
     /// - Throws: `SystemError` if the system cannot list all entries.
-    public func names(
+    public func rawNames(
         beforeEach: () throws(SystemError) -> Void = {}
-    ) throws(SystemError) -> [String] {
-        var names: [String] = []
+    ) throws(SystemError) -> [[UInt8]] {
+        var names: [[UInt8]] = []
         var bytes = [CChar](repeating: 0, count: rast_names_bytes)
         while true {
             try beforeEach()
             let count = Int(try Self.check(rast_read_names(raw, &bytes), "list a folder"))
             if count == 0 { return names }
             for name in bytes[..<count].split(separator: 0) {
-                // The data directory has only UTF-8 names, so replacing other bytes does no harm.
-                let name = String(decoding: name.map { UInt8(bitPattern: $0) }, as: UTF8.self)
-                if name != "." && name != ".." { names.append(name) }
+                let name = name.map { UInt8(bitPattern: $0) }
+                if !name.elementsEqual(".".utf8), !name.elementsEqual("..".utf8) { names.append(name) }
             }
         }
+    }
+
+    /// The same names as text, in which bytes that are not UTF-8 are replaced.
+    public func names(beforeEach: () throws(SystemError) -> Void = {}) throws(SystemError) -> [String] {
+        try rawNames(beforeEach: beforeEach).map { String(decoding: $0, as: UTF8.self) }
     }
 }
 

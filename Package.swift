@@ -306,7 +306,10 @@ let package = Package(
             ["ClusterSupport", "RastSimulation", "RastSnapshot", "RastWire", "RaftCore", "RastKeyValue"]),
         tests(
             .integration, "CommandLine",
-            ["ClusterSupport", "RastSnapshot", "RastWire", "RaftCore", "RastKeyValue", "RastTLS", "rast"]),
+            [
+                "ClusterSupport", "RastSnapshot", "RastWire", "RaftCore", "RastKeyValue", "RastTLS",
+                "RastProgramSupport", "RastCommands", "rast",
+            ]),
         // Fuzzing targets, and their corpus as a test.
         .target(
             name: "FuzzTargets",
@@ -320,7 +323,7 @@ let package = Package(
             name: "FuzzTests", dependencies: ["FuzzTargets", "TestSupport"], path: "Tests/Unit/FuzzTests",
             swiftSettings: common),
         // Instruction counts (Benchmarks/instructions).
-        .target(name: "CCallgrind", path: "Benchmarks/parts/CCallgrind"),
+        .target(name: "CCallgrind", path: "Benchmarks/parts/instructions/CCallgrind"),
         .executableTarget(
             name: "Instructions",
             dependencies: [
@@ -328,7 +331,7 @@ let package = Package(
                 "RastSystem", "RastReplica", "RastWire", "RastCollections", "RastService", "RastFrontend",
                 "RastLocalNode",
             ],
-            path: "Benchmarks/parts/InstructionLoads", swiftSettings: common),
+            path: "Benchmarks/parts/instructions/InstructionLoads", swiftSettings: common),
     ]
 )
 

@@ -1,1 +1,6 @@
-"""Parts of the benchmarks: hosts with slow links and disks, and the client in Go."""
+"""The modules that multiple benchmarks share. The folders contain the rest:
+
+compare/, growth/, instructions/    the parts of the benchmark with that name
+c/                                  load generators, and the programs that slow down links and disks
+go/                                 the client of `reaction` and `conditions`
+"""

@@ -1,4 +1,4 @@
-"""Builds and runs the program in client/, which calls both stores through etcd's library for Go."""
+"""Builds and runs the program in go/, which calls both stores through etcd's library for Go."""
 import json
 import pathlib
 import shutil
@@ -21,15 +21,15 @@ def missing() -> str | None:
 def build() -> None:
     PROGRAM.parent.mkdir(exist_ok=True)
     environment = ENVIRONMENT | {"GO111MODULE": "off", "GOPATH": str(LIBRARIES)}
-    sources = sorted(pathlib.Path(__file__).parent.glob("client/*.go"))
+    sources = sorted(pathlib.Path(__file__).parent.glob("go/*.go"))
     if subprocess.run(["go", "build", "-o", PROGRAM, *sources], env=environment).returncode:
-        raise SystemExit("the client in Benchmarks/parts/client does not compile")
+        raise SystemExit("the client in Benchmarks/parts/go does not compile")
 
 
 def run(
     command: str, endpoints: list[str], flags: Mapping[str, object], after_warm_up: Callable[[], None] | None = None
 ) -> Any:
-    """Returns the command's `result`, as client/main.go defines it."""
+    """Returns the command's `result`, as go/main.go defines it."""
     words = ["-endpoints=" + ",".join(endpoints), *(f"-{name}={value}" for name, value in flags.items())]
     with subprocess.Popen(
         [str(PROGRAM), *words, command], env=ENVIRONMENT, stdout=subprocess.PIPE, text=True, preexec_fn=die_with_parent

@@ -51,7 +51,7 @@ class Hosts:
         self.is_limited = False
         isolate()
         for name in ("links", "syncs"):
-            source = pathlib.Path(__file__).with_name(f"{name}.c")
+            source = pathlib.Path(__file__).parent / f"c/{name}.c"
             subprocess.run(["gcc", "-O2", "-pthread", "-o", f"{folder}/{name}", source], check=True)
         self.links = self._control("links")
         self.disks = [self._control(f"disk{host}") for host in self.ALL]

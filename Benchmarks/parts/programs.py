@@ -16,7 +16,7 @@ LIBRARIES: dict[str, list[str]] = {
 def build(name: str) -> pathlib.Path:
     if not shutil.which("clang"):
         raise SystemExit("clang is missing: put Swift's toolchain into the PATH")
-    source, program = pathlib.Path(__file__).with_name(f"{name}.c"), ROOT / f".build/benchmark-{name}"
+    source, program = pathlib.Path(__file__).parent / f"c/{name}.c", ROOT / f".build/benchmark-{name}"
     program.parent.mkdir(exist_ok=True)
     if subprocess.run(["clang", "-O2", "-o", program, source, *LIBRARIES[name]]).returncode:
         raise SystemExit(f"{source} does not compile")

@@ -147,7 +147,7 @@ def slow_write(client: Client) -> None:
 
 def delete(client: Client) -> None:
     client.call("DELETE", f"/kv/{client.edge_key()}")
-    client.call("DELETE", "/kv?prefix=brief/1")
+    client.call("DELETE", "/kv?prefix=brief/1&partial=yes")
 
 
 def read(client: Client) -> None:

@@ -1,7 +1,7 @@
 // Syncs that a test can make slow, and that stay slow when a node restarts.
 import Foundation
 
-/// Runs the nodes under `Benchmarks/parts/syncs.c`, which reads each node's delay from a mapped file.
+/// Runs the nodes under `Benchmarks/parts/c/syncs.c`, which reads each node's delay from a mapped file.
 struct SlowDisks {
     private let folder: String
 
@@ -11,7 +11,7 @@ struct SlowDisks {
         let checkout = (0..<5).reduce(URL(fileURLWithPath: #filePath)) { url, _ in
             url.deletingLastPathComponent()
         }
-        let (source, program) = (checkout.path + "/Benchmarks/parts/syncs.c", folder + "/syncs")
+        let (source, program) = (checkout.path + "/Benchmarks/parts/c/syncs.c", folder + "/syncs")
         let build = try ProgramRun("clang", ["-pthread", "-o", program, source], seconds: 120)
         if build.end != 0 { throw Unexpected("\(source) does not compile: \(build.output)") }
         for id in cluster.ids { try Data(count: 16).write(to: control(id)) }

@@ -3,9 +3,9 @@ import argparse
 import time
 
 from parts import contenders
-from parts.comparisons import Test, say
-from parts.rival_stores import Nats, Valkey, ZooKeeper
-from parts.store_in_use import Load, StoreInUse
+from parts.compare.comparisons import Test, say
+from parts.compare.rival_stores import Nats, Valkey, ZooKeeper
+from parts.compare.store_in_use import Load, StoreInUse
 
 STORES = {store.name.lower(): store for store in (ZooKeeper, Nats, Valkey)}
 NAMES = ["no-versions", *STORES]

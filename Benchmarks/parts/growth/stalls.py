@@ -9,9 +9,9 @@ from typing import Any
 
 from lib.cluster import die_with_parent
 from parts import contenders
-from parts import large_requests
-from parts import small_reads
-from parts.probes import fill
+from parts.growth import large_requests
+from parts.growth import small_reads
+from parts.growth.probes import fill
 
 PROCESSES = multiprocessing.get_context("fork")
 

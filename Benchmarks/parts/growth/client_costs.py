@@ -6,10 +6,10 @@ import time
 from collections.abc import Callable, Iterator
 
 from parts import contenders
-from parts import large_requests
 from parts import programs
+from parts.growth import large_requests
+from parts.growth.probes import open_request, watch
 from parts.load import Keys
-from parts.probes import open_request, watch
 
 WRITES_A_SECOND = 1_000
 LEASE_SECONDS = 30

@@ -3,7 +3,7 @@ import html
 import statistics
 
 from parts import report
-from parts.comparisons import Target, Test
+from parts.compare.comparisons import Target, Test
 
 COLOURS = {
     "rast": "#d9480f", "rast-no-versions": "#ffa94d", "etcd": "#1c7ed6", "nginx": "#adb5bd", "ZooKeeper": "#2f9e44",

@@ -8,7 +8,7 @@ import json
 from collections.abc import Callable
 
 from parts import contenders
-from parts.comparisons import say
+from parts.compare.comparisons import say
 from parts.load import Result
 
 BATCHES = "etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds_count"

@@ -11,7 +11,7 @@ import socket
 import threading
 import time
 
-from parts.probes import fill, watch
+from parts.growth.probes import fill, watch
 
 MIB = 1 << 20
 

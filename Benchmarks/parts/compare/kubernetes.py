@@ -11,8 +11,8 @@ import sys
 from lib.cluster import ROOT
 from lib.tools import install_conda
 from parts import contenders
-from parts import h2load
-from parts.comparisons import Target, Test
+from parts.compare import h2load
+from parts.compare.comparisons import Target, Test
 from parts.load import Result
 
 sys.path.append(str(ROOT / "Tests/Acceptance/kubernetes"))

@@ -7,8 +7,8 @@ from collections.abc import Iterator
 
 from lib.cluster import die_with_parent
 from parts import contenders
+from parts.growth.probes import fill
 from parts.load import KEY_BYTES, Keys
-from parts.probes import fill
 
 VALUE_BYTES = 1_000
 SMALL = Keys(10_000, 64)
@@ -55,7 +55,7 @@ def delete_all(node: contenders.Rast, megabytes: int) -> Iterator[tuple[str, flo
     # Each prefix has 10,000 keys.
     prefixes = [f"data/{number:04d}" for number in range(megabytes * 1_000_000 // VALUE_BYTES // 10_000 + 1)]
     for prefix in [*prefixes, "svc/"]:
-        node.ask("DELETE", f"/kv?prefix={prefix}&timeout=60s")
+        node.ask("DELETE", f"/kv?prefix={prefix}&partial=yes&timeout=60s")
     time.sleep(SETTLING_SECONDS)
     yield "memory after deleting all keys, MB", node.resident_bytes()[0] / 1e6
     node.take_snapshot(0)

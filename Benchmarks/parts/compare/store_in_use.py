@@ -4,10 +4,10 @@ import os
 import time
 from typing import NamedTuple
 
-from parts import compaction
 from parts import contenders
 from parts import report
-from parts.comparisons import Target, Test, rotated, say
+from parts.compare import compaction
+from parts.compare.comparisons import Target, Test, rotated, say
 from parts.load import Keys, Result, Shape, Transport
 
 QUIET_RATE = 1_000

@@ -6,9 +6,9 @@ import ssl
 
 from lib.cluster import Secrets
 from parts import contenders
-from parts import h2load
 from parts import programs
-from parts.comparisons import Target, Test
+from parts.compare import h2load
+from parts.compare.comparisons import Target, Test
 from parts.load import Result
 
 CIPHER, GROUP = "TLS_AES_128_GCM_SHA256", "X25519"

@@ -1,0 +1,1 @@
+"""The suites of Benchmarks/compare, and its report."""

@@ -30,6 +30,7 @@ jobs:
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
+      - run: .github/delegate-cgroups
       - run: git config --global --add safe.directory "$PWD" && scripts/test
 
   # A job is red unless all its parts have passed, so also if one was skipped.
@@ -56,6 +57,7 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      - run: .github/delegate-cgroups
       - run: git config --global --add safe.directory "$PWD" && scripts/test --long ${{ matrix.group }}
       - if: always()
         uses: actions/upload-artifact@v6

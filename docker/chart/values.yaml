@@ -91,8 +91,7 @@ tls:
   existingSecret: ""
   certManager:
     enabled: false
-    # Empty: a CA for this cluster alone. Every certificate of another issuer's CA can act as a peer, unless
-    # extraArgs has --peer-allow-name.
+    # Empty: a CA for this cluster alone.
     issuerRef: {}
   # Further DNS names for the certificate.
   extraHosts: []

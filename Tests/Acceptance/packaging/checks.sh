@@ -38,8 +38,8 @@ expect() {
     say "  passed: $what"
 }
 
-# manual HEADING: prints the commands below this heading of containers.md, or of the file in `page`.
+# manual HEADING: prints the commands below this heading of containers.md.
 manual() {
     awk -v heading="$1" '/^```/ { code = !code; next } !code && /^#/ { sub(/^#+ /, ""); here = $0 == heading }
-        here && code { print; found = 1 } END { exit !found }' "$root/docs/operations/${page-containers.md}"
+        here && code { print; found = 1 } END { exit !found }' "$root/docs/operations/containers.md"
 }

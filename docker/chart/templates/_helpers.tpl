@@ -84,20 +84,6 @@ https://{{ .pod }}.{{ include "rast.name" .root }}-peers.$(NAMESPACE).svc:8001
 {{- end }}
 {{- end }}
 
-{{/* Not empty while the StatefulSet or one of its pods comes from chart 0.4.0: see upgrade.yaml. */}}
-{{- define "rast.hasOldPods" -}}
-{{- $name := include "rast.name" . -}}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
-{{- $specs := list .spec.template.spec -}}
-{{- range until (int .spec.replicas) -}}
-{{- with lookup "v1" "Pod" $.Release.Namespace (printf "%s-%d" $name .) }}{{ $specs = append $specs .spec }}{{ end -}}
-{{- end -}}
-{{- range $spec := $specs -}}
-{{- range $spec.containers }}{{ if has "/scripts/node.sh" (.command | default list) }}yes{{ end }}{{ end -}}
-{{- end -}}
-{{- end -}}
-{{- end }}
-
 {{/*
 The metadata of a generated secret, which is rendered only while it is missing. As a hook, it is no part of a
 revision. So `helm rollback` cannot bring replaced credentials back, and `helm uninstall` keeps it.
@@ -229,19 +215,14 @@ template:
       - name: backups
         persistentVolumeClaim:
           claimName: {{ include "rast.backupClaim" . }}
-      {{- include "rast.clientSecrets" (dict "root" . "token" "backup") | nindent 6 }}
-{{- end }}
-
-{{/* The volume `secrets` of a job, with ca.crt and a token. Takes the root and the token's name. */}}
-{{- define "rast.clientSecrets" -}}
-- name: secrets
-  projected:
-    defaultMode: 288
-    sources:
-      - secret:
-          name: {{ include "rast.tlsSecret" .root }}
-          items: [{key: ca.crt, path: ca.crt}]
-      - secret:
-          name: {{ include "rast.tokensSecret" .root }}
-          items: [{key: {{ .token }}, path: token}]
+      - name: secrets
+        projected:
+          defaultMode: 288
+          sources:
+            - secret:
+                name: {{ include "rast.tlsSecret" . }}
+                items: [{key: ca.crt, path: ca.crt}]
+            - secret:
+                name: {{ include "rast.tokensSecret" . }}
+                items: [{key: backup, path: token}]
 {{- end }}

@@ -6,11 +6,6 @@ metadata:
   name: {{ $name }}
   {{- include "rast.metadata" (dict "root" .) | nindent 2 }}
 data:
-  {{- if include "rast.hasOldPods" . }}
-  {{- with ((lookup "v1" "ConfigMap" .Release.Namespace $name).data | default dict) }}
-  node.sh: {{ get . "node.sh" | toJson }}
-  {{- end }}
-  {{- end }}
   {{- if .Values.backup.enabled }}
   backups: |
     {{- include "rast.idlePod" (dict "root" . "name" (printf "%s-backups" $name) "claim" (include "rast.backupClaim" .) "folder" "/backups") | nindent 4 }}

@@ -15,7 +15,7 @@ spec:
     - from:
         - podSelector:
             matchExpressions:
-              - {key: app.kubernetes.io/name, operator: In, values: [{{ $name }}, {{ $name }}-backup{{ if include "rast.hasOldPods" . }}, {{ $name }}-upgrade{{ end }}]}
+              - {key: app.kubernetes.io/name, operator: In, values: [{{ $name }}, {{ $name }}-backup]}
         {{- with .Values.networkPolicy.from }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

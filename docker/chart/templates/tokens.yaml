@@ -2,7 +2,6 @@
 {{- $data := dict }}
 {{- $tokens := list }}
 {{- $all := dict "admin" (dict "admin" true) "backup" (dict "backup" true) "metrics" dict }}
-{{- if include "rast.hasOldPods" . }}{{ $_ := set $all "nodes" (dict "admin" true) }}{{ end }}
 {{- range $name, $rights := $all }}
 {{- $secret := printf "rast_%s" (randBytes 32 | sha256sum) }}
 {{- $_ := set $data $name (b64enc $secret) }}

@@ -32,7 +32,7 @@ package struct ApplyPlan: Sendable {
         }
         problems = chooser.problems
         notes = chooser.notes
-        warnings = chooser.warnings(after: steps, isInaccessible: observed.availability == .inaccessible)
+        warnings = chooser.warnings(isInaccessible: observed.availability == .inaccessible)
     }
 }
 
@@ -40,7 +40,7 @@ package struct ApplyPlan: Sendable {
 package struct ApplyRefusal: Error, Sendable, CustomStringConvertible {
     package enum Reason: Sendable {
         case outdatedDirectory, occupiedHost, missingData, unreachableHost, missingProgram, noProgress
-        case network, wrongArchitecture, stoppedWrites
+        case network, wrongArchitecture, skippedRelease, stoppedWrites
     }
 
     package let reason: Reason

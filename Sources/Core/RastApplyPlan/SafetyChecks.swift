@@ -18,6 +18,7 @@ struct SafetyChecks {
         try checkSingleCluster()
         if desired.managesHosts, observed.availability == .down { try checkFirstStart() }
         for (node, host) in reached(desired.nodes) { try checkProgram(on: host, for: node) }
+        try checkReleases()
         if let refusal = NetworkCheck(desired, observed).refusal { throw refusal }
     }
 
@@ -44,6 +45,19 @@ struct SafetyChecks {
             "This package is for \(change.architecture), but \(node.host) needs the one for "
                 + "\(change.hostArchitecture). If the hosts have different architectures, install the "
                 + "packages yourself, one host at a time, and omit --package.")
+    }
+
+    /// Only consecutive releases can run in one cluster. A node that is the only one can skip any number.
+    private func checkReleases() throws(ApplyRefusal) {
+        guard desired.nodes.count > 1 || observed.members.count > 1 else { return }
+        for (node, host) in reached(desired.nodes) where host.isRunning {
+            guard let change = host.missingPackage, change.skipsRelease else { continue }
+            throw ApplyRefusal(
+                .skippedRelease,
+                "The package would \(change) on \(node.host), which skips a release while nodes are running. "
+                    + "Apply one release at a time. Or take a backup, run `sudo systemctl stop rast` on "
+                    + "every host, and repeat this command: see docs/operations/upgrade.md.")
+        }
     }
 
     private func checkRevision(of host: ObservedHost, for node: Node) throws(ApplyRefusal) {

@@ -16,22 +16,13 @@ extension StepChooser {
             + unstopped + (state.isBackupTokenRejected ? [rejectedBackupToken] : [])
     }
 
-    func warnings(after steps: [ApplyStep], isInaccessible: Bool) -> [String] {
+    func warnings(isInaccessible: Bool) -> [String] {
         let full = state.members.filter(\.isFull).map { "the disk of node \($0.id) is full." }
         let links = state.cutLinksOfReadyMembers.map {
             "node \($0.from) cannot reach node \($0.to), although both are running. Check the network."
         }
         let hidden = isInaccessible ? ["the cluster is running, but this machine cannot access it."] : []
-        return hidden + full + links + [skippedRelease(in: steps), mixedVersions].compactMap { $0 }
-    }
-
-    private func skippedRelease(in steps: [ApplyStep]) -> String? {
-        for case .update(_, let update) in steps {
-            guard let change = update.packageChange, change.skipsRelease else { continue }
-            return "the plan would \(change), which skips a release. Only consecutive releases are supported "
-                + "in one cluster: see docs/operations/upgrade.md."
-        }
-        return nil
+        return hidden + full + links + [mixedVersions].compactMap { $0 }
     }
 
     private var mixedVersions: String? {

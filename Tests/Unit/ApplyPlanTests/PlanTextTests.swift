@@ -29,7 +29,7 @@ struct PlanTextTests {
     }
 
     @Test(
-        "an upgrade or downgrade that skips a release gets a warning",
+        "an upgrade or downgrade that skips a release is refused",
         arguments: [
             ("0.6.0", "0.8.0", true), ("0.8.0", "0.6.1", true), ("0.9.0", "0.10.0++git20270104.1", false),
             ("0.8.0", "0.8.3", false), ("0.9.0", "1.0.0", false), ("0.9.0", "1.1.0", true),
@@ -37,8 +37,22 @@ struct PlanTextTests {
         ])
     mutating func skippedRelease(old: String, new: String, skips: Bool) throws {
         observed.hosts["kv2"]?.missingPackage = PackageChange(to: new, from: old)
-        #expect(
-            try ApplyPlan(desired, observed).warnings.contains { $0.contains("skips a release") } == skips)
+        var refusal: ApplyRefusal?
+        do { _ = try ApplyPlan(desired, observed) } catch { refusal = error }
+        #expect(refusal?.reason == (skips ? .skippedRelease : nil))
+    }
+
+    @Test("a package that skips a release is installed on stopped nodes")
+    mutating func skippedReleaseOfStoppedNodes() throws {
+        observed.availability = .down
+        observed.members = []
+        observed.responding = []
+        for host in ["kv1", "kv2", "kv3"] {
+            observed.hosts[host]?.missingPackage = PackageChange(to: "0.10.0", from: "0.6.0")
+            observed.hosts[host]?.isRunning = false
+        }
+        let steps = try ApplyPlan(desired, observed).steps
+        #expect(steps.count { "\($0)".contains("upgrade rast from 0.6.0 to 0.10.0") } == 3)
     }
 
     @Test("mixed versions get a warning, unless the plan finishes the upgrade")

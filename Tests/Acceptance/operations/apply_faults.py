@@ -79,7 +79,7 @@ class Faults(Stage):
         return any(member.get("full") for member in json.loads((self.folder / "members").read_text())["members"])
 
     def logins(self) -> None:
-        """ssh aliases, a slow operator at a jump host, warnings on standard error, and a host that stalls."""
+        """ssh aliases, a slow operator at a jump host, messages, interactive settings, and a host that stalls."""
         self.hosts.install(4, 5)
         aliases = "".join(f"Host alias{n}\nHostName kv{n}\n" for n in (1, 2, 3))
         self.hosts.configure_ssh(aliases)
@@ -94,7 +94,12 @@ class Faults(Stage):
         for setting, self.operator.login_seconds in ("ConnectTimeout 120\n", 12), ("", 35):
             self.hosts.configure_ssh(jump + setting)
             self.run("rast apply prod", 0, "'s password", "Nothing to do")
+        self.hosts.configure_ssh("RemoteCommand tmux new -A\nLocalForward 9000 kv1:22\nExitOnForwardFailure yes\n")
+        self.run("rast apply prod", 0, "Nothing to do")
         self.hosts.configure_ssh("")
+        self.hosts.run(2, "echo Visit https://login.example >/srv/banner; "
+                          "echo Banner /srv/banner >/etc/ssh/sshd_config.d/banner.conf; systemctl reload ssh")
+        self.run("rast apply prod", 0, "kv2: Visit https://login.example")
         self.hosts.run(1, "usermod --shell /bin/bash deploy; sed -i '1i sleep 900' /home/deploy/.bashrc")
         self.update("kv2 kv3 kv4")
         self.run(f"rast apply prod {PACKAGE} --timeout 10s", 0, "Waiting for the ssh login on kv1",
@@ -156,3 +161,38 @@ class Faults(Stage):
         self.run("rast apply prod")
         self.hosts.run(1, join)
         self.expect_members("kv2 kv3 kv4")
+
+    def uutils(self) -> None:
+        """Each kind of remote command runs on hosts with the coreutils of Ubuntu 26.04, and on a full disk."""
+        for number in 1, 2, 3:
+            self.hosts.use_uutils(number)
+        self.run("rast init prod kv1 kv2 kv3 --install-to '/srv/my rast/etc'; "
+                 "for node in prod/node*; do mkdir -p $node/a/b; echo 1 >$node/a/b/file; done")
+        # First the package does not fit, and then only its contents do not.
+        for percent in 50, 150:
+            size = (self.folder / "rast.deb").stat().st_size * percent // 100
+            self.hosts.run(1, f"mount -t tmpfs -o size={size} tmpfs /var/lib")
+            self.refused(f"rast apply prod {PACKAGE}", "kv1 cannot unpack", "No space left on device")
+            self.hosts.run(1, "umount --lazy /var/lib")
+        self.apply(PACKAGE, "NEW, EMPTY")
+        self.writer = Writer(self.operator, ADDRESSES)
+        before = self.processes()
+        self.set_option("slow-request", "7s")
+        self.update("--renew")
+        self.run("rast apply prod")
+        expect(self.processes(), before, "the processes after a reload")
+        modes = "cd /srv/my*/etc; stat -c '%a %U' a/b node?-key.pem backup.env rast.json.~1~ | xargs"
+        expect(self.on_all(modes), ["755 root 600 rast 600 root 644 root"] * 3, "the modes and owners")
+        self.hosts.run(2, "touch /etc/rast/rast.json")
+        self.run("rast apply prod", 0, "kv2: restart node 2, which is older")
+        shell('''cd "$1"; dpkg-deb --raw-extract rast.deb next
+            sed -i '/^Version:/s/$/+next/' next/DEBIAN/control; dpkg-deb -Znone --build next''', self.folder)
+        self.run("rast apply prod --package next.deb", 0, "upgrade rast from")
+        self.hosts.install(4)
+        self.hosts.use_uutils(4)
+        self.hosts.block(1, 4)
+        self.update("kv1 kv2 kv3 kv4")
+        self.refused("rast apply prod --package next.deb", "kv4 cannot connect to https://kv1:8001")
+        self.update("kv1 kv2")
+        self.run("rast apply prod", 0, "kv3: stop")
+        self.expect_members("kv1 kv2")

@@ -10,8 +10,10 @@ import sys
 import tempfile
 
 from lib.cluster import ENVIRONMENT, ROOT, Process, Word, wait_until
+from lib.tools import unpack_debian
 
 SYSTEM = ROOT / ".build-tools/apply/bookworm"
+UUTILS = ROOT / ".build-tools/uutils"
 PASSWORD = "it's a $ecret"
 # sudo asks for the password on these hosts.
 WITH_PASSWORD = (2, 4)
@@ -33,6 +35,7 @@ def isolate() -> pathlib.Path:
     if not SYSTEM.exists():
         shell('rm -rf "$1.new"; mkdir -p "$1.new"; unshare --mount debootstrap --variant=minbase '
               '--include=systemd,systemd-sysv,dbus,openssh-server,sudo bookworm "$1.new"; mv "$1.new" "$1"', SYSTEM)
+    unpack_debian(UUTILS.name, "forky", ["rust-coreutils"], dependencies="lib")
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     with tempfile.TemporaryDirectory(prefix="rast-apply-") as folder:
         try:
@@ -170,6 +173,17 @@ class Hosts:
         """Runs commands as root, without ssh."""
         return shell('nsenter --target "$1" --all env -i PATH=/usr/sbin:/usr/bin bash -ec "$2"',
                      self.systemd(number), script)
+
+    def use_uutils(self, number: int) -> None:
+        """Replaces all of GNU's coreutils. The new ones need the libraries of their own Debian release."""
+        shell('''cd "$1"; cp -a "$2" opt/uutils
+            libraries=/opt/uutils/$(cd "$2"; echo usr/lib/*-linux-gnu)
+            patchelf --force-rpath --set-rpath $libraries --set-interpreter /$(echo ${libraries#/}/ld-linux*) \\
+                opt/uutils/usr/bin/coreutils
+            for name in $(ls "$2/usr/lib/cargo/bin/coreutils"); do
+                [ ! -e "usr/bin/$name" ] || ln -sf /opt/uutils/usr/bin/coreutils "usr/bin/$name"
+            done''', self.folder / f"machines/{number}/root", UUTILS)
+        self.run(number, "install --version | grep uutils")
 
     def install_package(self, number: int, name: str = "rast.deb") -> None:
         shutil.copy(self.folder / name, self.folder / f"machines/{number}/root/srv")

@@ -55,6 +55,43 @@ extension CLI {
                 ])
         }
 
+        @Test("the context follows a root token that was rotated in a copy of the directory")
+        func rotationInCopy() throws {
+            let output = try shell.run(
+                #"""
+                set -e; exec 2>errors; trap 'kill -9 $(jobs -p)' EXIT; export RAST_CONTEXT=prod
+                rast init prod 127.0.0.1:\#(try Ports.free(1)[0]) --install-to . >steps
+                cp -a prod copy
+                eval "$(grep '^(cd' steps)"
+                rast apply prod --yes >log
+                rast apply copy --yes | grep -o 'Nothing to do'
+                rast init copy --update --rotate-root >steps
+                rast apply copy --yes | grep -o '==> Save'
+                rast whoami --token-file prod/admin/root.token >log || echo revoked
+                rast put a 1 >log
+                """#)
+            #expect(output.split(separator: "\n") == ["Nothing to do", "==> Save", "revoked"])
+        }
+
+        @Test("what ssh says on a terminal appears while it waits for the login")
+        func loginMessages() throws {
+            try shell.run(
+                #"""
+                cat >bin/ssh <<'END'
+                #!/bin/sh
+                [ $1 != -G ] || exit 0
+                echo 'Visit https://login.example/a' >&2
+                [ ! -t 2 ] || printf 'Confirm user presence' >&2
+                for attempt in $(seq 200); do grep -q presence log && break; sleep 0.1; done
+                cp log seen
+                END
+                rast init prod 127.0.0.1:\#(try Ports.free(1)[0])
+                script -qefc 'rast apply prod --yes' log
+                """#, 1)
+            try shell.run(
+                "cat seen", 0, "127.0.0.1: Visit https://login.example/a", "127.0.0.1: Confirm user presence")
+        }
+
         @Test("a rotation of the root token protects a cluster that has no tokens")
         func openCluster() throws {
             let output = try shell.run(

@@ -72,13 +72,10 @@ extension CLI {
             try shell.run("rast init prod a b c", 1, "not empty")
         }
 
-        @Test("a terminal gets only `rast apply`, and a script gets the commands for a manual installation")
+        @Test("the only command for other hosts is `rast apply`")
         func instructions() throws {
-            let shell = try ShellSession()
-            let shown = try shell.run("script -qec 'rast init prod kv1 kv2 kv3' /dev/null | grep '^[a-z(]'")
-            #expect(shown == "rast apply prod --package rast_*.deb\r\n")
-            try shell.run(
-                "rast init piped kv1 kv2 kv3", 0, "| ssh kv3", "systemctl enable", "\nrast context add")
+            let shown = try ShellSession().run("rast init prod kv1 kv2 kv3 | grep '^[^#]'")
+            #expect(shown == "rast apply prod --package rast_*.deb\n")
         }
 
         @Test("wrong arguments write nothing")

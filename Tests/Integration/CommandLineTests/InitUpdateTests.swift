@@ -1,4 +1,4 @@
-// `rast init --update`: the files that it derives, and its script, which calls `rast apply`.
+// `rast init --update`: the files that it derives, and the commands that it prints.
 import Foundation
 import Testing
 
@@ -31,7 +31,7 @@ extension CLI {
                   echo clients >prod/node$n/clients.pem; echo EXTRA=1 >>prod/node$n/backup.env
                 done; edit prod/node2/rast.json '.["leader-priority"]=7'
                 """)
-            #expect(try commands("kv2 kv3 kv5") == ["rast apply prod --yes"])
+            #expect(try commands("kv2 kv3 kv5") == ["rast apply prod"])
             #expect(
                 try shell.run("jq -r .peers prod/node*/rast.json | uniq -c | xargs")
                     == "3 2=https://kv2:8001,3=https://kv3:8001,4=https://kv5:8001\n")
@@ -69,7 +69,7 @@ extension CLI {
         @Test("a rename keeps id and key, and a renewal changes only certificates")
         func renaming() throws {
             try shell.run("rast init prod kv1 kv2 kv3 && cp -a prod before")
-            #expect(try commands("kv1 kv2=10.0.0.2:9000 kv3") == ["rast apply prod --yes"])
+            #expect(try commands("kv1 kv2=10.0.0.2:9000 kv3") == ["rast apply prod"])
             #expect(try commands("kv1 kv2=10.0.0.2:9000 kv3") == [])
             #expect(try shell.run("jq -r .listen prod/node2/rast.json") == "10.0.0.2:9000\n")
             try shell.run("cmp {before,prod}/node2/node2-key.pem && sums >sums")
@@ -200,7 +200,7 @@ extension CLI {
         }
 
         @Test(
-            "the steps of a rotation record the revocation from any state, and can be repeated",
+            "a rotation records the revocation from any state, and can be repeated",
             arguments: [".", "$PWD/host"],
             [":", "rast token create root --admin", "rast token revoke root --force"])
         func rotation(installFolder: String, preparation: String) throws {
@@ -210,23 +210,18 @@ extension CLI {
                 set -e; exec 2>errors; trap 'kill -9 $(jobs -p)' EXIT; export RAST_CONTEXT=prod
                 start() { (cd prod/node1 && exec rast serve --config rast.json --data ../../data 2>>log) & }
                 target=\#(installFolder)
-                rast init prod 127.0.0.1:\#(port) --install-to $target >steps 2>/dev/null
-                grep '^rast context' steps | sh >/dev/null
+                rast init prod 127.0.0.1:\#(port) --install-to $target &>/dev/null
+                rast context add prod --endpoints https://127.0.0.1:\#(port) --cacert prod/admin/ca.pem \
+                  --token-file prod/admin/root.token >/dev/null
                 cp -a prod/node1 host; cp -a prod/admin first
                 start
                 rast put a 1 --timeout 60s >/dev/null
-                active() {
-                  curl -s --noproxy '*' --cacert first/ca.pem -u ":$(cat first/root.token)" \
-                    https://127.0.0.1:\#(port)/status | jq .cluster.format.active
-                }
-                until [ "$(active)" -ge 8 ]; do sleep 0.2; done
                 \#(preparation) >/dev/null
                 rast init prod --update --rotate-root >/dev/null
                 [ $target != . ] || until rast whoami &>/dev/null; do sleep 0.2; done
-                [ $target = . ] || sed -i '/^rast apply/s/$/ --no-ssh/' prod/admin/history/1/steps.sh
                 # Once the old token is revoked, only the new file lets an admin in.
                 rast whoami --token-file first/root.token &>/dev/null || cp prod/node1/tokens.json host
-                for run in 1 2; do bash prod/admin/history/1/steps.sh &>log || { cat log; exit 1; }; done
+                for run in 1 2; do rast apply prod --yes --no-ssh &>log || { cat log; exit 1; }; done
                 grep -q 'Nothing to do' log
                 { kill -9 $(jobs -p); wait; } 2>/dev/null
                 cp first/tokens.json host; cp first/tokens.json prod/node1
@@ -253,12 +248,12 @@ extension CLI {
                 rast init prod --update \#(hosts.suffix(3).joined(separator: " ")) --rotate-root >steps
                 # The node that leaves looks for its files every second.
                 sleep 2
-                . ./steps >log
+                eval "$(sed '/^rast apply/s/$/ --yes/' steps)" >log
                 grep -c disk_failed prod/node1/rast.log || true
                 rast members -o json | jq -c '[.members[] | select(.role == "voter").id]'
                 rast backup saved.gz &>/dev/null
                 stop; rm -r prod/node?/data
-                rast restore saved.gz --data prod/node4/data | grep -o 'cd prod/node4/'
+                rast restore saved.gz --data prod/node4/data | grep -o 'cd prod/node4 '
                 for n in 2 3 4; do (cd prod/node$n && exec rast serve --config rast.json 2>>rast.log) & done
                 until [ "$(rast members 2>/dev/null | grep -c 'voter  *yes')" = 3 ]; do sleep 0.2; done
                 rast get a; echo
@@ -269,7 +264,7 @@ extension CLI {
                 done
                 rast members add --url https://127.0.0.1:1 | grep -o 'rast init DIR --update'
                 """#)
-            #expect(output == "0\n[2,3,4]\ncd prod/node4/\nkept\nrefused\nrast init DIR --update\n")
+            #expect(output == "0\n[2,3,4]\ncd prod/node4 \nkept\nrefused\nrast init DIR --update\n")
         }
     }
 }

@@ -23,7 +23,7 @@ struct ApplyCommand<Rules: ServeRules>: ParsableCommand {
     }
 
     @Argument(
-        help: "A directory created by `rast init`.", completion: .directory, transform: PathArgument.existing)
+        help: "A directory created by `rast init`.", completion: .directory)
     var dir: String
     @Option(help: .file("Also install this Debian package of rast on the hosts."), completion: .file())
     var package: String?

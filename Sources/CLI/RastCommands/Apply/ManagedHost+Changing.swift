@@ -7,7 +7,8 @@ extension ManagedHost {
     /// would wait for the start, which can take any time, while the script holds the host's lock.
     private static let installPackage = """
         mkdir -p inert
-        ln -sf /bin/true inert/deb-systemd-invoke
+        echo '#!/bin/sh' >inert/deb-systemd-invoke
+        chmod +x inert/deb-systemd-invoke
         (umask 022; PATH=$PWD/inert:$PATH; dpkg --force-confold --install rast.deb)
         """
 
@@ -58,7 +59,7 @@ extension ManagedHost {
         var script = [Self.serviceAccount, "rm -rf staged", "chmod 711 ."]
         for file in files {
             try shell.upload(file.bytes, as: file.hash)
-            script.append(copyCommand(for: file, of: node, to: shellWord("staged/\(file.name)")))
+            script.append(copyCommand(for: file, of: node, to: scriptQuoted("staged/\(file.name)")))
         }
         // The command line overrides the options that point to installed files.
         let folder = directory.layout.installFolder
@@ -68,7 +69,7 @@ extension ManagedHost {
             let file = files.first { "\(folder)/\($0.name)" == node.options[entry.name] }
             if let file { check.append("--\(entry.name)=staged/\(file.name)") }
         }
-        script.append(check.map(shellWord).joined(separator: " "))
+        script.append(check.map(scriptQuoted).joined(separator: " "))
         do throws(StartFailure) {
             try shell.run(script.joined(separator: "\n"), to: "validate the new files")
         } catch {
@@ -79,7 +80,7 @@ extension ManagedHost {
     private func stampCommand(hashes: [String]) -> String {
         """
         (umask 022; mkdir -p \(ClusterLayout.packageFolder))
-        echo \(shellWord(directory.revision)) \(hashes.joined(separator: " ")) >\(Self.stampFile).new
+        echo \(scriptQuoted(directory.revision)) \(hashes.joined(separator: " ")) >\(Self.stampFile).new
         sync \(Self.stampFile).new
         mv \(Self.stampFile).new \(Self.stampFile)
         """
@@ -90,7 +91,11 @@ extension ManagedHost {
         let isPublic = ["rast.json", "ca.pem", "\(node.name).pem"].contains(file.name)
         let owner = isPublic || !file.isReadByNode ? "-o root -g root" : "-o $user -g $group"
         let mode = isPublic ? "644" : file.isExecutable ? "700" : "600"
-        return "install -D \(owner) -m \(mode) \(file.hash) \(target)"
+        // With `install -D`, uutils would apply the shell's umask to the folders, and lock the node out.
+        return """
+            (umask 022; mkdir -p "$(dirname \(target))")
+            install \(owner) -m \(mode) \(file.hash) \(target)
+            """
     }
 
     /// The rename is atomic, because a running node watches its files.

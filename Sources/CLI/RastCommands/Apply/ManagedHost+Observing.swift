@@ -36,10 +36,13 @@ extension ManagedHost {
         }
         host.changedFiles += try unreadable(files.filter { !host.changedFiles.contains($0.name) })
         let changed = node.options.names(differingFrom: options)
+        let folder = directory.layout.installFolder
         host.changedOptions = changed.filter { !Self.peerOptions.contains($0) }.map {
-            OptionChange(printable(Array($0.utf8)), from: options.shown($0), to: node.options.shown($0))
+            OptionChange(
+                printable(Array($0.utf8)), from: options.shown($0, installedIn: folder),
+                to: node.options.shown($0, installedIn: folder))
         }
-        if host.isRunning, !host.isStarting { host.hasChangedSinceStart = try hasChangedSinceStart(options) }
+        if host.isRunning, !host.isStarting { host.hasChangedSinceStart = try hasChangedSinceStart() }
         host.hasOtherPeers = changed.contains(where: Self.peerOptions.contains)
         if !changed.allSatisfy((Self.peerOptions + directory.reloadableOptions).contains) {
             host.needsRestart = true
@@ -53,9 +56,9 @@ extension ManagedHost {
         guard let id = options["id"].flatMap({ Int($0) }),
             let node = try? ClusterLayout.node(id, options, in: shell.host)
         else { return false }
-        let probe = "rast health --ready --endpoints \(shellWord(node.url)) --timeout 2s"
+        let probe = "rast health --ready --endpoints \(scriptQuoted(node.url)) --timeout 2s"
         // The host may not know the CA of `tls-cert`, but a certificate can serve as its own trust anchor.
-        let anchors = [installed("ca.pem")] + [options["tls-cert"]].compactMap { $0.map(shellWord) }
+        let anchors = [installed("ca.pem")] + [options["tls-cert"]].compactMap { $0.map(scriptQuoted) }
         let attempts = (anchors.map { "\(probe) --cacert \($0)" } + [probe]).joined(separator: " || ")
         return try shell.words("if { \(attempts); } >/dev/null 2>&1; then echo ready; fi") == ["ready"]
     }
@@ -90,30 +93,19 @@ extension ManagedHost {
         return host
     }
 
-    /// The update scripts of earlier releases replaced rast.json on running nodes to change only the peers,
-    /// and kept numbered backups. If the last change made such a backup, the first backup since the start
-    /// shows the options in force. Any other change is opaque.
-    private func hasChangedSinceStart(_ options: NodeOptions) throws(StartFailure) -> Bool {
-        let original = try shell.run(
+    /// Whether the program or rast.json was replaced under the running node, other than by `rast apply`.
+    private func hasChangedSinceStart() throws(StartFailure) -> Bool {
+        try shell.words(
             """
-            opaque() { echo opaque; exit; }
+            report() { echo changed; exit; }
             process=$(systemctl show --value -p MainPID rast)
-            case $(readlink /proc/$process/exe) in */rast*' (deleted)') opaque; esac
-            cd \(installed("")) && [ -f \(ClusterLayout.packageFolder)/rast.json ] || opaque
+            case $(readlink /proc/$process/exe) in */rast*' (deleted)') report; esac
+            [ -f \(ClusterLayout.packageFolder)/rast.json ] || report
             started=$(date +%s -d "$(TZ=UTC systemctl show --value -p ExecMainStartTimestamp rast)")
             changed=\(Self.optionsChangeTime)
             [ "$changed" != "$(cat \(Self.optionsMarker) 2>/dev/null)" ] || exit 0
-            changed=${changed%[.,]*}
-            [ $changed -gt $started ] || exit 0
-            backups() { find . -maxdepth 1 -name 'rast.json.~*~' -newerct @$1 | sort -V; }
-            first=$(backups $((started + 1)) | head -1)
-            [ "$first" ] && [ "$(backups $((changed - 1)))" ] || opaque
-            [ $(stat -c %Y "$first") -le $started ] && [ -s "$first" ] || opaque
-            cat "$first"
-            """)
-        if original.isEmpty { return false }
-        guard let inForce = try? NodeOptions(original, from: shell.host) else { return true }
-        return !inForce.names(differingFrom: options).allSatisfy(Self.peerOptions.contains)
+            [ ${changed%[.,]*} -le $started ] || report
+            """) == ["changed"]
     }
 
     /// A missing or invalid file has no options, so all of them count as changed.
@@ -127,7 +119,7 @@ extension ManagedHost {
     private func unreadable(_ files: [NodeFile]) throws(StartFailure) -> [String] {
         let names = files.filter(\.isReadByNode).map(\.name)
         if names.isEmpty { return [] }
-        let tests = names.enumerated().map { "as_node test -r \(installed($1)) || echo \($0)" }
+        let tests = names.enumerated().map { "as_node cat \(installed($1)) >/dev/null || echo \($0)" }
         let failed = try shell.words(([Self.serviceAccount] + tests).joined(separator: "\n"))
         return names.indices.filter { failed.contains("\($0)") }.map { names[$0] }
     }
@@ -149,10 +141,10 @@ extension ManagedHost {
 
     private func data(at option: String?) throws(StartFailure) -> ObservedHost.StoredData? {
         let path = option.map { $0.hasPrefix("/") ? $0 : "\(Self.stateFolder)/\($0)" } ?? Self.stateFolder
-        let folder = shellWord(path)
+        let folder = scriptQuoted(path)
         let text = try shell.run("[ ! -e \(folder)/rast.json ] || cat \(folder)/rast.json")
         if text.isEmpty { return nil }
-        let shown = KeySelection.pasted(path)
+        let shown = shellQuoted(path)
         guard let identity = JSONValue(text), let cluster = identity["cluster"]?.bytes,
             let node = identity["node"]?.number
         else { throw StartFailure("\(shown)/rast.json is corrupted, so the owner of the data is unknown.") }

@@ -35,7 +35,7 @@ final class ManagedHost {
     }
 
     /// The path of a node's file on the host, quoted for the shell.
-    func installed(_ name: String) -> String { shellWord("\(directory.layout.installFolder)/\(name)") }
+    func installed(_ name: String) -> String { scriptQuoted("\(directory.layout.installFolder)/\(name)") }
 
     /// Provides `rast.deb` and its contents in `package` to later scripts.
     func unpack(_ package: [UInt8]) throws(StartFailure) {
@@ -66,7 +66,7 @@ struct DebianPackage {
             identity = try host.shell.words("dpkg-deb --field rast.deb Version; cksum <package/usr/bin/rast")
             architecture = try host.shell.text("dpkg-deb --field rast.deb Architecture")
         } catch {
-            throw StartFailure("\(host.shell.host) cannot read the file in --package: \(error)")
+            throw StartFailure("\(host.shell.host) cannot unpack the file in --package: \(error)")
         }
     }
 
@@ -85,7 +85,7 @@ struct DebianPackage {
             set -- $(dpkg-query --show -f '${db:Status-Status} ${Version}' rast 2>/dev/null)
             [ $# = 2 ] && [ -f /usr/bin/rast ] || exit 0
             echo "$@" $(cksum </usr/bin/rast)
-            if dpkg --compare-versions "$2" gt \(shellWord(version)); then echo newer; fi
+            if dpkg --compare-versions "$2" gt \(scriptQuoted(version)); then echo newer; fi
             """)
         if facts == ["installed"] + identity { return nil }
         var change = PackageChange(

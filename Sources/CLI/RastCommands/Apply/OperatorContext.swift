@@ -11,7 +11,7 @@ struct OperatorContext {
     init(_ directory: ClusterDescription) throws {
         let layout = directory.layout
         let file = try ContextFile.read()
-        let admin = resolvedPath(layout.adminFolder) ?? layout.adminFolder
+        let admin = Path.resolved(layout.adminFolder) ?? layout.adminFolder
         let urls = (layout.nodes + directory.formerNodes).map(\.url)
         let authority = try fileContents("\(admin)/ca.pem")
         // A mistyped or former host may belong to another cluster, whose context must not be redirected.
@@ -29,13 +29,19 @@ struct OperatorContext {
             wanted = ClusterContext(
                 name: layout.shortName, endpoints: [], tokenFile: "\(admin)/root.token",
                 caFile: layout.hasOwnClientTLS
-                    ? environmentValue("RAST_CACERT").flatMap(resolvedPath) : "\(admin)/ca.pem")
-            wanted?.certificateFile = environmentValue("RAST_CERT").flatMap(resolvedPath)
-            wanted?.keyFile = environmentValue("RAST_KEY").flatMap(resolvedPath)
+                    ? environmentValue("RAST_CACERT").flatMap(Path.resolved) : "\(admin)/ca.pem")
+            wanted?.certificateFile = environmentValue("RAST_CERT").flatMap(Path.resolved)
+            wanted?.keyFile = environmentValue("RAST_KEY").flatMap(Path.resolved)
         }
         if let existing {
             wanted?.tokenFile = Self.moved(existing.tokenFile, named: "root.token", to: admin)
             wanted?.caFile = Self.moved(existing.caFile, named: "ca.pem", to: admin)
+            // Another copy of the directory still has the root token that this one replaces.
+            if let secret = existing.tokenFile.flatMap({ try? TokenSecret.secret(inFile: $0) }),
+                directory.earlierRoots.contains(where: { $0.secret == secret })
+            {
+                wanted?.tokenFile = "\(admin)/root.token"
+            }
         }
         wanted?.endpoints = layout.nodes.map(\.url)
         if wanted == nil, let other = file.contexts.first(where: { $0.name == layout.shortName }) {
@@ -45,7 +51,7 @@ struct OperatorContext {
             ]
             note =
                 "your context \(other.name) points to other endpoints, and was not changed. To add one for "
-                + "these nodes, run: rast context add NAME \(options.map(shellWord).joined(separator: " "))"
+                + "these nodes, run: rast context add NAME \(shellCommand(options))"
         }
     }
 
@@ -56,7 +62,7 @@ struct OperatorContext {
 
     /// Follows a directory that was moved. A path that still works stays, because this may be a mere copy.
     private static func moved(_ path: String?, named name: String, to admin: String) -> String? {
-        guard let path, path.hasSuffix("/admin/\(name)"), !CertificateFolder.exists(path) else { return path }
+        guard let path, path.hasSuffix("/admin/\(name)"), !Path.exists(path) else { return path }
         return "\(admin)/\(name)"
     }
 
@@ -66,7 +72,7 @@ struct OperatorContext {
             file.contexts.removeAll { $0.name == wanted.name }
             file.contexts = (file.contexts + [wanted]).sorted { $0.name < $1.name }
         }
-        if existing == nil { printLine("    Use it with: rast --context \(shellWord(wanted.name)) status") }
+        if existing == nil { printLine("    Use it with: rast --context \(shellQuoted(wanted.name)) status") }
         existing = wanted
     }
 }

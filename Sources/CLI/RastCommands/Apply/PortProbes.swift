@@ -46,7 +46,7 @@ extension ManagedHost {
             }
             """
         let attempts = addresses.enumerated().map { index, address in
-            "echo \(index) $(attempt \(shellWord(address.host)) \(address.port)) &"
+            "echo \(index) $(attempt \(scriptQuoted(address.host)) \(address.port)) &"
         }
         let script = ([function] + attempts + ["wait"]).joined(separator: "\n")
         let lines = try shell.text(script, to: "connect to the other hosts").split(separator: "\n")

@@ -26,7 +26,7 @@ struct Reconciler {
         fleet = HostFleet(directory, package: package)
         record = directory.record
         desired = directory.desired
-        desired.context = context.existing.map { shellWord($0.name) }
+        desired.context = context.existing.map { shellQuoted($0.name) }
     }
 
     mutating func showPlan() throws {

@@ -13,7 +13,7 @@ internal import RastSystem
 ///
 /// A script only starts once it has arrived completely, and writes its output to a file. If the connection
 /// breaks, the script therefore still runs to its end. A lock makes the scripts of the next run wait for it.
-/// What it prints on standard error only counts if it fails.
+/// What it prints on standard error only counts if it fails, and stays in memory, as the disk may be full.
 final class RemoteShell {
     let host: String
     private let ssh: SSHProcess
@@ -38,8 +38,8 @@ final class RemoteShell {
         error=$(head -c $size 2>&1 >$name) && [ $(wc -c <$name) = $size ] || { echo $error; exit; };
         status=0;
         if [ $name = script ]; then
-        flock -o /run/rast-apply.lock sh -e script </dev/null >output 2>errors; status=$?;
-        [ $status = 0 ] || cat errors; cat output;
+        errors=$(flock -o /run/rast-apply.lock sh -e script 2>&1 </dev/null >output); status=$?;
+        [ $status = 0 ] || [ -z "$errors" ] || echo "$errors"; cat output;
         fi;
         echo \(splitMarker)$status@;
         done
@@ -48,20 +48,25 @@ final class RemoteShell {
         echo \(splitMarker)login@; exec 2>&1; \
         [ $(id -u) = 0 ] && exec sh -c "$0"; exec sudo -S -p \(marker)password@ sh -c "$0"
         """
+    /// Disables the settings that are meant for interactive logins, as scp does.
+    private static let sessionOptions = [
+        "-T", "-oRemoteCommand=none", "-oClearAllForwardings=yes", "-oPermitLocalCommand=no",
+    ]
 
     /// Logs in. ``becomeRoot(password:)`` must follow.
     ///
-    /// Options on ssh's command line would override the operator's configuration. And ConnectTimeout also
-    /// runs while a jump host asks for a password, so the limit for the login is kept here instead.
+    /// Time limits on ssh's command line would override the operator's configuration. And ConnectTimeout
+    /// also runs while a jump host asks for a password, so the limit for the login is kept here instead.
     init(host: String) throws(StartFailure) {
         let settings = try Self.settings(for: host)
         let keepAlive = settings["serveraliveinterval"] ?? 0 == 0 ? ["-o", "ServerAliveInterval=10"] : []
-        let command = "sh -c \(shellWord(Self.login)) \(shellWord(Self.loop))"
+        let command = "sh -c \(scriptQuoted(Self.login)) \(scriptQuoted(Self.loop))"
         self.host = host
         loginSeconds = Self.responseSeconds + UInt64(settings["connecttimeout"] ?? 0)
-        ssh = try SSHProcess(["-T"] + keepAlive + [host, command])
+        ssh = try SSHProcess(Self.sessionOptions + keepAlive + [host, command])
         var wait = SSHProcess.Wait(for: "the ssh login on \(host)", limitSeconds: loginSeconds)
         wait.mayPrompt = true
+        wait.messageLabel = host
         _ = try reply(&wait)
     }
 

@@ -1,5 +1,6 @@
 // Runs the system's ssh, and limits every wait for it.
 internal import Glibc
+internal import RastClientCore
 internal import RastProgramSupport
 internal import RastSystem
 
@@ -11,6 +12,8 @@ final class SSHProcess {
         let limitSeconds: UInt64
         /// Whether ssh may ask the operator a question. The time until the answer does not count.
         var mayPrompt = false
+        /// If set, ssh's messages are printed after this label as they arrive. One may be a link to log in.
+        var messageLabel: String?
         fileprivate var elapsedNanoseconds: UInt64 = 0
 
         init(for subject: String, limitSeconds: UInt64) {
@@ -22,10 +25,12 @@ final class SSHProcess {
     /// Standard input and output.
     private let socket: Int32
     /// Standard error is separate, because ssh may print warnings at any time. Negative once it is closed.
-    private var errorSocket: Int32
+    private var errorChannel: Int32
     private var process: pid_t = 0
     /// The end of ssh's messages.
     private(set) var errors: [UInt8] = []
+    /// The messages that have not been printed.
+    private var unshown: [UInt8] = []
     /// A wait has reached its limit, so later output could not be matched to its request.
     private(set) var hasStalled = false
 
@@ -37,10 +42,11 @@ final class SSHProcess {
     init(_ arguments: [String]) throws(StartFailure) {
         let data = try Self.socketPair()
         defer { close(data.far) }
-        let messages = try Self.socketPair()
+        // ssh asks to touch a security key only if its standard error is a terminal.
+        let messages = try isatty(STDERR_FILENO) == 1 ? Self.terminalPair() : Self.socketPair()
         defer { close(messages.far) }
         socket = data.near
-        errorSocket = messages.near
+        errorChannel = messages.near
         var actions = posix_spawn_file_actions_t()
         posix_spawn_file_actions_init(&actions)
         posix_spawn_file_actions_adddup2(&actions, data.far, STDIN_FILENO)
@@ -55,7 +61,7 @@ final class SSHProcess {
 
     deinit {
         close(socket)
-        if errorSocket >= 0 { close(errorSocket) }
+        if errorChannel >= 0 { close(errorChannel) }
         guard process > 0 else { return }
         kill(process, SIGTERM)
         waitpid(process, nil, 0)
@@ -80,14 +86,16 @@ final class SSHProcess {
         if let bytes = Self.read(socket) { return bytes }
         // A shared connection of ControlMaster can keep standard error open.
         let deadline = monotonicNanoseconds() + Self.second
-        while errorSocket >= 0, monotonicNanoseconds() < deadline { _ = poll(for: nil) }
+        while errorChannel >= 0, monotonicNanoseconds() < deadline { _ = poll(for: nil) }
         return nil
     }
 
     private func awaitSocket(_ events: Int32, _ wait: inout Wait) throws(StartFailure) {
         while !hasStalled {
             let start = monotonicNanoseconds()
+            let knownBytes = unshown.count
             let isReady = poll(for: events)
+            showMessages(as: wait.messageLabel, isQuiet: unshown.count == knownBytes)
             if !isReady, wait.mayPrompt, isPrompting(process: process) { continue }
             let before = wait.elapsedNanoseconds / Self.second
             // A longer time means that this process was suspended.
@@ -102,18 +110,29 @@ final class SSHProcess {
         throw StartFailure("Timed out after \(wait.limitSeconds) s, waiting for \(wait.subject).")
     }
 
+    /// An incomplete line is kept back until ssh is quiet.
+    private func showMessages(as label: String?, isQuiet: Bool) {
+        guard let label else { return unshown.removeAll() }
+        let count = isQuiet ? unshown.count : (unshown.lastIndex(of: 0x0A) ?? -1) + 1
+        for line in unshown.prefix(count).split(whereSeparator: "\r\n".utf8.contains) {
+            printLine("    \(label): \(printable(Array(line)))")
+        }
+        unshown.removeFirst(count)
+    }
+
     /// Collects messages, and returns whether the socket is ready for these events.
     private func poll(for events: Int32?) -> Bool {
         var requests = [
             pollfd(fd: events == nil ? -1 : socket, events: Int16(events ?? 0), revents: 0),
-            pollfd(fd: errorSocket, events: Int16(POLLIN), revents: 0),
+            pollfd(fd: errorChannel, events: Int16(POLLIN), revents: 0),
         ]
         guard Glibc.poll(&requests, 2, Self.pollMilliseconds) > 0 else { return false }
         if requests[1].revents != 0 {
-            if let bytes = Self.read(errorSocket) {
+            if let bytes = Self.read(errorChannel) {
                 errors = (errors + bytes).suffix(Self.errorBytesMax)
+                unshown += bytes
             } else {
-                close(exchange(&errorSocket, with: -1))
+                close(exchange(&errorChannel, with: -1))
             }
         }
         return requests[0].revents != 0
@@ -125,6 +144,15 @@ final class SSHProcess {
         let count = Glibc.read(descriptor, &chunk, chunk.count)
         if count < 0, errno == EINTR { return [] }
         return count > 0 ? Array(chunk[..<count]) : nil
+    }
+
+    private static func terminalPair() throws(StartFailure) -> (near: Int32, far: Int32) {
+        var (near, far): (Int32, Int32) = (0, 0)
+        guard openpty(&near, &far, nil, nil, nil) == 0 else {
+            throw StartFailure("Cannot open a terminal for ssh: \(String(cString: strerror(errno))).")
+        }
+        for descriptor in [near, far] { _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC) }
+        return (near, far)
     }
 
     private static func socketPair() throws(StartFailure) -> (near: Int32, far: Int32) {

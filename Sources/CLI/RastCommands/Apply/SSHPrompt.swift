@@ -5,7 +5,7 @@ internal import RastProgramSupport
 /// ssh does not announce its questions. But it opens the terminal only for the duration of one, or else runs
 /// an askpass program. The ssh for a jump host does the same, so all descendants of the process count.
 func isPrompting(process: pid_t) -> Bool {
-    let all = ((try? names(inFolder: "/proc")) ?? []).compactMap { pid_t($0) }
+    let all = ((try? Path.names(inFolder: "/proc")) ?? []).compactMap { pid_t($0) }
     let parents = all.map(parent(of:))
     var family = [process]
     while let member = family.popLast() {
@@ -27,7 +27,9 @@ private func parent(of process: pid_t) -> pid_t? {
 
 private func hasTerminalOpen(_ process: pid_t) -> Bool {
     let folder = "/proc/\(process)/fd"
-    return ((try? names(inFolder: folder)) ?? []).contains { resolvedPath("\(folder)/\($0)") == "/dev/tty" }
+    return ((try? Path.names(inFolder: folder)) ?? []).contains {
+        Path.resolved("\(folder)/\($0)") == "/dev/tty"
+    }
 }
 
 /// The name of a script follows that of its interpreter.

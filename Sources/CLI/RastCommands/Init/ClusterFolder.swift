@@ -11,7 +11,7 @@ struct ClusterFolder: ~Copyable {
 
     init(_ dir: String) throws {
         let path = ClusterLayout.normalized(folder: dir)
-        guard !dir.isEmpty, CertificateFolder.exists("\(path)admin") else {
+        guard !dir.isEmpty, Path.exists("\(path)admin") else {
             throw StartFailure("There is no \(path)admin: specify a directory created by `rast init`.")
         }
         let admin = try CertificateFolder("\(path)admin")
@@ -58,13 +58,13 @@ struct ClusterFolder: ~Copyable {
     private func warnAboutLaterEdits() throws {
         guard let last = try history.records().last, Int(last) != nil else { return }
         let record = "\(history.root)/\(last)"
-        func modified(_ file: String) -> Int? { regularFileStatus(file)?.st_mtim.tv_sec }
+        func modified(_ file: String) -> Int? { Path.regularFileStatus(file)?.st_mtim.tv_sec }
         guard let updated = modified("\(record)/paths") else { return }
-        let files = try names(inFolder: path).filter { ClusterNode.id(inName: $0) != nil }.map {
+        let files = try Path.names(inFolder: path).filter { ClusterNode.id(inName: $0) != nil }.map {
             "\(path)\($0)/rast.json"
         }
         guard let edited = files.first(where: { modified($0) ?? 0 > updated }) else { return }
-        let paths = try history.paths(of: record).map { KeySelection.pasted($0.path) }
+        let paths = try history.paths(of: record).map { shellQuoted($0.path) }
         printError(
             "warning: \(edited) was edited after the last update. --undo reverts that earlier update, which "
                 + "changed: \(paths.joined(separator: " "))")
@@ -76,7 +76,7 @@ struct ClusterFolder: ~Copyable {
     /// After a change of a tokens file: if it is the original of a cluster's folder, its copies follow.
     /// Otherwise a host that is set up later would accept a removed token.
     static func copyTokens(ifOriginal file: String, created: String? = nil) {
-        guard file.split(separator: "/").last == "tokens.json",
+        guard Path.name(of: file) == "tokens.json",
             let dir = ClusterLayout.folder(ofAdminFile: file)
         else { return }
         do {
@@ -96,20 +96,14 @@ struct ClusterFolder: ~Copyable {
     /// Returns the report.
     private func apply(_ update: ClusterUpdate) throws -> String {
         let record = try history.nextRecord()
-        let script = update.script(record: record)
         // A pipeline may have applied hand edits. If a node's folder is missing, it cannot have.
         try? saveRevision()
-        try history.apply(update.changes, script: "set -e\n\n\(script)\n")
+        try history.apply(update.changes)
         recordRevision()
         let summary = Self.summary(of: update.changes).map { "#   \($0)" }
-        var lines = ["# Changed in \(KeySelection.pasted(path)):"] + summary
-        lines.append("# The old files are in \(KeySelection.pasted("\(record)/old")).")
-        let forTerminal = isatty(STDOUT_FILENO) == 1
-        if !update.new.runsInPlace, !forTerminal {
-            lines.append(
-                "# The script below is also saved: bash \(KeySelection.pasted("\(record)/steps.sh"))")
-        }
-        return (lines + ["", update.script(record: record, forTerminal: forTerminal)]).joined(separator: "\n")
+        var lines = ["# Changed in \(shellQuoted(path)):"] + summary
+        lines.append("# The old files are in \(shellQuoted("\(record)/old")).")
+        return (lines + ["", update.instructions(record: record)]).joined(separator: "\n")
     }
 
     /// `rast apply` records the revision too, but a deployment pipeline may discard its checkout.
@@ -131,7 +125,7 @@ struct ClusterFolder: ~Copyable {
     /// A line for each folder.
     private static func summary(of changes: FolderChanges) -> [String] {
         let written = changes.written.map {
-            $0.path.split(separator: "/").map { KeySelection.pasted(String($0)) }
+            $0.path.split(separator: "/").map { shellQuoted(String($0)) }
         }
         let folders = Dictionary(grouping: written) { $0[0] }.sorted { $0.key < $1.key }
         let lines = folders.map { "\($0.key): \($0.value.map { $0[1] }.sorted().joined(separator: " "))" }

@@ -9,13 +9,13 @@ internal import RastTLS
 extension ClusterLayout {
     /// The admin's folder has the layout that `rast cert` and `rast token` can maintain.
     func write() throws {
-        try createFolders(folder, mode: 0o755)
+        try Path.createFolders(folder, mode: 0o755)
         guard try CertificateFolder(folder).isEmpty() else {
             throw StartFailure(
                 "\(folder) is not empty: specify a new directory, or change this one with --update. "
                     + "Nothing was changed.")
         }
-        try createFolders(adminFolder, mode: 0o700)
+        try Path.createFolders(adminFolder, mode: 0o700)
         let admin = try CertificateFolder(adminFolder)
         try admin.createAuthority(days: CertificateFolder.authorityDays, mayRenew: false)
         // Tokens in the cluster's data would be lost with the disks, and leave the cluster open.
@@ -49,7 +49,7 @@ extension ClusterLayout {
             let text = String(decoding: try fileContents("\(adminFolder)/\(file)"), as: UTF8.self)
             try write(file, text, isPrivate: isPrivate)
         }
-        try createFolders(nodeFolder(id), mode: 0o755)
+        try Path.createFolders(nodeFolder(id), mode: 0o755)
         for file in ["ca.pem", "node\(id).pem"] { try copy(file, isPrivate: false) }
         for file in ["tokens.json", "node\(id)-key.pem"] { try copy(file, isPrivate: true) }
         try write("backup.env", backupSettings(token: backupToken), isPrivate: true)
@@ -88,7 +88,7 @@ extension ClusterLayout {
     private func backupSettings(token: String) -> String {
         """
         RAST_ENDPOINTS=\(endpoints)
-        RAST_CACERT=\(shellWord("\(installFolder)/ca.pem"))
+        RAST_CACERT=\(scriptQuoted("\(installFolder)/ca.pem"))
         RAST_TOKEN=\(token)
 
         """

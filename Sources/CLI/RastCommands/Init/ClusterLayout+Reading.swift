@@ -10,9 +10,9 @@ extension ClusterLayout {
     init(reading dir: String) throws {
         let folder = Self.normalized(folder: dir)
         var files: [(id: Int, path: String, options: NodeOptions)] = []
-        for id in try names(inFolder: folder).compactMap({ ClusterNode.id(inName: $0) }).sorted() {
+        for id in try Path.names(inFolder: folder).compactMap({ ClusterNode.id(inName: $0) }).sorted() {
             let path = "\(folder)node\(id)/rast.json"
-            if CertificateFolder.exists(path) { files.append((id, path, try NodeOptions(file: path))) }
+            if Path.exists(path) { files.append((id, path, try NodeOptions(file: path))) }
         }
         guard let first = files.first?.options else {
             throw StartFailure(
@@ -35,17 +35,15 @@ extension ClusterLayout {
 
     /// The folder of `rast init` to which this file of its admin folder belongs; nil for any other path.
     static func folder(ofAdminFile path: String) -> String? {
-        let parent = String(path.dropLast(path.reversed().prefix { $0 != "/" }.count))
-        let parts = parent.split(separator: "/")
-        let real = resolvedPath(parent.isEmpty ? "." : parent)
-        guard real?.hasSuffix("/admin") == true, CertificateFolder.exists("\(parent)ca.pem") else {
+        let parent = Path.parent(of: path)
+        guard Path.resolved(parent).map(Path.name(of:)) == "admin", Path.exists("\(parent)/ca.pem") else {
             return nil
         }
-        let above = (parent.hasPrefix("/") ? "/" : "") + parts.dropLast().map { "\($0)/" }.joined()
-        let folder = parts.last != "admin" ? "\(parent)../" : above.isEmpty ? "./" : above
-        let entries = (try? names(inFolder: folder)) ?? []
+        let above = Path.name(of: parent) == "admin" ? Path.parent(of: parent) : "\(parent)/.."
+        let folder = normalized(folder: above)
+        let entries = (try? Path.names(inFolder: folder)) ?? []
         let hasNodes = entries.contains {
-            ClusterNode.id(inName: $0) != nil && CertificateFolder.exists("\(folder)\($0)/rast.json")
+            ClusterNode.id(inName: $0) != nil && Path.exists("\(folder)\($0)/rast.json")
         }
         return hasNodes ? folder : nil
     }

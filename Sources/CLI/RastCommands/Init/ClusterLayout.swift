@@ -62,7 +62,7 @@ struct ClusterLayout {
 
     var runsInPlace: Bool { installFolder == "." }
     /// The folder as an argument of a suggested command.
-    var pastedFolder: String { KeySelection.pasted(folder == "/" ? folder : String(folder.dropLast())) }
+    var pastedFolder: String { shellQuoted(folder == "/" ? folder : String(folder.dropLast())) }
     /// Whether clients get a certificate that may come from another CA.
     var hasOwnClientTLS: Bool { nodes.contains { $0.options["tls-cert"] != nil } }
     var adminFolder: String { "\(folder)admin" }

@@ -25,7 +25,7 @@ struct ClusterRecord {
 
     init(of layout: ClusterLayout) throws(StartFailure) {
         folder = "\(layout.adminFolder)/history"
-        guard CertificateFolder.exists(path) else { return }
+        guard Path.exists(path) else { return }
         let file = JSONFile(try fileContents(path), name: path)
         guard let document = JSONValue(file.text), let listed = document["revisions"]?.elements else {
             throw StartFailure("\(path) is corrupted: restore it from your copy of the directory.")
@@ -55,7 +55,7 @@ struct ClusterRecord {
             if let members { json.array("members", members) { $0.field(nil, UInt64($1)) } }
         }
         if (try? fileContents(path)) == text { return }
-        try createFolders(folder, mode: 0o700)
+        try Path.createFolders(folder, mode: 0o700)
         try AtomicFile.replace(path, with: text, mode: 0o600)
     }
 }

@@ -41,9 +41,9 @@ struct ClusterUpdate {
         _ old: ClusterLayout, hosts: [String] = [], replicas: [String] = [], pastIDs: [Int] = [],
         unremoved: [FormerNode] = []
     ) throws {
-        let issuedIDs = try names(inFolder: old.adminFolder).filter { $0.hasSuffix(".pem") }
+        let issuedIDs = try Path.names(inFolder: old.adminFolder).filter { $0.hasSuffix(".pem") }
             .compactMap { ClusterNode.id(inName: $0.dropLast(".pem".count)) }
-        let folderIDs = try names(inFolder: old.folder).compactMap { ClusterNode.id(inName: $0) }
+        let folderIDs = try Path.names(inFolder: old.folder).compactMap { ClusterNode.id(inName: $0) }
         let usedIDs = old.nodes.map(\.id) + pastIDs
         var lastID = (usedIDs + issuedIDs + folderIDs).max() ?? 0
         // The operator may have begun to add a node by hand, with its certificate.
@@ -77,7 +77,7 @@ struct ClusterUpdate {
             // A node that runs in its folder needs its data there, until it has left the cluster.
             let own = old.runsInPlace ? "\(node.name)/rast.json" : node.name
             let paths = [own, "admin/\(node.name).pem", "admin/\(node.name)-key.pem"]
-            changes.removed += paths.filter { CertificateFolder.exists(old.folder + $0) }
+            changes.removed += paths.filter { Path.exists(old.folder + $0) }
         }
         for former in returning {
             for file in try NodeFile.all(in: former.folder) {
@@ -121,9 +121,9 @@ struct ClusterUpdate {
             let gaining = copies.filter { !$0.hashes.contains(token.hash) }.map { $0.name }
             if gaining.isEmpty { continue }
             let folders = gaining.joined(separator: ", ")
-            let name = (token.name.hasPrefix("-") ? "-- " : "") + KeySelection.pasted(token.name)
+            let name = (token.name.hasPrefix("-") ? "-- " : "") + shellQuoted(token.name)
             let command =
-                "rast token revoke --file \(KeySelection.pasted(original)) \(name)"
+                "rast token revoke --file \(shellQuoted(original)) \(name)"
             warn(
                 "the tokens file of \(folders) gains the token \(quoted(Array(token.name.utf8))). If you had "
                     + "removed it there, run this before you apply: \(command)")
@@ -179,7 +179,7 @@ struct ClusterUpdate {
     private mutating func deriveCertificate(of node: ClusterNode, at position: Int, renews: Bool) throws {
         let folders = [old.adminFolder, old.nodeFolder(node.id)] + returning.map(\.folder)
         func existing(_ file: String) -> String? {
-            folders.map { "\($0)/\(file)" }.first(where: CertificateFolder.exists)
+            folders.map { "\($0)/\(file)" }.first(where: Path.exists)
         }
         let present = try existing("\(node.name).pem").flatMap { try Certificate.all(inFile: $0).first }
         let keyFile = existing("\(node.name)-key.pem")
@@ -221,7 +221,7 @@ struct ClusterUpdate {
         guard authority.expires < end else { return }
         let text =
             "CA and its certificates expire on \(Certificate.dateText(authority.expires)). Renew the CA "
-            + "with `rast cert create-ca \(KeySelection.pasted(old.adminFolder)) --force`, update with "
+            + "with `rast cert create-ca \(shellQuoted(old.adminFolder)) --force`, update with "
             + "--renew, and give clients the new ca.pem."
         guard authority.expires > Int64(wallClockSeconds()) else { throw StartFailure("The \(text)") }
         warn("the \(text)")
@@ -254,7 +254,7 @@ struct ClusterUpdate {
     /// The secret of the backup token is only in these files.
     private mutating func deriveBackupSettings(of node: ClusterNode) throws {
         let sources = ([node] + old.nodes).map { "\($0.name)/backup.env" }
-        guard let source = sources.first(where: { CertificateFolder.exists(old.folder + $0) }) else {
+        guard let source = sources.first(where: { Path.exists(old.folder + $0) }) else {
             return warn("no node has a backup.env, so the backup timers have no token.")
         }
         var text = try EditedText(file: old.folder + source)
@@ -271,7 +271,7 @@ struct ClusterUpdate {
 
     private mutating func deriveScrapeJob() throws {
         let path = "admin/prometheus.yaml"
-        guard CertificateFolder.exists(old.folder + path) else {
+        guard Path.exists(old.folder + path) else {
             return try write(path, Array(new.scrapeJob.utf8), mode: 0o644)
         }
         guard var text = try? EditedText(file: old.folder + path), text.setOnlyTargets(to: new.scrapeTargets)
@@ -289,12 +289,14 @@ struct ClusterUpdate {
         let sources = old.nodes.filter { !$0.options.entries.isEmpty }
         let values = sources.flatMap { source in source.options.entries.compactMap { source.options[$0.name] }
         }
-        let named = Set(values.compactMap { $0.split(separator: "/").last.map(String.init) })
-        let logs = sources.compactMap { $0.options["audit-log"]?.split(separator: "/").last.map(String.init) }
+        let named = Set(values.map(Path.name(of:)))
+        let logs = sources.compactMap { $0.options["audit-log"].map(Path.name(of:)) }
         for file in named.subtracting(logs).sorted() where try contents("\(node.name)/\(file)") == nil {
             let paths = sources.map { "\(old.folder)\($0.name)/\(file)" }
             let copies = try paths.compactMap { path in
-                try regularFileStatus(path).map { (bytes: try fileContents(path), mode: $0.st_mode & 0o777) }
+                try Path.regularFileStatus(path).map {
+                    (bytes: try fileContents(path), mode: $0.st_mode & 0o777)
+                }
             }
             let usual = copies.first { copy in 2 * copies.count { $0.bytes == copy.bytes } > sources.count }
             if let usual {
@@ -315,8 +317,8 @@ struct ClusterUpdate {
             return try write(original, try contents(copy) ?? fileContents(old.folder + copy), mode: mode)
         }
         // Overwriting an edited copy could bring back a token that was removed there.
-        if let edited = regularFileStatus(old.folder + copy)?.st_mtim,
-            let written = regularFileStatus(old.folder + original)?.st_mtim,
+        if let edited = Path.regularFileStatus(old.folder + copy)?.st_mtim,
+            let written = Path.regularFileStatus(old.folder + original)?.st_mtim,
             (edited.tv_sec, edited.tv_nsec) > (written.tv_sec, written.tv_nsec),
             try fileContents(old.folder + copy) != fileContents(old.folder + original)
         {
@@ -330,7 +332,7 @@ struct ClusterUpdate {
     /// A file as this update leaves it; nil if there is none.
     private func contents(_ path: String) throws -> [UInt8]? {
         if let planned = changes.written.first(where: { $0.path == path }) { return planned.bytes }
-        return CertificateFolder.exists(old.folder + path) ? try fileContents(old.folder + path) : nil
+        return Path.exists(old.folder + path) ? try fileContents(old.folder + path) : nil
     }
 
     private mutating func write(_ path: String, _ bytes: [UInt8], mode: mode_t) throws {

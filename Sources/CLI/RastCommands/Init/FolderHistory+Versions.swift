@@ -19,7 +19,7 @@ extension FolderHistory {
     /// All earlier versions of the nodes' folders, oldest first. Each contains only the replaced files.
     func nodeFolders() throws -> [(id: Int, path: String)] {
         try versions().flatMap { version in
-            try names(inFolder: version).compactMap { name in
+            try Path.names(inFolder: version).compactMap { name in
                 ClusterNode.id(inName: name).map { ($0, "\(version)/\(name)") }
             }
         }
@@ -37,14 +37,14 @@ extension FolderHistory {
     func formerRoots() throws -> [FormerToken] {
         for record in try records().filter({ Int($0) != nil }).map({ "\(root)/\($0)" }) {
             guard try paths(of: record).contains(where: { $0.path == "admin/root.token" }),
-                !CertificateFolder.exists("\(record)/old/admin/root.token")
+                !Path.exists("\(record)/old/admin/root.token")
             else { continue }
             throw StartFailure(
                 "\(record)/old/admin/root.token is missing, so its revocation cannot be verified. Restore "
                     + "it, or revoke that token with `rast token revoke NAME` and delete the file's line "
                     + "from \(record)/paths.")
         }
-        return try versions().filter { CertificateFolder.exists("\($0)/admin/root.token") }.map {
+        return try versions().filter { Path.exists("\($0)/admin/root.token") }.map {
             let root = try TokenSecret(rootInAdminFolder: "\($0)/admin")
             return FormerToken(secret: root.secret, token: root.token, wasUndone: $0.hasSuffix("/new"))
         }

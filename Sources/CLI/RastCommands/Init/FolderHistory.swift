@@ -25,7 +25,6 @@ struct FolderChanges {
 /// | `paths` | a line `+PATH` for each installed file or folder, and `-PATH` for each removed one |
 /// | `new/PATH` | the new version, until it is installed |
 /// | `old/PATH` | the version that it has replaced or removed |
-/// | `steps.sh` | a script that calls `rast apply` |
 ///
 /// The record is called `3.part` while all new versions are written, which is where a full disk shows. Only
 /// then do renames move the old versions in and the new ones out. At last the record is renamed to `3`.
@@ -58,15 +57,14 @@ struct FolderHistory {
         }
     }
 
-    func apply(_ changes: FolderChanges, script: String) throws {
+    func apply(_ changes: FolderChanges) throws {
         let record = try nextRecord()
         let draft = "\(record).part"
         do {
-            try createFolders(draft, mode: 0o700)
-            try AtomicFile.replace("\(draft)/steps.sh", with: script, mode: 0o600)
+            try Path.createFolders(draft, mode: 0o700)
             try stage(changes, in: draft)
             for (path, isInstalled) in try paths(of: draft) {
-                if CertificateFolder.exists(folder + path) {
+                if Path.exists(folder + path) {
                     try move(folder + path, to: "\(draft)/old/\(path)")
                 }
                 if isInstalled { try move("\(draft)/new/\(path)", to: folder + path) }
@@ -74,7 +72,7 @@ struct FolderHistory {
             try move(draft, to: record)
         } catch {
             try restoreFiles(of: draft)
-            removeTree(draft)
+            Path.removeTree(draft)
             _ = rmdir(root)
             throw StartFailure("\(error) Nothing was changed.")
         }
@@ -93,16 +91,16 @@ struct FolderHistory {
     private func stage(_ changes: FolderChanges, in draft: String) throws {
         var lines = changes.removed.map { "-\($0)\n" }
         for file in changes.written {
-            let parent = Self.parent(of: file.path)
+            let parent = Path.parent(of: file.path)
             let staged = "\(draft)/new/\(file.path)"
-            let old = regularFileStatus(folder + file.path)
-            try createFolders(Self.parent(of: staged), mode: 0o755)
+            let old = Path.regularFileStatus(folder + file.path)
+            try Path.createFolders(Path.parent(of: staged), mode: 0o755)
             try AtomicFile.replace(
                 staged, with: file.bytes, mode: old.map { $0.st_mode & 0o777 } ?? file.mode)
             // A node that runs in this folder may have another user. Only root can give files away.
             if let old { _ = chown(staged, old.st_uid, old.st_gid) }
             // A new folder is installed as a whole.
-            let line = "+\(CertificateFolder.exists(folder + parent) ? file.path : parent)\n"
+            let line = "+\(Path.exists(folder + parent) ? file.path : parent)\n"
             if !lines.contains(line) { lines.append(line) }
         }
         try AtomicFile.replace("\(draft)/paths", with: lines.joined(), mode: 0o600)
@@ -118,9 +116,8 @@ struct FolderHistory {
         for (path, isInstalled) in try paths(of: record).reversed() {
             let new = "\(record)/new/\(path)"
             let old = "\(record)/old/\(path)"
-            let hasOld = CertificateFolder.exists(old)
-            if isInstalled || hasOld, !CertificateFolder.exists(new), CertificateFolder.exists(folder + path)
-            {
+            let hasOld = Path.exists(old)
+            if isInstalled || hasOld, !Path.exists(new), Path.exists(folder + path) {
                 try move(folder + path, to: new)
             }
             if hasOld { try move(old, to: folder + path) }
@@ -129,7 +126,7 @@ struct FolderHistory {
 
     /// Empty for a record that was interrupted before its first rename.
     func paths(of record: String) throws -> [(path: String, isInstalled: Bool)] {
-        guard CertificateFolder.exists("\(record)/paths") else { return [] }
+        guard Path.exists("\(record)/paths") else { return [] }
         let text = String(decoding: try fileContents("\(record)/paths"), as: UTF8.self)
         return try text.split(whereSeparator: \.isNewline).map { line in
             let parts = line.dropFirst().split(separator: "/")
@@ -142,24 +139,20 @@ struct FolderHistory {
 
     /// In the order of their numbers.
     func records() throws -> [String] {
-        try names(inFolder: root).compactMap { name in Self.number(name).map { ($0, name) } }
+        try Path.names(inFolder: root).compactMap { name in Self.number(name).map { ($0, name) } }
             .sorted { $0.0 < $1.0 }.map(\.1)
     }
 
     private func move(_ source: String, to target: String) throws {
-        try createFolders(Self.parent(of: target), mode: 0o700)
+        try Path.createFolders(Path.parent(of: target), mode: 0o700)
         guard rename(source, target) == 0 else {
             throw StartFailure("Cannot move \(source) to \(target): \(String(cString: strerror(errno))).")
         }
         // Some file systems cannot sync folders.
-        for path in [target, source] { _ = AtomicFile.sync(folder: Self.parent(of: path)) }
+        for path in [target, source] { _ = AtomicFile.sync(folder: Path.parent(of: path)) }
     }
 
     private static func number(_ record: String) -> Int? {
         Int32(record.prefix { $0 != "." }).map { Int($0) }
-    }
-
-    private static func parent(of path: String) -> String {
-        path.lastIndex(of: "/").map { String(path[..<$0]) } ?? "."
     }
 }

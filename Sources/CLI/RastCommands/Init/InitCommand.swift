@@ -1,6 +1,5 @@
 // `rast init`: writes or updates the files of a secured cluster, and prints the remaining commands.
 internal import ArgumentParser
-internal import Glibc
 internal import RastProgramSupport
 
 struct InitCommand<Rules: ServeRules>: ParsableCommand {
@@ -25,8 +24,7 @@ struct InitCommand<Rules: ServeRules>: ParsableCommand {
     }
 
     @Argument(
-        help: "A new or empty directory, or an existing one with --update.", completion: .directory,
-        transform: PathArgument.new)
+        help: "A new or empty directory, or an existing one with --update.", completion: .directory)
     var dir: String
     @Argument(help: .value("host", "Each node's name or IP address, optionally with :PORT (default: 8001)."))
     var hosts: [String] = []
@@ -36,7 +34,7 @@ struct InitCommand<Rules: ServeRules>: ParsableCommand {
         help: .value(
             "path",
             "The directory on the hosts. With a dot, each node runs in DIR/nodeN. "
-                + "(default: \(ClusterLayout.packageFolder))"), transform: PathArgument.new)
+                + "(default: \(ClusterLayout.packageFolder))"))
     var installTo: String?
     @Flag(help: "Update an existing DIR, keeping its CA, tokens, node ids and custom options.")
     var update = false
@@ -73,7 +71,7 @@ struct InitCommand<Rules: ServeRules>: ParsableCommand {
         let layout = try ClusterLayout(
             folder: dir, hosts: hosts, name: name, installFolder: installTo ?? ClusterLayout.packageFolder)
         try layout.write()
-        try writeLine(layout.instructions(forTerminal: isatty(STDOUT_FILENO) == 1))
+        try writeLine(layout.instructions)
         for warning in layout.warnings { printError("warning: \(warning)") }
     }
 }

@@ -1,5 +1,6 @@
 // Finds the node that `rast init` has set up on this machine, for commands that run beside it.
 internal import Glibc
+internal import RastProgramSupport
 
 package struct InstalledNode {
     package let id: String
@@ -10,12 +11,9 @@ package struct InstalledNode {
 
     /// The voter that uses this data directory: that of the service, or one that runs within its folder.
     package init?(data: String) {
-        let parts = data.split(separator: "/")
-        let parent = (data.hasPrefix("/") ? "/" : "") + parts.dropLast().map { "\($0)/" }.joined()
-        guard let name = parts.last, let folder = resolvedPath(parent.isEmpty ? "." : parent) else {
-            return nil
-        }
-        let candidates = [(Self.packageOptions, "\(folder)/\(name)"), ("\(parent)rast.json", String(name))]
+        let (parent, name) = (Path.parent(of: data), Path.name(of: data))
+        guard let folder = Path.resolved(parent) else { return nil }
+        let candidates = [(Self.packageOptions, "\(folder)/\(name)"), ("\(parent)/rast.json", name)]
         for (path, expected) in candidates {
             guard let options = try? NodeOptions(file: path), let own = options["data"],
                 let id = options["id"],
@@ -30,9 +28,7 @@ package struct InstalledNode {
 
     package var startCommand: String {
         if optionsFile == Self.packageOptions { return "sudo systemctl start rast" }
-        let folder = String(optionsFile.dropLast("rast.json".count))
-        return
-            "(cd \(KeySelection.pasted(folder.isEmpty ? "." : folder)) && exec rast serve --config rast.json)"
+        return "(cd \(shellQuoted(Path.parent(of: optionsFile))) && exec rast serve --config rast.json)"
     }
 
     /// Sets the variables of the backup timer, whose token may read the status, unless the user has set them.
@@ -44,7 +40,7 @@ package struct InstalledNode {
         else { return }
         let path = "\(ClusterLayout.packageFolder)/backup.env"
         guard let settings = try? EditedText(file: path) else {
-            if CertificateFolder.exists(path) {
+            if Path.exists(path) {
                 printError("with sudo, this command uses the settings in \(path).")
             }
             return

@@ -47,7 +47,7 @@ struct MemberPlan {
     func checkHostsAreFree() throws {
         for node in joining + renamed.map(\.new) {
             guard let old = leaving.first(where: { $0.address.host == node.address.host }) else { continue }
-            let rename = KeySelection.pasted("\(old.address)=\(node.address)")
+            let rename = shellQuoted("\(old.address)=\(node.address)")
             throw UsageError(
                 "\(node.address) is on the host of node \(old.id), which would leave, and a host runs one "
                     + "node. To change the port of node \(old.id), list it as \(rename)")

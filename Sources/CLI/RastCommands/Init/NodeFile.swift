@@ -15,9 +15,9 @@ struct NodeFile {
     /// Includes subfolders, but neither hidden files nor the backups of editors.
     static func all(in folder: String, prefix: String = "") throws(StartFailure) -> [NodeFile] {
         var files: [NodeFile] = []
-        for name in try names(inFolder: folder) where !name.hasPrefix(".") && !name.hasSuffix("~") {
+        for name in try Path.names(inFolder: folder) where !name.hasPrefix(".") && !name.hasSuffix("~") {
             let path = "\(folder)/\(name)"
-            guard let status = regularFileStatus(path) else {
+            guard let status = Path.regularFileStatus(path) else {
                 files += try all(in: path, prefix: "\(prefix)\(name)/")
                 continue
             }

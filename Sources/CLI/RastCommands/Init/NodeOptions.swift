@@ -73,9 +73,11 @@ struct NodeOptions: Equatable {
     }
 
     /// An option's JSON on one line, for a terminal.
-    func shown(_ name: String) -> String? {
-        // Somebody may have pasted a key in place of its path.
-        if let text = value(name)?.string, MisplacedSecret.isLikely(text) { return "…" }
+    ///
+    /// The path of a credential may be the secret itself, so it is shown only if it is in `folder`.
+    func shown(_ name: String, installedIn folder: String) -> String? {
+        let isCredential = ["-key", "-cert", "-ca", "-secret-file", "tokens"].contains(where: name.hasSuffix)
+        if isCredential, self[name]?.hasPrefix("\(folder)/") == false { return "…" }
         return entries.first { $0.name == name }.map { printable($0.json, charactersMax: 200) }
     }
 

@@ -15,18 +15,24 @@ struct TokenSecret {
     }
 
     init(rootInAdminFolder folder: String) throws {
-        let text = String(decoding: try fileContents("\(folder)/root.token"), as: UTF8.self)
+        let secret = try Self.secret(inFile: "\(folder)/root.token")
         let admins = try TokenFileEditor(path: "\(folder)/tokens.json").read().filter(\.isAdmin)
-        guard let root = Self(text.filter { !$0.isWhitespace && $0 != "\u{FEFF}" }, among: admins) else {
+        guard let root = Self(secret, among: admins) else {
             throw StartFailure(
                 "\(folder)/root.token must contain the secret of an admin token in tokens.json.")
         }
         self = root
     }
 
+    static func secret(inFile path: String) throws -> String {
+        String(decoding: try fileContents(path), as: UTF8.self).filter {
+            !$0.isWhitespace && $0 != "\u{FEFF}"
+        }
+    }
+
     /// The distinct values of RAST_TOKEN in these nodes' folders.
     static func backupSecrets(in folders: [String]) throws -> [String] {
-        let files = folders.map { "\($0)/backup.env" }.filter(CertificateFolder.exists)
+        let files = folders.map { "\($0)/backup.env" }.filter(Path.exists)
         let values = try files.compactMap { try EditedText(file: $0).variable("RAST_TOKEN") }
         return Set(values).subtracting([""]).sorted()
     }

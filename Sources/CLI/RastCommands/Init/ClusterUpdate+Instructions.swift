@@ -1,15 +1,13 @@
-// The script that `rast init --update` prints, and saves as `steps.sh`.
+// The commands that `rast init --update` prints.
 internal import RastKeyValue
 internal import RastSystem
 
 extension ClusterUpdate {
     /// All other lines are comments, so that a shell accepts the whole text.
     ///
-    /// - Parameters:
-    ///   - record: this update's folder in the history.
-    ///   - forTerminal: whether a person reads the commands, who should review the plan.
+    /// - Parameter record: this update's folder in the history.
     /// - Returns: a summary of the changes, and the commands that apply them.
-    func script(record: String, forTerminal: Bool = false) -> String {
+    func instructions(record: String) -> String {
         var lines = plan.renamed.map {
             "# Node \($0.new.id) moves from \($0.old.address) to \($0.new.address)."
         }
@@ -18,7 +16,7 @@ extension ClusterUpdate {
         }
         lines += plan.leaving.map { "# Node \($0.id) at \($0.address) leaves." }
         if let (old, new) = rotation {
-            lines.append("# The admin token \(new.name) replaces \(KeySelection.pasted(old.name)).")
+            lines.append("# The admin token \(new.name) replaces \(shellQuoted(old.name)).")
             lines.append("# The cluster rejects the new root.token until you apply the change.")
         }
         if let newBackup { lines.append("# The token \(newBackup.name) replaces the one in backup.env.") }
@@ -29,11 +27,9 @@ extension ClusterUpdate {
         if !plan.joining.isEmpty, !new.runsInPlace {
             lines.append("# If a new host does not have rast yet, add --package FILE.deb below.")
         }
-        lines.append(
-            "# Apply the change to the cluster\(forTerminal ? "" : ". Omit --yes to review it first"):")
-        lines.append("rast apply \(new.pastedFolder)\(forTerminal ? "" : " --yes")")
+        lines += ["# Apply the change to the cluster:", "rast apply \(new.pastedFolder)"]
         for node in plan.leaving where new.runsInPlace {
-            let folder = KeySelection.pasted(new.nodeFolder(node.id))
+            let folder = shellQuoted(new.nodeFolder(node.id))
             lines.append("# Stop the process of node \(node.id). Then delete \(folder) with its data.")
         }
         return lines.joined(separator: "\n")
@@ -54,7 +50,7 @@ extension ClusterUpdate {
                     old.endpoints,
                     "--cacert", "\(old.adminFolder)/ca.pem", "--token-file", "\(admin)/root.token",
                 ]
-                lines.append(words.map(KeySelection.pasted).joined(separator: " ") + " >/dev/null")
+                lines.append(shellCommand(words) + " >/dev/null")
             }
             lines.append(new.localStart(of: node))
         }

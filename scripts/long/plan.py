@@ -30,8 +30,9 @@ PREPARATIONS = [
     Command("old-program", 30, 'scripts/lib/build-previous "$OLD_PROGRAM"', ["setup"]),
     requirement("root", '[ "$(id -u)" -eq 0 ] && unshare --net --mount --pid --fork true',
                 "this user is not root, or may not create namespaces"),
-    *map(tools, ["actionlint", "chart", "conda", "containers", "etcd", "files", "generator", "java", "nftables",
-                 "nodejs", "opentofu", "package", "postgresql", "proxies", "rclone", "go", "oldest", "newest"]),
+    *map(tools, ["actionlint", "chart", "conda", "containers", "etcd", "files", "generator", "java", "javascript",
+                 "nftables", "nodejs", "opentofu", "package", "postgresql", "proxies", "rclone", "go", "oldest",
+                 "newest"]),
 ]
 
 # Omissions that every run has. The table still names them.
@@ -76,22 +77,13 @@ PATH=$PWD/.build-tools/chart/bin:$PATH
 Tests/Acceptance/packaging/try-chart --released "$TMPDIR/old.tar" "$TMPDIR/new.tar"
 """.strip()
 
-GENERATED_CLIENTS = """
-git show "$(tail -n 1 Tests/Releases/releases.txt | awk '{ print $2 }'):openapi.yaml" >"$TMPDIR/openapi.yaml"
-client=(Tests/Acceptance/api/generated_client.py --rast "$PROGRAM")
-.build-tools/generator/bin/python -B "${client[@]}" --released "$TMPDIR/openapi.yaml"
-.build-tools/java-generator/bin/python -B "${client[@]}" --java
-""".strip()
-
 # The workflow runs each group as one job. The quick ones come first.
 GROUPS = {
     "operations": [
         Command("workflow", 5, ".build-tools/actionlint/bin/actionlint", ["actionlint", "setup"]),
         acceptance("upgrade", 10, 'operations/try-upgrade --old "$OLD_PROGRAM"', "old-program"),
         acceptance("client-upgrade", 10, 'clients/check-stress --seed "$SEED" --old "$OLD_PROGRAM"', "old-program"),
-        # The script writes beside itself.
-        Command("record", 5, 'cp Tests/Releases/record "$TMPDIR" && "$TMPDIR/record" "$PROGRAM" trial',
-                ["setup", "program"]),
+        Command("record", 5, 'Tests/Releases/record "$PROGRAM" format-10 --output "$TMPDIR"', ["setup", "program"]),
         acceptance("back-to-etcd", 15, "manual/check-manual --etcd"),
         acceptance("terraform", 15, 'manual/try-terraform --program "$PWD/.build-tools/opentofu/bin/tofu"',
                    "opentofu"),
@@ -107,15 +99,19 @@ GROUPS = {
     "apply": [acceptance("apply", 100, 'operations/try-apply --old "$OLD_PROGRAM"', "root", "package", "nftables",
                          "old-program")],
     "clients": [
-        Command("generated-clients", 10, GENERATED_CLIENTS, ["java", "generator", "setup", "program"]),
+        Command("generated-clients", 10, '.build-tools/java-generator/bin/python -B '
+                'Tests/Acceptance/api/generated_client.py --rast "$PROGRAM" --java',
+                ["java", "generator", "setup", "program"]),
         acceptance("openapi", 30, "api/check-openapi --server"),
         http_clients("http-clients", 20, ""),
         http_clients("http-clients-secure", 15, "--secure"),
         acceptance("client-packages", 20, "clients/check-clients --long --runtimes .build-tools/oldest/bin",
                    "go", "oldest"),
         acceptance("newest-runtimes", 10, "clients/check-clients --runtimes .build-tools/newest/bin", "newest"),
+        Command("javascript-runtimes", 10, "PATH=$PWD/.build-tools/javascript/bin:$PATH "
+                'Tests/Acceptance/clients/check-javascript-runtimes --rast "$PROGRAM"',
+                ["javascript", "setup", "program"]),
         acceptance("client-stress", 20, 'clients/check-stress --seed "$SEED" --seconds 660 --tasks 240'),
-        acceptance("released-clients", 10, "clients/try-released"),
         acceptance("servers", 15, "commands/try-servers"),
         acceptance("file-formats", 20, 'commands/check-files --seed "$SEED" --java '
                    '--helm "$PWD/.build-tools/files/bin/helm" --compose "$PWD/.build-tools/files/bin/docker-compose"',

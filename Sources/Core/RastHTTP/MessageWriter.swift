@@ -85,39 +85,6 @@ public enum MessageWriter {
     /// Appends `HTTP/1.1 100 Continue`, which asks the client for the body.
     public static func appendContinue(to out: inout [UInt8]) { out.add("HTTP/1.1 100 Continue\r\n\r\n") }
 
-    /// Appends the line `Date: Sun, 06 Nov 1994 08:49:37 GMT` with its end, for a time since 1970.
-    public static func appendDate(secondsSince1970 seconds: Int, to out: inout [UInt8]) {
-        // Treat a clock before 1970 as 1970.
-        let days = max(seconds, 0) / 86_400
-        let time = max(seconds, 0) % 86_400
-        // Count days from 1 March 0000, in eras of 400 years, so that the leap day is the last day of a year.
-        let shifted = days + 719_468
-        let era = shifted / 146_097
-        let dayOfEra = shifted % 146_097
-        let yearOfEra = (dayOfEra - dayOfEra / 1_460 + dayOfEra / 36_524 - dayOfEra / 146_096) / 365
-        let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
-        let monthFromMarch = (5 * dayOfYear + 2) / 153
-        let day = dayOfYear - (153 * monthFromMarch + 2) / 5 + 1
-        let month = monthFromMarch < 10 ? monthFromMarch + 3 : monthFromMarch - 9
-        let year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0)
-        out.add("Date: ")
-        out.add("ThuFriSatSunMonTueWed", days % 7 * 3, 3)
-        out.add(", ")
-        out.add(twoDigits: day)
-        out.append(0x20)
-        out.add("JanFebMarAprMayJunJulAugSepOctNovDec", (month - 1) * 3, 3)
-        out.append(0x20)
-        out.add(twoDigits: year / 100)
-        out.add(twoDigits: year % 100)
-        out.append(0x20)
-        out.add(twoDigits: time / 3_600)
-        out.append(UInt8(ascii: ":"))
-        out.add(twoDigits: time / 60 % 60)
-        out.append(UInt8(ascii: ":"))
-        out.add(twoDigits: time % 60)
-        out.add(" GMT\r\n")
-    }
-
     /// The reason phrase of a status (RFC 9110 §15), for status lines and the titles of problem objects.
     public static func title(of status: Int) -> StaticString {
         switch status {
@@ -168,15 +135,5 @@ extension [UInt8] {
     /// Adds a number that is not negative.
     @usableFromInline mutating func add(decimal: Int) {
         append(capacity: 20) { $0.write(decimal: UInt64(truncatingIfNeeded: decimal)) }
-    }
-
-    /// Adds `count` bytes of a literal, which must contain them.
-    mutating func add(_ literal: StaticString, _ start: Int, _ count: Int) {
-        for index in start..<start + count { append(unsafe literal.utf8Start[index]) }
-    }
-
-    mutating func add(twoDigits number: Int) {
-        append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: number / 10 % 10))
-        append(UInt8(ascii: "0") + UInt8(truncatingIfNeeded: number % 10))
     }
 }

@@ -75,20 +75,6 @@ func parameters() {
     #expect(none.next(in: bytes.span) == nil)
 }
 
-@Test(
-    "dates as RFC 9110 §5.6.7 writes them",
-    arguments: [
-        (0, "Thu, 01 Jan 1970 00:00:00 GMT"), (784_111_777, "Sun, 06 Nov 1994 08:49:37 GMT"),
-        (951_782_400, "Tue, 29 Feb 2000 00:00:00 GMT"), (951_868_799, "Tue, 29 Feb 2000 23:59:59 GMT"),
-        (951_868_800, "Wed, 01 Mar 2000 00:00:00 GMT"), (4_107_542_400, "Mon, 01 Mar 2100 00:00:00 GMT"),
-        (1_735_689_599, "Tue, 31 Dec 2024 23:59:59 GMT"),
-    ])
-func dates(seconds: Int, expected: String) {
-    var out: [UInt8] = []
-    MessageWriter.appendDate(secondsSince1970: seconds, to: &out)
-    #expect(out == wire("Date: \(expected)|"))
-}
-
 @Test("every status has its registered reason phrase (RFC 9110 §15, RFC 6585, RFC 4918)")
 func titles() {
     let words: [(Int, String)] = [

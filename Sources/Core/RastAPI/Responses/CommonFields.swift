@@ -1,6 +1,7 @@
 // The properties that responses share: common header fields, and options (http-api.md §5).
 public import RastHTTP
 internal import RastJSON
+internal import RastKeyValue
 
 /// The header fields that all responses of a node have, already encoded.
 public struct CommonFields: Sendable {
@@ -20,8 +21,7 @@ public struct CommonFields: Sendable {
     /// Sets the time of the `Date` field. Call this once a second.
     public mutating func setTime(secondsSince1970: Int) {
         // A new array, because another thread may have read the old one.
-        lines = []
-        MessageWriter.appendDate(secondsSince1970: secondsSince1970, to: &lines)
+        lines = Array("Date: \(Timestamp(seconds: secondsSince1970).httpDate)\r\n".utf8)
         lines.append("Rast-Node: ", node)
         lines.append(literal: "\r\n")
     }

@@ -1,4 +1,4 @@
-// A second of the calendar, as RFC 3339 writes it.
+// A second of the calendar, as RFC 3339 and HTTP write it.
 
 /// A moment from 1970 to 9999.
 public struct Timestamp: Comparable, Sendable, CustomStringConvertible {
@@ -44,10 +44,22 @@ public struct Timestamp: Comparable, Sendable, CustomStringConvertible {
         Timestamp(seconds: Int(milliseconds / 1_000)).text(fraction: "." + pad(Int(milliseconds % 1_000), 3))
     }
 
+    /// The form of HTTP's `Date` field (RFC 9110 §5.6.7): `Sun, 06 Nov 1994 08:49:37 GMT`.
+    public var httpDate: String {
+        let days = seconds / 86_400
+        let (year, month, day) = Self.date(daysSince1970: days)
+        let weekday = ["Thu", "Fri", "Sat", "Sun", "Mon", "Tue", "Wed"][days % 7]
+        let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
+        return "\(weekday), \(Self.pad(day, 2)) \(months[month - 1]) \(year) \(clock) GMT"
+    }
+
     private func text(fraction: String) -> String {
         let (year, month, day) = Self.date(daysSince1970: seconds / 86_400)
-        let clock = [seconds / 3_600 % 24, seconds / 60 % 60, seconds % 60].map { Self.pad($0, 2) }
-        return "\(year)-\(Self.pad(month, 2))-\(Self.pad(day, 2))T\(clock.joined(separator: ":"))\(fraction)Z"
+        return "\(year)-\(Self.pad(month, 2))-\(Self.pad(day, 2))T\(clock)\(fraction)Z"
+    }
+
+    private var clock: String {
+        [seconds / 3_600 % 24, seconds / 60 % 60, seconds % 60].map { Self.pad($0, 2) }.joined(separator: ":")
     }
 
     private static func pad(_ number: Int, _ count: Int) -> String {

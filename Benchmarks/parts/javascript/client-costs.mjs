@@ -87,7 +87,7 @@ for (const size of sizes) {
   const [key] = keys;
   const repeat = (count, ...calls) => calls.map(call => () => cpuTime(count, call));
   const lists = Math.ceil(20_000 / size);
-  await compare('get', size, ...repeat(2000, () => rast.get(key), () => bareText('GET', `/kv/${key}`)));
+  await compare('get', size, ...repeat(5000, () => rast.get(key), () => bareText('GET', `/kv/${key}`)));
   await compare('put', size, ...repeat(1000, () => rast.put(key, VALUE), () => barePut(key, VALUE)));
   await compare('list', size, ...repeat(lists, () => rast.list(prefix), () => bareList(prefix)));
   const views = [() => rast.view(prefix), () => bareView(prefix)];

@@ -104,7 +104,7 @@ export class Rast extends Settings {
   async list(prefix, options = {}) {
     checkType('prefix', prefix, 'string');
     checkOptions(options, 'timeoutMs', 'signal');
-    return readRange(this.#cluster, { ...options, query: { prefix } });
+    return readRange(this.#cluster, { query: { prefix }, ...options });
   }
 
   /** @param {import('../types.cjs').Transaction} transaction @param {CallOptions} options */

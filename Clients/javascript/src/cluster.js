@@ -68,7 +68,8 @@ export class Cluster {
    * @param {string} method @param {string} path @param {import('./retries.js').Options} options
    */
   async send(method, path, options) {
-    const plan = new RetryPlan({ ...options, method, path }, this.settings, this.#slots);
+    // On the path of every request, a spread comes last. Adding fields after it costs V8 a new hidden class each time.
+    const plan = new RetryPlan({ method, path, ...options }, this.settings, this.#slots);
     const lane = this.#lanes[options.lane ?? 'calls'];
     const scope = new Scope(options.signal, options.survivesClose ? undefined : this.closing);
     try {
@@ -108,7 +109,7 @@ export class Cluster {
       const attempt = plan.beginAttempt(this.nodes.clusterId, this.settings.reloadCredentials());
       // A long poll would occupy its place for too long, so only its handshake is throttled.
       const onConnect = plan.isLongPoll ? leaveThrottle : undefined;
-      const reply = await lane.exchange(endpoint, { ...attempt, signal, onConnect });
+      const reply = await lane.exchange(endpoint, { signal, onConnect, ...attempt });
       if (reply.isSuccess) return reply;
       throw plan.classify(reply);
     } catch (error) {

@@ -88,12 +88,14 @@ export class Lane {
     }
     try {
       transfer = this.#send(endpoint + attempt.target, attempt);
-      const reply = new Reply(endpoint, await inTime(transfer.head), transfer.close);
+      const head = await inTime(transfer.head);
+      const reply = new Reply(endpoint, head, transfer.close);
       if (reply.status < 500) this.#servedAt.set(endpoint, now());
       if (isStream && reply.isSuccess) return reply;
       const chunks = [];
       for (;;) {
-        const { chunk } = await inTime(reply.read().then(chunk => ({ chunk })));
+        const reading = reply.read();
+        const chunk = head.hasArrived?.() ? await reading : (await inTime(reading.then(chunk => ({ chunk })))).chunk;
         if (!chunk) break;
         // A body that keeps arriving gives no timer a chance to fire.
         if (chunks.length && now() > deadline) throw new NodeFailure('timed out', { mayBeApplied: true });
@@ -120,7 +122,7 @@ export class Lane {
     const { token } = attempt.credentials;
     if (token) headers.authorization = `Bearer ${token}`;
     const { fetch } = this.#settings;
-    return fetch ? sendWithFetch(fetch, url, { ...attempt, headers }) : this.pool.send(url, { ...attempt, headers });
+    return fetch ? sendWithFetch(fetch, url, headers, attempt) : this.pool.send(url, headers, attempt);
   }
 
   /** @param {{ code?: string, message: string }} error @param {boolean | undefined} mayBeApplied */

@@ -48,7 +48,7 @@ export function textOf(entry) {
 /** @param {Cluster} cluster @param {Options} options */
 export async function readDocuments(cluster, options) {
   // JSON lines are not split into pages, which could have different revisions.
-  const reply = await cluster.send('GET', '/kv', { ...options, headers: { accept: 'application/x-ndjson' } });
+  const reply = await cluster.send('GET', '/kv', { headers: { accept: 'application/x-ndjson' }, ...options });
   return { documents: documentsOf(reply.data), revision: reply.revision };
 }
 
@@ -74,16 +74,15 @@ export function* documentsOf(data) {
 
 /**
  * Returns the entry and the store's revision, or null if the key is absent.
- * @param {Cluster} cluster @param {string} key @param {Options} options
+ * @param {Cluster} cluster @param {string} key @param {Omit<Options, 'query'>} options
  */
 export async function readKey(cluster, key, options) {
   const path = pathOf(key);
   if (!path) {
-    const entries = await readRange(cluster, { ...options, query: { ...options.query, start: key, end: `${key}\0` } });
+    const entries = await readRange(cluster, { ...options, query: { start: key, end: `${key}\0` } });
     return entries.length ? { entry: entries[0], revision: entries.revision } : null;
   }
-  const query = { ...options.query, format: 'json' };
-  const reply = await cluster.send('GET', path, { ...options, query }).catch(ignoring('key_not_found'));
+  const reply = await cluster.send('GET', path, { query: { format: 'json' }, ...options }).catch(ignoring('key_not_found'));
   return reply && { entry: entryFrom(reply.json()), revision: reply.revision };
 }
 

@@ -153,12 +153,14 @@ export class RetryPlan {
     if (!isKeyInUse) this.#credentials = credentials;
     this.checkDeadline();
 
-    const headers = { ...this.#request.headers };
+    const headers = Object.assign({}, this.#request.headers);
     if (this.#needsSlot) headers['idempotency-key'] = (this.#slot ??= this.#slots.take()).key;
     const { query, silenceMs } = this.#timing();
     if (FORWARDED_ROUTES.test(path)) query.redirect = 'no';
-    const parameters = Object.entries(query).map(pair => pair.map(each => encodeURIComponent(String(each))).join('='));
-    const target = parameters.length ? `${path}?${parameters.join('&')}` : path;
+    let target = path;
+    for (const [name, value] of Object.entries(query)) {
+      target += `${target === path ? '?' : '&'}${encodeURIComponent(name)}=${encodeURIComponent(String(value))}`;
+    }
     this.#isInFlight = true;
     const { deadline } = this;
     return { method, target, headers, body, isStream, silenceMs, deadline, credentials: this.#credentials };
@@ -167,7 +169,7 @@ export class RetryPlan {
   /** Returns how long the node may be silent, and a query with the matching limits for the node. */
   #timing() {
     const request = this.#request;
-    const query = { ...request.query };
+    const query = Object.assign({}, request.query);
     let silenceMs = this.patienceMs;
     if (this.#isRepeatable && DATA_ROUTES.test(request.path)) {
       // The node gives up first, because it can often tell that a write was not applied.

@@ -11,6 +11,7 @@ import { now } from './clock.js';
  * @typedef {object} Head The start of a response.
  * @property {number} status
  * @property {(name: string) => string | null | undefined} header
+ * @property {() => boolean} [hasArrived] Whether the whole body is in memory, so that reading it needs no timer.
  * @property {() => Promise<Uint8Array | undefined>} read Returns the next part of the body, or undefined at its end.
  */
 
@@ -30,9 +31,9 @@ const BUN_AVOIDANCE_MS = 10_000;
 
 /**
  * @param {NonNullable<import('../types.cjs').ClientOptions['fetch']>} fetch
- * @param {string} url @param {Attempt} attempt @returns {Transfer}
+ * @param {string} url @param {Record<string, string>} headers @param {Attempt} attempt @returns {Transfer}
  */
-export function sendWithFetch(fetch, url, { method, headers, body, onConnect }) {
+export function sendWithFetch(fetch, url, headers, { method, body, onConnect }) {
   const controller = new AbortController();
   const transfer = { head: receive(), mayBeSent: true, close: () => controller.abort() };
   // `fetch` hides its connections.
@@ -61,8 +62,8 @@ export class Pool {
   #isClosed = false;
   #avoidedUntil = -Infinity;
 
-  /** @param {string} url @param {Attempt} attempt @returns {Transfer} */
-  send(url, { method, headers, body, credentials, onConnect }) {
+  /** @param {string} url @param {Record<string, string>} headers @param {Attempt} attempt @returns {Transfer} */
+  send(url, headers, { method, body, credentials, onConnect }) {
     const isSecure = url.startsWith('https:');
     const library = isSecure ? https : http;
     const agent = this.#agent(library, isSecure ? 'https' : 'http', credentials.tls);
@@ -158,5 +159,6 @@ function headOf(response) {
       await new Promise(resolve => { wake = () => resolve(undefined); });
     }
   }
-  return { status: response.statusCode, header: name => response.headers[name], read };
+  const hasArrived = () => response.complete;
+  return { status: response.statusCode, header: name => response.headers[name], read, hasArrived };
 }

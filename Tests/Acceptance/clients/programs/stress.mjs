@@ -110,9 +110,12 @@ const ROUNDS = {
     try {
       const value = `${name} ${number} ${random()}`;
       const { revision } = await rast.transaction({ then: ['pair/a', 'pair/b'].map(key => ({ put: { key, value } })) });
+      // The view stays open for a while, so that faults interrupt its watch while other tasks write.
+      const end = seconds() + 5 * random();
       await until('a view has not caught up', () => {
         assert.equal(view.get('pair/a'), view.get('pair/b'), 'a view shows half of a transaction');
-        return view.revision >= revision;
+        assert.ok(view.revision !== revision || view.get('pair/a') === value, 'a view has missed a change');
+        return view.revision >= revision && seconds() > end;
       });
     } finally {
       view.close();

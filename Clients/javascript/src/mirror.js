@@ -100,16 +100,16 @@ export class Mirror {
       if (document.event !== 'progress') pending.push(document);
       // Only the last event of a revision has an id without a suffix.
       if (document.id.includes('.')) continue;
-      for (const event of pending) this.#apply(event);
+      for (const change of pending) this.#apply(change);
       this.revision = Number(document.id);
       if (pending.length) this.onChange();
       pending = [];
     }
   }
 
-  /** @param {{ key: string, value: string, encoding?: string }} event */
-  #apply({ key, value, encoding }) {
-    if (encoding === 'utf-8') {
+  /** @param {{ event: string, key: string, value: string, encoding: string }} document */
+  #apply({ event, key, value, encoding }) {
+    if (event === 'put' && encoding === 'utf-8') {
       this.#isInOrder &&= this.values.has(key);
       this.values.set(key, value);
     } else {

@@ -235,8 +235,7 @@ paths:
         or `lease`. Other values get `409` `not_a_number`, and sums beyond 64 bits `409` `counter_overflow`.
 
         Without `add`, the key keeps its value and type, and `ttl` or `lease` replaces its expiry. That is an ordinary
-        write, with a new revision and a `put` event. An absent key gets `404`, and a request with a body `405`. It needs
-        format 8.
+        write, with a new revision and a `put` event. An absent key gets `404`, and a request with a body `405`.
 
         Without `add`, `ttl` and `lease`, the response is `405`.
       parameters:
@@ -550,8 +549,8 @@ paths:
         Changed and deleted keys are restored, and newer keys are deleted, at one new revision. Terraform's
         locks, and keys that have a TTL or lease or had one then, are skipped.
         Nothing changes after an error: `410` `compacted` if the past
-        state is not known exactly, `400` `future_revision` for a future revision or time, `409` `format_not_active`
-        during an upgrade, `422` `too_many_keys` above 100,000 changes, and `507` if the store is full.
+        state is not known exactly, `400` `future_revision` for a future revision or time, `422` `too_many_keys` above
+        100,000 changes, and `507` if the store is full.
       parameters:
         - $ref: '#/components/parameters/IdempotencyKey'
         - $ref: '#/components/parameters/Timeout'
@@ -594,7 +593,7 @@ paths:
         key changes. Locks, and keys with a TTL or lease, are skipped as in a revert. The token needs `write` for
         the keys of these revisions, and for a dry run also `read`.
         Nothing changes after an error: `409` `changed_since` if another revision has written one of the keys since,
-        `409` `wrong_cluster`, `409` `format_not_active` during an upgrade, `410` `compacted` if the change is not known
+        `409` `wrong_cluster`, `410` `compacted` if the change is not known
         exactly, `400` `future_revision`, `422` `too_many_keys` above 100,000 changes, and `507` if the store is full.
       parameters:
         - $ref: '#/components/parameters/IdempotencyKey'
@@ -634,7 +633,7 @@ paths:
       description: |
         `rast import --from-etcd` sends this, and needs an admin. All keys change or none, deletes first. The store's new
         revision is above `after` and above its own. The changes have no events: all watches end, and the store drops the old
-        versions of these keys. Errors are `409` `format_not_active` during an upgrade, `412` if the store is not at
+        versions of these keys. Errors are `412` if the store is not at
         `ifRevision`, and `409` `lease_not_found`.
       parameters:
         - $ref: '#/components/parameters/Timeout'
@@ -1385,16 +1384,51 @@ paths:
       - name: name
         in: path
         required: true
-        description: The rest of the path, encoded like a key. The whole key, such as `lock/nightly`, has at most 998 bytes.
+        description: >-
+          The rest of the path, encoded like a key. The whole key, such as `lock/nightly`, has at most 998 bytes. The
+          name must not start with the first segment of the path again.
         schema: { type: string, minLength: 1, maxLength: 993 }
         example: nightly
+    get:
+      tags: [locks]
+      operationId: getLock
+      summary: Show the holder and the waiters of a lock
+      description: Any node serves this request without a redirect, with the state of the leader.
+      parameters: *leaseParameters
+      responses: &lockStateResponses
+        '200':
+          description: The state of the lock, also if it is free.
+          headers: *leaseHeaders
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [holder, waiters]
+                additionalProperties: true
+                properties:
+                  holder: { oneOf: [{ $ref: '#/components/schemas/Contender' }, { type: 'null' }], description: '`null` if the lock is free.' }
+                  waiters: { type: array, items: { $ref: '#/components/schemas/Contender' }, description: In arrival order. }
+              example: { holder: null, waiters: [] }
+        '400': { $ref: '#/components/responses/BadRequest' }
+        '503': { $ref: '#/components/responses/Unavailable' }
+        '504': { $ref: '#/components/responses/ReadTimeout' }
+        default: { $ref: '#/components/responses/Problem' }
+    head:
+      tags: [locks]
+      operationId: headLock
+      summary: The headers of a lock's state
+      parameters: *leaseParameters
+      responses: &lockHeadResponses
+        '200': { description: The state of the lock., headers: *leaseHeaders }
+        default: { description: 'As for `GET`, without a body.' }
     post:
       tags: [locks]
       operationId: acquireLock
       summary: Acquire a lock
       description: |
         Creates the key `lock/{name}` with a lease, once no other client holds the lock or has waited longer. Renew the
-        lease to keep the lock, and revoke it to release the lock. Any node serves this request without a redirect.
+        lease to keep the lock, and revoke it to release the lock. Deleting the key also frees the lock. Any node serves
+        this request without a redirect.
         `Idempotency-Key` is rejected: use `lease` to make the request safe to repeat.
       parameters: &lockParameters
         - name: wait
@@ -1406,8 +1440,8 @@ paths:
           in: query
           # Generated clients send each `default`, but `lease` excludes it.
           description: >-
-            The TTL of a lease that the node grants, from 1 s to 1 day. The default is 10 s. The node renews the lease
-            while the request waits, and revokes it if the request fails or the client disconnects.
+            The TTL of a lease that the node grants, from 1 s to 1 day. The default is 10 s. It counts from the
+            response. A request that fails or disconnects while it waits delays others by about 10 s at most.
           schema: { type: string, pattern: *leaseTTL }
           example: 30s
         - name: lease
@@ -1419,7 +1453,9 @@ paths:
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
       requestBody: &lockValue
-        description: The key's value, which is stored with its type as for `PUT`.
+        description: >-
+          The key's value, which is stored with its type as for `PUT`, up to 2 MiB. A body with a `ttl` is refused unless
+          the query has `ttl` or `lease`.
         content:
           application/octet-stream:
             schema: { type: string, format: binary }
@@ -1439,7 +1475,7 @@ paths:
                   revision: { $ref: '#/components/schemas/Revision', description: The fencing token. }
                   lease: { type: string, pattern: '^[1-9][0-9]{0,18}$' }
                   ttl: { type: number, minimum: 1, description: The lease's TTL in seconds. }
-              example: { key: lock/nightly, revision: 3, lease: '8123', ttl: 30 }
+              example: { key: lock/nightly, revision: 2, lease: '8123', ttl: 30 }
         '400': { $ref: '#/components/responses/BadRequest' }
         '403': { $ref: '#/components/responses/CrossOrigin' }
         '409':
@@ -1451,9 +1487,9 @@ paths:
                 type: 'about:blank'
                 title: Conflict
                 status: 409
-                detail: Another client holds the lock.
+                detail: Another client holds the lock. If that client is gone, revoke its lease with DELETE /leases/8123.
                 code: lock_held
-                holder: { key: lock/nightly, value: web-1, encoding: utf-8, contentType: application/octet-stream, revision: 3, createdRevision: 3, version: 1, lease: '8123' }
+                holder: { key: lock/nightly, value: web-1, encoding: utf-8, contentType: application/octet-stream, revision: 2, createdRevision: 2, version: 1, lease: '8123' }
         '413': { $ref: '#/components/responses/TooLarge' }
         '415': { $ref: '#/components/responses/UnsupportedEncoding' }
         '417': { $ref: '#/components/responses/BadExpect' }
@@ -1465,6 +1501,18 @@ paths:
         default: { $ref: '#/components/responses/Problem' }
   /election/{name}:
     parameters: *lockName
+    get:
+      tags: [locks]
+      operationId: getElection
+      summary: Show the leader and the candidates of an election
+      parameters: *leaseParameters
+      responses: *lockStateResponses
+    head:
+      tags: [locks]
+      operationId: headElection
+      summary: The headers of an election's state
+      parameters: *leaseParameters
+      responses: *lockHeadResponses
     post:
       tags: [locks]
       operationId: campaign
@@ -1762,7 +1810,7 @@ paths:
       operationId: revokeToken
       summary: Revoke a token
       description: >-
-        Ends the cluster's token of this name, and from format 8 on also the one in the leader's `--tokens` file. If a
+        Ends the cluster's token of this name, and also the one in the leader's `--tokens` file. If a
         token of this name stays valid in the file of the node that answers, the response is `409`. An unknown name
         gets `404` `token_not_found`. Without its last token, the cluster still requires tokens.
       parameters:
@@ -2157,7 +2205,7 @@ components:
       description: |
         The time until the key expires, from 1 s to ten years (`87600h`), with up to six decimals (`1.5s`). It begins
         when the write is applied. The key is deleted shortly after this time, and never earlier. A write without `ttl`
-        and `lease` removes an earlier expiry. With `keep`, which needs format 8, the key keeps its TTL or lease. An absent
+        and `lease` removes an earlier expiry. With `keep`, the key keeps its TTL or lease. An absent
         or permanent key is then permanent.
       schema: { $ref: '#/components/schemas/PutLifetime' }
       example: 30s
@@ -2405,6 +2453,19 @@ components:
         version: { type: integer, format: int64, minimum: 1, description: 'The number of writes since the key''s creation, including the first.' }
         lease: { type: string, pattern: '^[1-9][0-9]{0,18}$' }
         ttl: { type: number, minimum: 0, description: The remaining seconds until the key expires. }
+    Contender:
+      type: object
+      description: The holder of a lock, or a waiter.
+      required: [key, value, encoding, contentType]
+      additionalProperties: true
+      properties:
+        key: { type: string, description: 'The lock''s key, or the waiter''s key in the queue.' }
+        value: { type: string, description: 'The body of its request. A waiter''s is empty if it has more than 4 KiB.' }
+        encoding: { type: string, enum: [utf-8, base64] }
+        contentType: { type: string, maxLength: 255 }
+        lease: { type: string, pattern: '^[1-9][0-9]{0,18}$' }
+        ttl: { type: number, minimum: 0, description: 'The seconds until the holder loses the lock, unless it renews it.' }
+        revision: { $ref: '#/components/schemas/Revision', description: The holder's fencing token. }
     Lease:
       type: object
       description: A lease. Lists omit `keys`.
@@ -2774,8 +2835,8 @@ components:
         version: { $ref: '#/components/schemas/NumberBounds' }
         value:
           description: >-
-            Strings compare bytes, so `"9"` is greater than `"10"`, and an absent key fails. Integers compare counters, and
-            need format 8. An absent key then counts as 0, and a value that is no counter gives `409` `not_a_number`.
+            Strings compare bytes, so `"9"` is greater than `"10"`, and an absent key fails. Integers compare counters.
+            An absent key then counts as 0, and a value that is no counter gives `409` `not_a_number`.
           anyOf:
             - $ref: '#/components/schemas/Bytes'
             - { type: integer, format: int64 }
@@ -2855,7 +2916,7 @@ components:
         expire:
           type: object
           description: >-
-            Gives a key a new expiry, and keeps its value and type. It needs format 8. If the key is absent, the whole
+            Gives a key a new expiry, and keeps its value and type. If the key is absent, the whole
             transaction fails with `404` `key_not_found`. The values of these keys may have 122 MiB together.
           required: [key]
           additionalProperties: false
@@ -3015,12 +3076,12 @@ components:
           type: array
           maxItems: 1000
           items: { $ref: '#/components/schemas/Grant' }
-          description: Removes the grants with the same `prefix` and `exact`. It needs format 8.
+          description: Removes the grants with the same `prefix` and `exact`.
         addGrants:
           type: array
           maxItems: 1000
           items: { $ref: '#/components/schemas/Grant' }
-          description: Adds these rights, after `removeGrants`. It needs format 8.
+          description: Adds these rights, after `removeGrants`.
         admin: { type: boolean }
         backup: { type: boolean }
         expires: { type: [string, 'null'], format: date-time, description: 'With `null`, the token no longer expires.' }
@@ -3252,6 +3313,7 @@ components:
         lastLeader: { type: integer, format: int64, description: '`no_leader`: the last known leader.' }
         conflicts: { type: array, maxItems: 10, items: { $ref: '#/components/schemas/WriteOrigin' }, description: '`changed_since`: the first such keys, each with its last write.' }
         holder: { $ref: '#/components/schemas/Entry', description: '`lock_held`: the lock''s key. It is absent while the lock passes to the next waiter.' }
+        waiter: { $ref: '#/components/schemas/Entry', description: '`lock_held` without `holder`: the first key in the queue.' }
         conflictCount: { type: integer, minimum: 1, description: '`changed_since`: the number of such keys.' }
         oldest: { type: integer, format: int64, description: '`compacted`: the oldest valid `since` or `at`.' }
         count:

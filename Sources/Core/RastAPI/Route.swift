@@ -80,8 +80,8 @@ public enum Route: UInt8, CaseIterable, Sendable {
         case .usage: (.exact("/usage"), .get)
         case .clientUsage: (.exact("/usage/clients"), .get)
         case .quotas: (.exact("/quotas"), .getPutDelete)
-        case .lock: (.prefix("/lock/", "name"), .post)
-        case .election: (.prefix("/election/", "name"), .post)
+        case .lock: (.prefix("/lock/", "name"), .getPost)
+        case .election: (.prefix("/election/", "name"), .getPost)
         }
     }
 

@@ -26,7 +26,7 @@ public enum Permission: Equatable, Sendable {
     public init(for request: Request, key: @autoclosure () -> [UInt8]) {
         switch request.action {
         case .delete where request.isHistory, .deleteRange where request.isHistory: self = .admin
-        case .read: self = .key(key(), .read)
+        case .read, .lockState: self = .key(key(), .read)
         case .put, .delete:
             self = .key(
                 key(), request.precondition.isEmpty && !request.isReadingWrite ? .write : .readAndWrite)
@@ -66,11 +66,6 @@ public enum Permission: Equatable, Sendable {
     /// A lock needs the right to write the state too, so that a run without it fails before its first change.
     public static func all(of request: TerraformRequest) -> [Permission] {
         [.key(request.stateKey, .readAndWrite)] + all(of: request.transaction)
-    }
-
-    /// The grants of `rast token create --lock`. A request that does not wait reads the queue too.
-    public static func all(of request: LockRequest) -> [Permission] {
-        [.key(request.key, .readAndWrite), .prefix(request.queue, .readAndWrite)]
     }
 
     private static func all(of step: Transaction.Step, writing use: KeyUse) -> [Permission] {

@@ -96,7 +96,8 @@ public struct Frontend: ~Copyable {
     /// When the next iteration is due though nothing happens.
     public var wakeAt: UInt64 {
         let owners = min(calls.forwarder.wakeAt, calls.scheduler.wakeAt, calls.watches.wakeAt)
-        return min(owners, calls.schedule.timers.next ?? .max, calls.memory.wakeAt(now))
+        let timer = calls.schedule.timers.next ?? .max
+        return min(owners, timer, calls.memory.wakeAt(now), calls.unusedLeases.wakeAt)
     }
 
     public mutating func beginIteration(at now: UInt64, _ service: ServiceState) {
@@ -106,8 +107,11 @@ public struct Frontend: ~Copyable {
     /// Ends the calls whose token or secret is not valid any more.
     public mutating func reviewAccess() { calls.reviewAccess() }
 
-    /// Continues the calls that wait for the next leader.
-    public mutating func continueHeld() { calls.forwarder.resumeHeld(&calls) }
+    /// Continues the calls and the revocations that wait for the next leader.
+    public mutating func continueHeld() {
+        calls.forwarder.resumeHeld(&calls)
+        calls.unusedLeases.repeatDue(&calls)
+    }
 
     // Watches ---------------------------------------------------------------------------------------------
 

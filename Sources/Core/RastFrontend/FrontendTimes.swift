@@ -55,6 +55,10 @@ enum FrontendTimes {
     static let heldMax = Interval.milliseconds(2_000)
     /// A request that waits for a lock repeats a failed step after this time.
     static let lockRetry = Interval.milliseconds(100)
+    /// The revocation of a lease that no client has received is repeated after this time.
+    static let revocationRetry = Interval.milliseconds(1_000)
+    /// A client that has closed its half is assumed to be gone if its lock request takes longer.
+    static let halfClosedLock = Interval.milliseconds(1_000)
 
     // Memory of connections -------------------------------------------------------------------------------
 

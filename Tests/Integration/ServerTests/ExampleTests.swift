@@ -83,11 +83,14 @@ import Testing
         let node = try TestNode()
         let play = ExamplePlayer(contract: contract, caller: try TestClient(node.port))
         let value = Content.example("application/octet-stream")
+        try play.ask("getLock", at: ["name": "@"], gives: 200, like: "")
         for status in [201, 409] {
             try play.ask(
                 "acquireLock", at: ["name": "@", "ttl": "@", "wait": "@"], with: value, gives: status,
-                like: "", masked: ["lease"])
+                like: "", masked: ["lease", "detail"])
         }
+        try play.ask("getLock", at: ["name": "@"], gives: 200)
+        try play.ask("getElection", at: ["name": "@"], gives: 200)
         try play.ask("campaign", at: ["name": "@"], with: value, gives: 201)
     }
 

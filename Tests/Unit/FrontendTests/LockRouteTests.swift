@@ -49,13 +49,12 @@ struct LockRouteTests {
         let response = try node.ask("POST /\(kind)/a%20b/c?wait=1ms", "me", as: "Content-Type: \(type)\r\n")
         let lease = try response.lockLease
         #expect(
-            response.text == #"{"key":"\#(kind)/a b/c","revision":3,"lease":"\#(lease)","ttl":10}"# + "\n")
+            response.text == #"{"key":"\#(kind)/a b/c","revision":2,"lease":"\#(lease)","ttl":10}"# + "\n")
         let key = try node.ask("GET /kv/\(kind)/a%20b/c")
         #expect(key.text == "me")
         #expect(key.field("content-type") == type)
-        #expect(try node.ask("GET /kv/\(kind)-queue/a%20b/c/\(lease)").status == 200)
         let line = try #require(node.host.logged.first { $0.contains(#""method":"POST""#) })
-        #expect(line.contains(#""revision":3"#))
+        #expect(line.contains(#""revision":2"#))
         #expect(line.contains(#""key":"\#(kind)/a b/c","access":"read and write","lease":"\#(lease)""#))
         #expect(try node.ask("GET /metrics").text.contains(#"route="/\#(kind)/{name}""#))
     }
@@ -67,6 +66,7 @@ struct LockRouteTests {
             ("/lock/a?ttl=25h", "", "bad_request"), ("/lock/a?ttl=keep", "", "bad_request"),
             ("/lock/a?wait=11m", "", "bad_request"), ("/lock/a?ttl=5s&lease=7", "", "bad_request"),
             ("/lock/a?wait=1s&after=1", "", "unknown_parameter"), ("/lock/a?lease=7", "", "lease_not_found"),
+            ("/lock/lock/a", "", "bad_key"), ("/election/election/a", "", "bad_key"),
             ("/lock/a", "Idempotency-Key: k\r\n", "bad_request"),
             ("/lock/a", "If-None-Match: *\r\n", "bad_request"),
             ("/lock/" + String(repeating: "n", count: 994), "", "bad_key"),
@@ -77,12 +77,25 @@ struct LockRouteTests {
         #expect(entries == before)
     }
 
+    @Test(
+        "a TTL in the body is refused, unless the URL has one",
+        arguments: [#"{"ttl":"30m"}"#, #"{"by":{"ttl":1}, "ttl":30}"#, "ttl=30m"])
+    func ttlInBody(body: String) throws {
+        #expect(try node.ask("POST /lock/a", body).text.contains("?ttl=30m"))
+        #expect(try node.ask("POST /lock/a?ttl=30m", body).status == 201)
+        #expect(try node.ask("POST /lock/b", #"{"by":{"ttl":1}}"#).status == 201)
+    }
+
     @Test("the longest name works with the longest lease id, and without a body")
     func longestName() throws {
         try grant(.max)
         let name = String(repeating: "n", count: 993)
-        #expect(try node.ask("POST /lock/\(name)?wait=1s&lease=\(Int.max)").status == 201)
-        #expect(try node.ask("PUT /kv/lock-queue/\(name)/\(Int.max)", "").status == 200)
+        let lease = try hold("/lock/\(name)")
+        let client = LocalClient(node)
+        client.send("POST /lock/\(name)?wait=1s&lease=\(Int.max)")
+        #expect(try node.ask("GET /kv/lock-queue/\(name)/\(Int.max)").status == 200)
+        try release(lease)
+        #expect(try client.response()?.status == 201)
     }
 
     @Test("a request without wait names the holder, does not overtake a waiter, and writes nothing")
@@ -94,15 +107,18 @@ struct LockRouteTests {
         let refusal = try node.ask("POST /lock/a", "")
         #expect(refusal.status == 409)
         #expect(refusal.text.contains(#""code":"lock_held","holder":{"key":"lock/a","value":"first""#))
+        #expect(refusal.text.contains("DELETE /leases/\(lease)."))
         #expect(entries == before)
         try release(lease)
-        #expect(try node.ask("POST /lock/a", "").text.hasSuffix(#""code":"lock_held"}"# + "\n"))
+        let reserved = try node.ask("POST /lock/a", "").text
+        #expect(reserved.contains(#"/leases/900.","code":"lock_held","waiter":{"key":"lock-queue/a/900""#))
         #expect(try node.ask("POST /lock/a?lease=900", "").status == 201)
     }
 
     @Test("the queue of a nested name does not block a lock")
     func nested() throws {
-        try hold("/lock/a/1?wait=1s")
+        try grant(900)
+        try node.ask("PUT /kv/lock-queue/a/1/900?lease=900", "")
         #expect(try node.ask("POST /lock/a", "").status == 201)
     }
 
@@ -119,6 +135,49 @@ struct LockRouteTests {
             #expect(try waiters.allSatisfy { try $0.response() == nil })
         }
         #expect(entries - before == 4 * 10)
+    }
+
+    @Test("a long TTL waits with a lease of 10 s, and costs six entries")
+    func longTTL() throws {
+        let lease = try hold()
+        let before = entries
+        let client = try waiter("wait=5m&ttl=2h")
+        let waiting = try #require(try node.ask("GET /lock/a").text.matches(of: /"lease":"(\d+)"/).last).1
+        #expect(try node.ask("GET /leases/\(waiting)").text.contains(#""ttl":10,"#))
+        try release(lease)
+        let next = try #require(try client.response()).lockLease
+        #expect(try node.ask("GET /leases/\(next)").text.contains(#""ttl":7200,"remaining":7200,"#))
+        #expect(store.leaseCount == 1)
+        #expect(entries - before == 6)
+    }
+
+    @Test(
+        "deleting the key of a holder that has waited frees the lock",
+        arguments: ["ttl=9s", "ttl=1h", "lease=900"])
+    func deletedKey(lifetime: String) throws {
+        try grant(900)
+        let lease = try hold()
+        let (first, second) = try (waiter("wait=5m&\(lifetime)"), waiter())
+        try release(lease)
+        try #require(try first.response()?.status == 201)
+        try node.ask("DELETE /kv/lock/a")
+        #expect(try second.response()?.status == 201)
+    }
+
+    @Test("GET shows the holder with its remaining time, and the waiters in order")
+    func state() throws {
+        #expect(try node.ask("GET /lock/a").text == #"{"holder":null,"waiters":[]}"# + "\n")
+        for id in [7, 900, 80] { try grant(id) }
+        try hold("/lock/a?lease=7")
+        try node.ask("PUT /kv/lock/a?lease=7", "rewritten")
+        // A node of 0.9.0 leaves the holder its place.
+        try node.ask("PUT /kv/lock-queue/a/7?lease=7", "")
+        let waiters = try [waiter("wait=5m&lease=900", value: "b"), waiter("wait=5m&lease=80", value: "c")]
+        node.wait(for: .milliseconds(2_000))
+        let text = try node.ask("GET /lock/a").text
+        #expect(text.matches(of: /"value":"(\w+)"/).map(\.1) == ["rewritten", "b", "c"])
+        #expect(text.contains(/"lease":"7","ttl":359[78][.\d]*,"revision":2\}/))
+        #expect(try waiters.allSatisfy { try $0.response() == nil })
     }
 
     @Test("a waiter keeps its place for longer than its TTL, and then gets the full TTL")
@@ -186,16 +245,34 @@ struct LockRouteTests {
         #expect(try #require(try managed.response()).lockLease != granted)
     }
 
-    @Test("a client that leaves during any step leaves no lease behind", arguments: 0..<3, [false, true])
-    func disconnect(iterations: Int, isHeld: Bool) throws {
+    @Test(
+        "a client that leaves during any step leaves no lease behind", arguments: 0..<7,
+        [(false, false), (false, true), (true, false), (true, true)])
+    func disconnect(iterations: Int, situation: (isHeld: Bool, isReset: Bool)) throws {
+        let isHeld = situation.isHeld
         if isHeld { try hold() }
         let client = LocalClient(node)
-        client.pipe.unread += "POST /lock/a?wait=5m HTTP/1.1\r\nHost: a\r\n\r\n".utf8
+        client.pipe.unread += "POST /lock/a?wait=5m&ttl=1h HTTP/1.1\r\nHost: a\r\n\r\n".utf8
         node.notify(of: client.pipe)
         for _ in 0..<iterations where client.pipe.written.isEmpty { node.finishIteration() }
         let isAnswered = !client.pipe.written.isEmpty
+        if situation.isReset {
+            let reset = TransportEvent(isReadable: true, isWritable: true, isEnding: true, isHungUp: true)
+            node.frontend.take(reset, of: try #require(client.pipe.token))
+        }
         client.close()
         #expect(store.leaseCount == (isHeld || isAnswered ? 1 : 0))
+    }
+
+    @Test(
+        "a client that only finishes sending gets the lock, or is told why it cannot wait",
+        arguments: [("ttl=1h", 201), ("wait=1m", 400)])
+    func halfClosed(query: String, status: Int) throws {
+        let client = LocalClient(node)
+        client.pipe.hasClientEnded = true
+        client.send("POST /lock/a?\(query)", "me")
+        #expect(try client.response()?.status == status)
+        #expect(store.leaseCount == (status == 201 ? 1 : 0))
     }
 
     @Test("waiters share a connection of HTTP/2, and a reset stream leaves the queue")
@@ -225,15 +302,34 @@ struct LockRouteTests {
         #expect(store.leaseCount == 1)
     }
 
-    @Test("a token needs the lock's key and its queue, and cannot use a foreign lease")
+    @Test(
+        "a grant on the lock's key is enough to wait, to give up and to take the lock",
+        arguments: [#""prefix":"lock/a","exact":true"#, #""prefix":"lock/""#])
+    func keyGrant(keys: String) throws {
+        let admin = try node.createToken(#"{"name":"root","admin":true}"#, as: "")
+        let job = try node.createToken(
+            #"{"name":"job","grants":[{\#(keys),"read":true,"write":true}]}"#, as: admin)
+        let lease = try node.ask("POST /lock/a", "", as: admin).lockLease
+        try grant(900, as: job)
+        let clients = ["lease=900", "ttl=1h"].map { lifetime in
+            let client = LocalClient(node)
+            client.send("POST /lock/a?wait=5m&\(lifetime)", "", fields: job)
+            return client
+        }
+        #expect(try node.ask("GET /lock/a", as: job).text.contains("lock-queue/a/900"))
+        #expect(try node.ask("DELETE /kv/lock-queue/a/900", as: job).status == 403)
+        #expect(try node.ask("DELETE /leases/900", as: job).status == 200)
+        try node.ask("DELETE /leases/\(lease)", as: admin)
+        #expect(try clients.map { try $0.response()?.status } == [409, 201])
+    }
+
+    @Test("a token cannot use another lock or a foreign lease, and its revocation ends its wait")
     func tokens() throws {
         let admin = try node.createToken(#"{"name":"root","admin":true}"#, as: "")
         let key = #"{"prefix":"lock/a","exact":true,"read":true,"write":true}"#
-        let queue = #"{"prefix":"lock-queue/a/","read":true,"write":true}"#
-        let partial = try node.createToken(#"{"name":"old","grants":[\#(key)]}"#, as: admin)
-        let full = try node.createToken(#"{"name":"job","grants":[\#(key),\#(queue)]}"#, as: admin)
-        #expect(try node.ask("POST /lock/a", "", as: partial).status == 403)
+        let full = try node.createToken(#"{"name":"job","grants":[\#(key)]}"#, as: admin)
         #expect(try node.ask("POST /lock/b", "", as: full).status == 403)
+        #expect(try node.ask("GET /lock/b", as: full).status == 403)
         try grant(900, as: admin)
         try node.ask("PUT /kv/other?lease=900", "", as: admin)
         #expect(try node.ask("POST /lock/a?lease=900", "", as: full).status == 403)

@@ -1,28 +1,39 @@
-// The keys and parameters of `POST /lock/{name}` and `POST /election/{name}` (http-api.md §4).
+// The parameters and the writes of `POST /lock/{name}` and `POST /election/{name}` (http-api.md §4).
+internal import RastJSON
 public import RastKeyValue
 
 /// A request for a lock, or for the lead in an election.
-///
-/// Its keys are those of the clients' `LockKeys`, so all contenders share one queue. For `lock/a`, the waiter
-/// with lease 7 has the key `lock-queue/a/7`, and waiters are ordered by the creation of these keys.
 public struct LockRequest: Sendable {
-    public let key: [UInt8]
-    /// The prefix of the waiters' keys.
-    public let queue: [UInt8]
+    /// The writes of a contender. Each is a transaction that is safe to repeat.
+    public enum Write: Sendable {
+        /// Creates the lease's place in the queue, unless the lease has a place or the lock.
+        case join(lease: UInt64)
+        /// Creates the lock's key if it is absent, and deletes the contender's place, which has this lease.
+        case take(lease: UInt64, place: UInt64?)
+    }
+
+    public let queue: LockQueue
     /// The client's own lease; nil if the node is to grant one.
     public let lease: UInt64?
-    /// The TTL of a lease that the node grants.
+    /// The TTL of the lease that the node grants for the lock's key.
     public let ttlMilliseconds: UInt64
     /// With 0, the request tries once, and joins no queue.
     public let waitMilliseconds: UInt64
 
+    /// The longest TTL of a lease that the node grants for a place in the queue.
+    public static let waitingMillisecondsMax: UInt64 = 10_000
+    /// The value must fit into a transaction as base64.
+    static let valueBytesMax = Request.transactionBytesMax / 2
+    /// A place shows who is waiting. It omits a longer value, so that a long queue stays small.
+    private static let placeValueBytesMax = 4 << 10
     private static let ttlMillisecondsDefault: UInt64 = 10_000
-    private static let slash = UInt8(ascii: "/")
 
     /// `key` is the decoded key of the request.
-    public init(_ request: Request, key: [UInt8]) {
-        self.key = key
-        queue = Self.queue(of: key)
+    ///
+    /// - Throws: `400` if the TTL is in the body, where it would have no effect.
+    public init(_ request: Request, key: [UInt8], value: Span<UInt8>) throws(Refusal) {
+        if request.lifetime == .unbounded, Self.namesTTL(value) { throw .ttlInLockValue }
+        queue = LockQueue(of: key)
         lease = request.lifetime.leases.first
         ttlMilliseconds =
             if case .ttl(let milliseconds) = request.lifetime { milliseconds } else {
@@ -31,45 +42,77 @@ public struct LockRequest: Sendable {
         waitMilliseconds = request.wait?.milliseconds ?? 0
     }
 
-    /// The prefix of a lock's queue. For a percent-encoded key, it is percent-encoded too.
-    public static func queue(of key: [UInt8]) -> [UInt8] {
-        let kind = key.prefix { $0 != slash }
-        return Array(kind) + "-queue".utf8 + key.dropFirst(kind.count) + [slash]
+    /// Whether a body begins like a form with `ttl`, or is a JSON object with that member.
+    private static func namesTTL(_ body: Span<UInt8>) -> Bool {
+        if matches("ttl=", in: body, at: 0) { return true }
+        var scanner = JSONScanner()
+        guard (try? scanner.next(in: body)) == .objectStart else { return false }
+        while case .name(let name)? = try? scanner.next(in: body) {
+            if name.equals("ttl", in: body) { return true }
+            guard (try? scanner.skipValue(in: body)) != nil else { return false }
+        }
+        return false
     }
 
-    /// The name must leave room for any lease id in the waiter's key.
-    static func validate(key: [UInt8]) throws(Refusal) {
-        guard key.firstIndex(of: slash) != key.count - 1 else {
-            throw Refusal(400, .badKey, "The name is empty: use a path such as /lock/nightly.")
+    /// The body of `POST /txn` for a write. An empty content type is omitted.
+    public func document(of write: Write, value: [UInt8], contentType: [UInt8]) -> [UInt8] {
+        func condition(_ key: [UInt8], exists: Bool) -> [UInt8] {
+            JSONWriter.object {
+                $0.field("key", utf8: key)
+                $0.field("exists", exists)
+            }
         }
-        let extraBytes = queue(of: key).count - key.count + digits(Lease.idMax)
-        let bytesMax = Command.shortKeyBytesMax - extraBytes
-        guard key.count <= bytesMax else {
-            throw Refusal(
-                400, .badKey,
-                "The lock's key is too long: \(key.count) bytes, and the limit is \(bytesMax).")
+        func put(_ key: [UInt8], _ value: [UInt8], _ lease: UInt64) -> [UInt8] {
+            var base64: [UInt8] = []
+            base64.append(base64: value.span)
+            return JSONWriter.object {
+                $0.object("put") {
+                    $0.field("key", utf8: key)
+                    $0.field("base64", utf8: base64)
+                    $0.field("contentType", utf8: contentType.isEmpty ? nil : contentType)
+                    $0.field("lease", "\(lease)")
+                }
+            }
+        }
+        let conditions: [[UInt8]]
+        var operations: [[UInt8]]
+        switch write {
+        case .join(let lease):
+            // A delayed copy must not give the holder a place, which would outlive a deleted key.
+            let isNotHolder = JSONWriter.object {
+                $0.field("key", utf8: queue.key)
+                $0.object("lease") { $0.field("ne", "\(lease)") }
+            }
+            let place = queue.placeKey(of: lease)
+            conditions = [condition(place, exists: false), isNotHolder]
+            operations = [put(place, value.count <= Self.placeValueBytesMax ? value : [], lease)]
+        case .take(let lease, let placeLease):
+            // A delayed copy has no effect once the contender's position in the queue has changed.
+            let place = queue.placeKey(of: placeLease ?? lease)
+            conditions = [condition(queue.key, exists: false), condition(place, exists: placeLease != nil)]
+            operations = [put(queue.key, value, lease)]
+            if placeLease != nil {
+                operations.append(JSONWriter.object { $0.object("delete") { $0.field("key", utf8: place) } })
+            }
+        }
+        return JSONWriter.object {
+            $0.array("if", conditions) { $0.field(nil, encoded: $1) }
+            $0.array("then", operations) { $0.field(nil, encoded: $1) }
         }
     }
 
-    /// The key that holds the place of a lease in the queue.
-    public func placeKey(of lease: UInt64) -> [UInt8] { queue + String(lease).utf8 }
-
-    public func holder(in store: Store) -> Record? { store.record(key.span) }
-
-    public func place(of lease: UInt64, in store: Store) -> Record? {
-        let key = placeKey(of: lease)
-        return store.record(key.span)
-    }
-
-    /// The waiter just ahead of `place`. Without a place, it is the last waiter.
-    public func predecessor(of place: Record?, in store: Store) -> Record? {
-        let ids = KeyRange(start: queue + "0".utf8, end: queue + ":".utf8)
-        let last = place.map { Revision($0.createdRevision.rawValue - 1) } ?? .largest
-        var visits = 0
-        return store.lastCreated(in: ids, by: last, visits: &visits) { record in
-            // The queue of `a/1` has the prefix of the queue of `a`.
-            record.key.dropFirst(queue.count).allSatisfy("0123456789".utf8.contains)
+    /// The revision in the leader's response to a write; nil if its conditions were not met.
+    public static func revision(ofWriteAnswered body: Span<UInt8>) -> Revision? {
+        var scanner = JSONScanner()
+        guard (try? scanner.next(in: body)) == .objectStart else { return nil }
+        var hasSucceeded = false
+        while case .name(let name)? = try? scanner.next(in: body), let value = try? scanner.next(in: body) {
+            if name.equals("succeeded", in: body) { hasSucceeded = value == .boolean(true) }
+            if name.equals("revision", in: body), hasSucceeded, case .number(let digits) = value {
+                return unsignedInteger(digits, in: body).map { Revision($0) }
+            }
         }
+        return nil
     }
 }
 
@@ -77,4 +120,12 @@ extension Refusal {
     static let idempotencyKeyForLock = badRequest(
         "A lock takes no Idempotency-Key. To make the request safe to repeat, use your own lease, as in "
             + "lease=7.")
+
+    fileprivate static let ttlInLockValue = badRequest(
+        "The body is the lock's value, so a ttl in it has no effect. Put the TTL in the URL, as in ?ttl=30m.")
+
+    /// The client has closed its side of the connection, and may or may not still be reading.
+    public static let lockRequestAbandoned = badRequest(
+        "The lock was not acquired, because closing your side of the connection cancels the request. Keep "
+            + "the connection open until the response arrives.")
 }

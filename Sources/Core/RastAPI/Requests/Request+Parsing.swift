@@ -50,6 +50,9 @@ extension Request {
                 " PUT stores a value. POST needs the parameter add, as in ?add=1, and adds to a counter, or "
                 + "ttl, and changes only the expiry."
         }
+        if route == .lock || route == .election, method == .delete {
+            detail += " To release a lock, revoke its lease with DELETE /leases/ID. GET shows the lease."
+        }
         return Refusal(405, .methodNotAllowed, detail, allowing: route)
     }
 
@@ -99,7 +102,7 @@ extension Request {
                     accept.quality(of: "text/html", in: bytes)
                     > accept.quality(of: "application/octet-stream", in: bytes)
             }
-        case .lock: try readLock(head, in: bytes, scratch: &scratch)
+        case .lock, .lockState: try readLock(head, in: bytes, scratch: &scratch)
         case .peer(let call):
             try checkPeerContent(head, in: bytes)
             // The leader may allow larger values than this node.
@@ -197,9 +200,10 @@ extension Request {
         _ head: borrowing RequestHead, in bytes: Span<UInt8>, scratch: inout [UInt8]
     ) throws(Refusal) {
         try readKey(head, after: "/", in: bytes, scratch: &scratch)
-        try LockRequest.validate(key: isKeyEscaped ? scratch : rawKey.map { bytes[$0] })
+        try LockQueue(of: isKeyEscaped ? scratch : rawKey.map { bytes[$0] }).validate()
         try readManyFields(head)
-        try readContentFields(head, in: bytes)
+        if action == .lock { try readContentFields(head, in: bytes) }
+        bodyBytesMax = min(bodyBytesMax, LockRequest.valueBytesMax)
         mayRedirect = false
     }
 

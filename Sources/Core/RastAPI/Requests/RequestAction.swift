@@ -31,8 +31,8 @@ public enum RequestAction: Sendable, Equatable {
     case lease, revoke
     /// `/leases/{id}/keepalive`
     case keepAlive
-    /// `/lock/{name}` and `/election/{name}`
-    case lock
+    /// `/lock/{name}` and `/election/{name}`: acquires a lock, or shows its holder and its waiters.
+    case lock, lockState
     /// `/livez` and `/healthz`.
     case live
     case ready
@@ -91,7 +91,7 @@ extension RequestAction {
             case .leases: method == .post ? .grant : .leases
             case .lease: method == .delete ? .revoke : .lease
             case .keepalive: .keepAlive
-            case .lock, .election: .lock
+            case .lock, .election: method == .post ? .lock : .lockState
             case .watch: .watch
             case .etcd, .etcdLogin, .version, .health: .etcd
             case .status, .server: .status
@@ -105,7 +105,7 @@ extension RequestAction {
         case .changeTokens, .importKeys, .terraform, .lock, .etcd, .peer: false
         case .put, .delete, .transaction, .deleteRange, .grant, .revoke, .changeMembers, .revert: false
         case .read, .list, .usage, .tokens, .clientUsage, .leases, .lease, .keepAlive, .backup, .watch,
-            .transfer, .quotas, .changeQuota,
+            .transfer, .quotas, .changeQuota, .lockState,
             .members, .live, .ready, .status, .metrics, .openapi, .dashboard, .snapshot, .token, .options:
             true
         }
@@ -117,7 +117,7 @@ extension RequestAction {
             [.forLeader, .held, .timed, .keyed]
         case .read, .list, .usage, .tokens, .quotas, .backup: [.read, .held, .timed]
         case .clientUsage: [.read, .servedBeyondLimit]
-        case .leases, .lease, .keepAlive: [.read, .forLeader, .held, .timed]
+        case .leases, .lease, .keepAlive, .lockState: [.read, .forLeader, .held, .timed]
         case .watch: .read
         case .changeTokens, .changeQuota, .importKeys, .terraform: [.forLeader, .held, .timed]
         case .transfer: [.forLeader, .timed]

@@ -2,6 +2,13 @@
 internal import RastJSON
 public import RastKeyValue
 
+/// The key that keeps a request from the lock.
+public enum LockObstacle: Sendable {
+    case holder(Record)
+    /// The lock is free, and this is the first place in its queue.
+    case waiter(Record)
+}
+
 extension ResponseWriter {
     /// `201`: the lease holds the lock. `fence` is the revision that created its key.
     public func appendAcquired(
@@ -20,16 +27,61 @@ extension ResponseWriter {
         return status
     }
 
-    /// `409`: the lock was not acquired. Without a holder, it is reserved for an earlier waiter.
-    public func appendLockHeld(by holder: Record?, storeRevision: Revision, to out: inout [UInt8]) -> Int {
-        let detail =
-            holder == nil
-            ? "The lock is reserved for a client that has waited longer." : "Another client holds the lock."
-        return appendProblem(Refusal(409, .lockHeld, detail), storeRevision: storeRevision, to: &out) {
-            guard let holder else { return }
+    /// `409`: the lock was not acquired.
+    public func appendLockHeld(
+        by obstacle: LockObstacle, storeRevision: Revision, to out: inout [UInt8]
+    ) -> Int {
+        let (name, record, problem): (StaticString, Record, String) =
+            switch obstacle {
+            case .holder(let record): ("holder", record, "Another client holds the lock.")
+            case .waiter(let record):
+                ("waiter", record, "The lock is reserved for a client that has waited longer.")
+            }
+        let remedy =
+            record.lease == 0
+            ? "delete the key \"\(String(decoding: record.key, as: UTF8.self))\""
+            : "revoke its lease with DELETE /leases/\(record.lease)"
+        let refusal = Refusal(409, .lockHeld, "\(problem) If that client is gone, \(remedy).")
+        return appendProblem(refusal, storeRevision: storeRevision, to: &out) {
             var entry: [UInt8] = []
-            entry.append(record: holder, now: now)
-            $0.field("holder", encoded: entry)
+            entry.append(record: record, now: now)
+            $0.field(name, encoded: entry)
         }
+    }
+
+    /// `200`: the holder and the waiters of a lock.
+    public func appendState(
+        of queue: LockQueue, in store: Store, remainingMilliseconds: (_ lease: UInt64) -> UInt64,
+        to out: inout [UInt8]
+    ) -> Int {
+        var body: [UInt8] = []
+        func openContender(_ record: Record, in body: inout [UInt8]) {
+            body.append(literal: "{\"key\":")
+            body.append(keyOf: record)
+            body.append(valueOf: record)
+            body.append(contentTypeOf: record)
+            body.append(holdOf: record, now: now)
+        }
+        body.append(literal: "{\"holder\":")
+        if let holder = queue.holder(in: store) {
+            openContender(holder, in: &body)
+            if holder.lease != 0 {
+                body += ",\"ttl\":\(shortestDecimal(remainingMilliseconds(holder.lease), per: 1_000))".utf8
+            }
+            body.append(",\"revision\":", holder.createdRevision.rawValue)
+            body.append(literal: "}")
+        } else {
+            body.append(literal: "null")
+        }
+        body.append(literal: ",\"waiters\":[")
+        body.append(separated: queue.waiters(in: store)) {
+            openContender($0, in: &$1)
+            $1.append(literal: "}")
+        }
+        body.append(literal: "]}\n")
+        let status = begin(200, Self.object, to: &out)
+        field("Rast-Revision: ", store.revision.rawValue, to: &out)
+        end(body.span, to: &out)
+        return status
     }
 }

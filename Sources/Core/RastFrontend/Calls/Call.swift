@@ -24,6 +24,8 @@ struct Call: ~Copyable {
         var isReserved = false
         /// It sends no more; its earlier bytes may still be unread.
         var isEnding = false
+        /// It reads no more either. Only a call that outlives its client is still open then.
+        var hasLeft = false
         var host = ClientID.node
         var claim: ShareClaim?
 

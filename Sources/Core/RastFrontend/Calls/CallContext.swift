@@ -57,6 +57,7 @@ internal import RastWire
     /// Whether its client prefers an error to a node without a leader.
     var needsLeader: Bool { call.stream?.needsLeader == true }
     var hasClientEnded: Bool { call.sender.isEnding }
+    var hasClientLeft: Bool { call.sender.hasLeft }
     var arrival: Instant { Instant(nanoseconds: call.startedAt) }
     /// Its share of an old state of the store.
     var pin: StorePin? { call.pin }
@@ -102,6 +103,9 @@ internal import RastWire
     /// Passes a request to the service as one of this node's own. Its reply is dropped.
     func writeForNode(_ operation: ServiceOperation) { calls.writeForNode(operation) }
 
+    /// Revokes a lease that this node has granted for the call, however long that takes.
+    func revokeUnused(_ lease: UInt64) { calls.unusedLeases.revoke(lease, &calls) }
+
     /// Has the request begin again when this node has all tokens that the leader has. Returns false if it has
     /// done so before, or if the cluster can have none.
     func askForTokens() -> Bool {
@@ -131,12 +135,8 @@ internal import RastWire
     }
 
     /// Has the leader execute a write as one of this node's own. Its response is dropped.
-    func forwardForNode(to leader: NodeID, _ line: String, body: [UInt8] = []) {
-        var head = Array("\(line) HTTP/1.1\r\nHost: leader\r\n".utf8)
-        AccessToken.node.appendForwardedFields(withGrants: false, to: &head)
-        head += "Content-Length: \(body.count)\r\n\r\n".utf8
-        let timeout = Interval.milliseconds(Request.timeoutMillisecondsDefault)
-        writeForNode(.forward(Forwarding(to: leader, .write, head + body, timeout: timeout)))
+    func forwardForNode(to leader: NodeID, _ line: String, body: [UInt8]) {
+        calls.forwardForNode(to: leader, line, body: body)
     }
 
     // Respond ---------------------------------------------------------------------------------------------

@@ -42,6 +42,7 @@ struct CallTable: ~Copyable {
     let watches = WatchHub()
     let forwarder = LeaderForwarder()
     let scheduler = ResponseScheduler()
+    let unusedLeases = UnusedLeases()
     /// They hold memory beside that of their streams' calls.
     let multiplexed = HTTP2Connections()
     var largePortions = LargePortions()
@@ -160,14 +161,14 @@ struct CallTable: ~Copyable {
         schedule.closed.append(id)
     }
 
-    /// Closes a stream whose client has left, unless its handler must go on without it.
+    /// Closes a call whose client has left, unless its handler must go on without it.
     mutating func dismiss(_ id: CallID) {
-        guard let stream = calls[id].stream, calls[id].handler?.outlivesClient == true else {
-            return close(id)
+        guard calls[id].handler?.outlivesClient == true else { return close(id) }
+        if let stream = calls[id].stream {
+            stream.cutOff(isBetweenMessages: true)
+            if stream.slot < stream.connection.streams.count { stream.connection.streams[stream.slot] = nil }
         }
-        stream.cutOff(isBetweenMessages: true)
-        if stream.slot < stream.connection.streams.count { stream.connection.streams[stream.slot] = nil }
-        (calls[id].sender.isEnding, calls[id].expiresAt) = (true, .max)
+        (calls[id].sender.isEnding, calls[id].sender.hasLeft, calls[id].expiresAt) = (true, true, .max)
         calls[id].delayed?.place.withdraw()
         setDeadline(id, after: settings.headTime)
     }
@@ -200,12 +201,25 @@ struct CallTable: ~Copyable {
         if calls[id].stream != nil { budget.noteStreamRequest() }
     }
 
-    mutating func writeForNode(_ operation: ServiceOperation) {
+    /// Passes a request to the service as one of this node's own. Returns the ticket of its reply.
+    @discardableResult
+    mutating func writeForNode(_ operation: ServiceOperation) -> CallID {
         let deadline = Instant(nanoseconds: now) + .milliseconds(Request.timeoutMillisecondsDefault)
         ownRequestCount &+= 1
         let ticket = SlotToken(slot: SlotToken.withoutConnection.slot, generation: ownRequestCount)
         requests.append(
             ServiceRequest(ticket: ticket, deadline: deadline, operation: operation, token: .node))
+        return ticket
+    }
+
+    /// The same for a write that the leader is to execute.
+    @discardableResult
+    mutating func forwardForNode(to leader: NodeID, _ line: String, body: [UInt8] = []) -> CallID {
+        var head = Array("\(line) HTTP/1.1\r\nHost: leader\r\n".utf8)
+        AccessToken.node.appendForwardedFields(withGrants: false, to: &head)
+        head += "Content-Length: \(body.count)\r\n\r\n".utf8
+        let timeout = Interval.milliseconds(Request.timeoutMillisecondsDefault)
+        return writeForNode(.forward(Forwarding(to: leader, .write, head + body, timeout: timeout)))
     }
 
     /// Continues a call in the next iteration.

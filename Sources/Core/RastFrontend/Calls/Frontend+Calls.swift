@@ -69,6 +69,7 @@ extension Frontend {
         // The client may have left meanwhile.
         guard let id = calls.isOpen(reply.ticket) ? reply.ticket : peerConnection(of: reply) else {
             if case .queued(let place) = reply.result { place.withdraw() }
+            calls.unusedLeases.take(reply)
             // The service has noted this write, and takes its repetition for one that has been executed.
             if case .forwardedRequest(let request, let number, let source?) = reply.result {
                 execute(request, for: PeerRequestID(call: reply.ticket, number: number, source: source))

@@ -11,7 +11,8 @@ extension Frontend {
         defer { if !calls.schedule.closed.isEmpty { removeClosed() } }
         if let connection = connections[token].successor { return take(readiness, of: connection) }
         let id = connections[token].id
-        guard calls.isOpen(id), !readiness.isHungUp else { return calls.close(id) }
+        guard calls.isOpen(id) else { return calls.close(id) }
+        if readiness.isHungUp { return calls.dismiss(id) }
         if readiness.isReadable {
             connections[token].noteReadable()
             if readiness.isEnding {

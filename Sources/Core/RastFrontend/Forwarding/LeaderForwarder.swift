@@ -13,8 +13,6 @@ internal import RastWire
 struct SubstituteRequest {
     /// The method and the target.
     let line: [UInt8]
-    /// Whether it has the condition that its key does not exist.
-    var onlyCreates = false
 }
 
 /// Owns the calls that wait for a leader: for its response, or for its election.
@@ -100,7 +98,6 @@ final class LeaderForwarder {
         if format >= .forwardedClients {
             MessageWriter.appendField("Rast-Client", client.number, to: &out)
         }
-        if substitute?.onlyCreates == true { out.append(literal: "If-None-Match: *\r\n") }
         if let timeout { MessageWriter.appendField("Rast-Timeout", Int(timeout), to: &out) }
         if head.framing != .none || substitute != nil {
             MessageWriter.appendField("Content-Length", bodyBytes, to: &out)

@@ -6,22 +6,26 @@ internal import RastKeyValue
 internal import RastService
 internal import RastWire
 
-/// Runs the protocol of `rast lock` on the client's own node, with ordinary keys and leases.
+/// Runs the lock protocol on the client's own node, with ordinary keys and leases.
 ///
-/// A contender *joins* the queue by creating a key with its lease, which is its *place*. It waits until no
-/// older place exists, and then *takes* the lock by creating the lock's key. Only that creation provides
-/// mutual exclusion; the queue provides the order. Each waiter subscribes to the place just ahead of its own,
-/// so a release wakes one waiter.
+/// A contender that finds the lock busy *joins* the queue by creating a key with a lease, which is its
+/// *place*. It waits until no older place exists, and then *takes* the lock: one write creates the lock's key
+/// and deletes the place. Only that creation provides mutual exclusion; the queue provides the order. Each
+/// waiter subscribes to the place just ahead of its own, and the first to the lock's key, so a release wakes
+/// one waiter.
+///
+/// The place of a waiter whose node has failed stays until its lease expires. So if the client asks for a TTL
+/// above 10 s, the place gets a *waiting lease* of 10 s, and the requested lease is granted only for the take.
 ///
 /// Any step can fail with an unknown outcome, and a client with its own lease may repeat its request on
 /// another node while this one is still open. The call therefore does not remember how far it has come.
 /// Whenever it wakes up or is in doubt, it reads the store, and derives the next step from the keys of its
-/// lease. Every step except the grant is safe to repeat, and a surplus lease has no keys.
+/// leases. Every step except a grant is safe to repeat, and a surplus lease has no keys.
 ///
-/// For example, lease 7 holds `lock/a` and `lock-queue/a/7`. A request with `wait=1m&ttl=30s` is granted
-/// lease 9, creates `lock-queue/a/9`, and subscribes to `lock-queue/a/7`. It renews its lease every 10 s.
-/// Revoking lease 7 deletes both of its keys, which wakes the call. It creates `lock/a`, renews its lease
-/// once more, and responds. With the release, that makes four log entries, however long the queue is.
+/// For example, lease 7 holds `lock/a`. A request with `wait=1m&ttl=6s` is granted lease 9, creates
+/// `lock-queue/a/9`, and subscribes to `lock/a`. It renews its lease every 2 s. Revoking lease 7 wakes the
+/// call. It takes the lock, renews its lease once more, and responds. With the release, that makes four log
+/// entries, however long the queue is. Granting and revoking a waiting lease makes six.
 final class LockCall: CallHandler {
     private enum State {
         /// It reads the store, or waits for a key to change.
@@ -31,19 +35,23 @@ final class LockCall: CallHandler {
         case executing(LockStep)
         /// It has the lock, and renews the lease so that the client gets the full TTL.
         case confirming(lease: UInt64, fence: Revision)
-        /// Its time is over, and it revokes the lease before it says so.
-        case withdrawing(lease: UInt64, holder: Record?, Revision)
+        /// Its time is over, and it revokes the lease of its place before it says so.
+        case withdrawing(lease: UInt64, LockObstacle, Revision)
     }
 
     private let lock: LockRequest
+    private let arrivedAt: UInt64
     private let deadline: UInt64
     private var state = State.watching
-    /// Nil while the node is still to grant one.
+    /// The lease for the lock's key. Nil while the node is still to grant one.
     private var lease: UInt64?
+    private var waitingLease: UInt64?
     private var ttlMilliseconds: UInt64
     /// When the present step was sent. A lease counts from then at the earliest.
     private var stepSentAt: UInt64 = 0
     private var renewAt = UInt64.max
+    /// Whether it had a place when it last read the store.
+    private var hasPlace = false
     /// Whether it has had a place, which is worth keeping through failures.
     private var hasJoined = false
     /// Whether an attempt to take the lock has ended without a result.
@@ -51,6 +59,7 @@ final class LockCall: CallHandler {
 
     private init(_ lock: LockRequest, at now: UInt64) {
         self.lock = lock
+        arrivedAt = now
         deadline = now + .milliseconds(lock.waitMilliseconds)
         lease = lock.lease
         ttlMilliseconds = lock.ttlMilliseconds
@@ -58,34 +67,41 @@ final class LockCall: CallHandler {
 
     static func start(_ call: borrowing CallContext) throws(Refusal) {
         guard !call.isFromPeer else { throw .badRequest("A request for a lock cannot be forwarded.") }
-        let handler = LockCall(LockRequest(call.request, key: call.key.copied), at: call.now)
-        try handler.checkRights(call)
+        let (body, bytes) = (call.body, call.body.bytes)
+        let lock = try LockRequest(
+            call.request, key: call.key.copied, value: bytes.span.extracting(body.range))
+        let handler = LockCall(lock, at: call.now)
         guard call.changes.mayWait(on: nil) else { return }
         guard call.reserve(parsedBytes: 0, isLasting: handler.waits) else { throw .bodyMemoryFull }
         call.handler = handler
         handler.begin(call)
     }
 
+    private var queue: LockQueue { lock.queue }
     private var waits: Bool { lock.waitMilliseconds > 0 }
-    /// Whether the node grants, renews and revokes the lease.
+    /// Whether the node grants, renews and revokes the leases.
     private var managesLease: Bool { lock.lease == nil }
+    private var needsWaitingLease: Bool {
+        managesLease && lock.ttlMilliseconds > LockRequest.waitingMillisecondsMax
+    }
+    private var placeLease: UInt64? { needsWaitingLease ? waitingLease : lease }
 
     var needsCleanup: Bool { true }
-    /// It can revoke the lease only once it knows its id.
+    /// It can revoke a lease only once it knows its id.
     var outlivesClient: Bool { if case .executing(.grant) = state { true } else { false } }
     var hasLastingWrite: Bool { mayHaveTaken && !managesLease }
 
     func checkRights(_ call: borrowing CallContext) throws(Refusal) {
-        for permission in Permission.all(of: lock) { try call.caller?.token?.require(permission) }
+        try call.caller?.token?.require(.key(queue.key, .readAndWrite))
     }
 
     // Events ----------------------------------------------------------------------------------------------
 
     /// Starts over from a state that has all acknowledged writes.
     func begin(_ call: borrowing CallContext) {
-        if case .withdrawing(_, let holder, let revision) = state { return refuse(holder, revision, call) }
-        // The queue does not matter until the request has joined it.
-        if lease == nil, waits { return execute(.grant, call) }
+        if case .withdrawing(_, let obstacle, let revision) = state {
+            return refuse(obstacle, revision, call)
+        }
         read(.current, call)
     }
 
@@ -100,20 +116,20 @@ final class LockCall: CallHandler {
         case .pausing: return
         case .executing(let step): proceed(after: step, result, call)
         case .confirming(let lease, _): proceed(after: .renew(lease: lease), result, call)
-        case .withdrawing(let revoked, let holder, let revision):
-            if case .done = LockStep.revoke(lease: revoked).outcome(of: result) { lease = nil }
-            refuse(holder, revision, call)
+        case .withdrawing(let revoked, let obstacle, let revision):
+            if case .done = LockStep.revoke(lease: revoked).outcome(of: result) { forget(revoked) }
+            refuse(obstacle, revision, call)
         }
     }
 
     /// A waiter keeps its place through leader changes and overload, as long as its node serves watches.
     func recovers(from failure: ServiceFailure, _ call: borrowing CallContext) -> Bool {
         switch (state, failure) {
-        case (.withdrawing(_, let holder, let revision), _):
-            refuse(holder, revision, call)
+        case (.withdrawing(_, let obstacle, let revision), _):
+            refuse(obstacle, revision, call)
             return true
         case (_, .timedOut(let outcome)):
-            if case .executing(.take) = state, outcome == .unknown { mayHaveTaken = true }
+            if case .executing(let step) = state, step.takesLock, outcome == .unknown { mayHaveTaken = true }
             return pauses(call)
         case (_, .noLeader), (_, .notLeader): return hasJoined && pauses(call)
         case (_, .refused(let refusal)): return hasJoined && refusal.status == 429 && pauses(call)
@@ -121,88 +137,115 @@ final class LockCall: CallHandler {
         }
     }
 
-    /// Revokes a lease that the node has granted. If that fails, the lease expires.
+    /// Revokes the leases that the node has granted.
     func cancel(_ call: borrowing CallContext) {
-        guard managesLease, let lease = lease.take() else { return }
-        if let leader = call.service.otherLeader {
-            call.forwardForNode(to: leader, "DELETE /leases/\(lease)")
-        } else {
-            call.writeForNode(.revoke(lease: lease, within: nil, nil))
-        }
+        guard managesLease else { return }
+        if let lease = lease.take() { call.revokeUnused(lease) }
+        if let lease = waitingLease.take() { call.revokeUnused(lease) }
     }
 
     // Decisions -------------------------------------------------------------------------------------------
 
-    /// The store must have the lease's grant, and every key that this call is known to have created.
+    /// The store must have the grants of the leases, and every key that this call is known to have created.
     private func decide(in store: Store, _ call: borrowing CallContext) {
-        if call.hasClientEnded { return call.close() }
-        let holder = lock.holder(in: store)
-        var place: Record?
+        if endsWithoutClient(call) { return }
+        let holder = queue.holder(in: store)
         if let lease {
-            guard let found = store.lease(lease) else { return leaseEnded(call) }
+            guard let found = store.lease(lease) else { return leaseEnded(lease, call) }
             ttlMilliseconds = found.ttlMilliseconds
             if let holder, holder.lease == lease { return acquired(at: holder.createdRevision, lease, call) }
-            place = lock.place(of: lease, in: store)
-            if place == nil, waits { return execute(.join(lease: lease), call) }
         }
-        hasJoined = hasJoined || place != nil
-        // A holder without a place has not waited, or is a client that does not know the queue.
-        guard let obstacle = lock.predecessor(of: place, in: store) ?? holder else {
-            return execute(lease.map { .take(lease: $0) } ?? .grant, call)
+        if let waitingLease, store.lease(waitingLease) == nil { return leaseEnded(waitingLease, call) }
+        let place = placeLease.flatMap { queue.place(of: $0, in: store) }
+        hasPlace = place != nil
+        hasJoined = hasJoined || hasPlace
+        guard let ahead = queue.predecessor(of: place, in: store) ?? holder else { return take(call) }
+        if !hasPlace, waits { return join(call) }
+        guard let placeLease, call.now < deadline else {
+            let obstacle: LockObstacle =
+                holder.map { .holder($0) } ?? .waiter(queue.waiters(in: store).first ?? ahead)
+            return giveUp(obstacle, store.revision, call)
         }
-        guard let lease, call.now < deadline else { return giveUp(holder, store.revision, call) }
-        if call.now >= renewAt { return execute(.renew(lease: lease), call) }
+        if call.now >= renewAt { return execute(.renew(lease: placeLease), call) }
         guard call.changes.mayWait(on: nil) else { return }
-        call.changes.subscribe(to: .key(obstacle.key), after: .end(of: store.revision), nil)
+        let now = EventID.end(of: store.revision)
+        call.changes.subscribe(to: .key(ahead.key), after: now, nil)
         // A client cancels its request by revoking its lease.
-        if !managesLease {
-            call.changes.subscribe(to: .key(lock.placeKey(of: lease)), after: .end(of: store.revision), nil)
-        }
+        if !managesLease { call.changes.subscribe(to: .key(queue.placeKey(of: placeLease)), after: now, nil) }
         call.changes.listen(until: min(deadline, renewAt))
     }
 
     private func proceed(after step: LockStep, _ result: ServiceResult, _ call: borrowing CallContext) {
         guard let outcome = step.outcome(of: result) else { return }
-        if case .granted(let granted) = outcome { lease = granted }
-        if call.hasClientEnded { return call.close() }
+        if case .grant(let purpose) = step, case .granted(let granted) = outcome {
+            note(granted, for: purpose, call)
+        }
+        if step.takesLock, case .done = outcome { mayHaveTaken = true }
+        if endsWithoutClient(call) { return }
         switch (step, outcome) {
-        case (_, .granted(let lease)):
-            call.caller?.audit { $0.lease = "\(lease)" }
-            scheduleRenewal()
-            execute(waits ? .join(lease: lease) : .take(lease: lease), call)
-        case (.take(let lease), .done(let revision)): acquired(at: revision, lease, call)
+        case (.grant(.place), .granted): join(call)
+        case (_, .granted): take(call)
+        case (.write(.take(let lease, _)), .done(let revision)): acquired(at: revision, lease, call)
         case (.renew, .done(let revision)):
             if case .confirming(let lease, let fence) = state { return respond(fence, lease, revision, call) }
             scheduleRenewal()
             read(.afterOwnWrites, call)
         case (_, .done): read(.afterOwnWrites, call)
-        case (_, .keyExists): read(.current, call)
-        case (_, .leaseNotFound): leaseEnded(call)
+        case (_, .conditionFailed): read(.current, call)
+        case (_, .leaseNotFound): leaseEnded(step.lease, call)
         case (_, .unavailable):
-            if case .take = step { mayHaveTaken = true }
+            if step.takesLock { mayHaveTaken = true }
             if !hasJoined || !pauses(call) { passOn(result, call) }
         case (_, .refused): passOn(result, call)
         }
     }
 
+    private func note(_ granted: UInt64, for purpose: LockStep.Purpose, _ call: borrowing CallContext) {
+        if purpose == .place, needsWaitingLease { waitingLease = granted } else { lease = granted }
+        if granted == placeLease { scheduleRenewal() }
+        call.caller?.audit { $0.lease = "\(granted)" }
+    }
+
     private func acquired(at fence: Revision, _ lease: UInt64, _ call: borrowing CallContext) {
         guard managesLease else { return respond(fence, lease, call.service.revision, call) }
+        if let waitingLease = waitingLease.take() { call.revokeUnused(waitingLease) }
         state = .confirming(lease: lease, fence: fence)
         LockStep.renew(lease: lease).send(for: lock, call)
     }
 
-    /// The node's lease expires if the node was paused or cut off. The request then joins the queue again.
-    private func leaseEnded(_ call: borrowing CallContext) {
+    /// The node's lease expires if the node was paused or cut off. The request then starts over.
+    private func leaseEnded(_ ended: UInt64?, _ call: borrowing CallContext) {
         guard managesLease else { return call.refuse(.noSuchLease) }
-        lease = nil
+        forget(ended)
         guard call.now < deadline else { return call.fail(.timedOut(.notApplied)) }
-        execute(.grant, call)
+        read(.current, call)
     }
 
-    private func giveUp(_ holder: Record?, _ revision: Revision, _ call: borrowing CallContext) {
-        guard managesLease, let lease else { return refuse(holder, revision, call) }
-        state = .withdrawing(lease: lease, holder: holder, revision)
-        LockStep.revoke(lease: lease).send(for: lock, call)
+    private func forget(_ ended: UInt64?) {
+        if lease == ended { lease = nil }
+        if waitingLease == ended { waitingLease = nil }
+    }
+
+    private func giveUp(_ obstacle: LockObstacle, _ revision: Revision, _ call: borrowing CallContext) {
+        guard managesLease, let placeLease else { return refuse(obstacle, revision, call) }
+        state = .withdrawing(lease: placeLease, obstacle, revision)
+        LockStep.revoke(lease: placeLease).send(for: lock, call)
+    }
+
+    /// Ends the call if its client may have left, so that the lock is not taken for nobody.
+    ///
+    /// TCP does not tell a client that has left from one that has only finished sending, as `nc -N` does.
+    /// Such a client is served like that of any write, unless it asks to wait or its request is delayed.
+    private func endsWithoutClient(_ call: borrowing CallContext) -> Bool {
+        if call.hasClientLeft {
+            call.close()
+            return true
+        }
+        guard call.hasClientEnded, waits || call.now > arrivedAt + FrontendTimes.halfClosedLock else {
+            return false
+        }
+        if hasLastingWrite { call.fail(.timedOut(.unknown)) } else { call.refuse(.lockRequestAbandoned) }
+        return true
     }
 
     // Actions ---------------------------------------------------------------------------------------------
@@ -212,6 +255,15 @@ final class LockCall: CallHandler {
         call.ask(.read(.store, guarantee))
     }
 
+    private func join(_ call: borrowing CallContext) {
+        execute(placeLease.map { .write(.join(lease: $0)) } ?? .grant(for: .place), call)
+    }
+
+    private func take(_ call: borrowing CallContext) {
+        guard let lease else { return execute(.grant(for: .lock), call) }
+        execute(.write(.take(lease: lease, place: hasPlace ? placeLease : nil)), call)
+    }
+
     private func execute(_ step: LockStep, _ call: borrowing CallContext) {
         state = .executing(step)
         stepSentAt = call.now
@@ -219,7 +271,9 @@ final class LockCall: CallHandler {
     }
 
     /// A third of the TTL leaves time for a renewal to fail and be repeated.
-    private func scheduleRenewal() { renewAt = stepSentAt + .milliseconds(ttlMilliseconds / 3) }
+    private func scheduleRenewal() {
+        renewAt = stepSentAt + .milliseconds(min(ttlMilliseconds, LockRequest.waitingMillisecondsMax) / 3)
+    }
 
     /// Waits a moment before it starts over. Returns false if the client is to get the failure instead.
     private func pauses(_ call: borrowing CallContext) -> Bool {
@@ -239,14 +293,14 @@ final class LockCall: CallHandler {
         call.caller?.audit { $0.revision = fence }
         call.respond {
             $0.appendAcquired(
-                key: lock.key, fence: fence, lease: lease, ttlMilliseconds: ttlMilliseconds,
+                key: queue.key, fence: fence, lease: lease, ttlMilliseconds: ttlMilliseconds,
                 storeRevision: max(revision, fence), to: &$1)
         }
     }
 
-    private func refuse(_ holder: Record?, _ revision: Revision, _ call: borrowing CallContext) {
+    private func refuse(_ obstacle: LockObstacle, _ revision: Revision, _ call: borrowing CallContext) {
         cancel(call)
-        call.respond { $0.appendLockHeld(by: holder, storeRevision: revision, to: &$1) }
+        call.respond { $0.appendLockHeld(by: obstacle, storeRevision: revision, to: &$1) }
     }
 
     /// Answers with the refusal of a step, as a client would get it for that step.

@@ -6,13 +6,13 @@ internal import RastService
 internal import RastWire
 
 /// One request to the leader. A follower forwards it as the HTTP request that a client would send for it, so
-/// the leader may run any release.
+/// the leader may run either release.
 enum LockStep {
-    case grant
-    /// Creates the lease's key in the queue.
-    case join(lease: UInt64)
-    /// Creates the lock's key.
-    case take(lease: UInt64)
+    /// The key for which a lease is granted.
+    enum Purpose { case place, lock }
+
+    case grant(for: Purpose)
+    case write(LockRequest.Write)
     case renew(lease: UInt64)
     case revoke(lease: UInt64)
 
@@ -20,52 +20,53 @@ enum LockStep {
         case granted(lease: UInt64)
         /// The step has succeeded. A key that it has created has this revision.
         case done(Revision)
-        case keyExists
+        case conditionFailed
         case leaseNotFound
         /// The leader has answered that it cannot execute the step at present.
         case unavailable
         case refused
     }
 
-    func send(for lock: LockRequest, _ call: borrowing CallContext) {
-        guard let leader = call.otherLeader else { return execute(for: lock, call) }
-        let timeout = "timeout=\(call.request.timeoutMilliseconds)ms"
-        func forward(_ target: String, _ body: String = "", _ kind: Forwarding.Kind) {
-            let request = SubstituteRequest(line: Array("\(target)?\(timeout)".utf8))
-            call.forward(to: leader, as: request, ByteSlice(Array(body.utf8)), kind)
-        }
-        func create(_ encodedKey: [UInt8], _ value: ByteSlice, _ lease: UInt64) {
-            let line = Array("PUT /kv/".utf8) + encodedKey + "?lease=\(lease)&\(timeout)".utf8
-            call.forward(to: leader, as: SubstituteRequest(line: line, onlyCreates: true), value, .write)
-        }
-        let encodedKey = call.message.slice(call.request.rawKey).copied
+    /// The lease that must exist for the step.
+    var lease: UInt64? {
         switch self {
-        case .grant: forward("POST /leases", #"{"ttl":"\#(lock.ttlMilliseconds)ms"}"#, .write)
-        case .join(let lease):
-            create(LockRequest.queue(of: encodedKey) + String(lease).utf8, ByteSlice([]), lease)
-        case .take(let lease): create(encodedKey, call.body, lease)
-        case .renew(let lease): forward("POST /leases/\(lease)/keepalive", "", .repeatable)
-        case .revoke(let lease): forward("DELETE /leases/\(lease)", "", .write)
+        case .grant: nil
+        case .write(.join(let lease)), .write(.take(let lease, _)), .renew(let lease), .revoke(let lease):
+            lease
         }
     }
 
-    private func execute(for lock: LockRequest, _ call: borrowing CallContext) {
-        func create(_ key: [UInt8], _ value: ByteSlice, _ lease: UInt64) {
-            var isAbsent = Precondition()
-            isAbsent.ifNoneMatch = .any
-            let type = call.request.contentType.map { call.message.slice($0) } ?? ByteSlice([])
-            let put = PutOperation(
-                key: ByteSlice(key), value: value, contentType: type, precondition: isAbsent,
-                lifetime: .lease(lease), idempotencyKey: nil)
-            call.write(.put(put))
+    var takesLock: Bool { if case .write(.take) = self { true } else { false } }
+
+    func send(for lock: LockRequest, _ call: borrowing CallContext) {
+        let leader = call.otherLeader
+        func forward(to leader: NodeID, _ target: String, _ body: [UInt8] = [], _ kind: Forwarding.Kind) {
+            let line = "\(target)?timeout=\(call.request.timeoutMilliseconds)ms"
+            call.forward(to: leader, as: SubstituteRequest(line: Array(line.utf8)), ByteSlice(body), kind)
         }
         switch self {
-        case .grant: call.write(.grant(LeaseRequest(id: nil, ttlMilliseconds: lock.ttlMilliseconds), nil))
-        case .join(let lease): create(lock.placeKey(of: lease), ByteSlice([]), lease)
-        case .take(let lease): create(lock.key, call.body, lease)
+        case .grant(let purpose):
+            let ttl = min(lock.ttlMilliseconds, purpose == .place ? LockRequest.waitingMillisecondsMax : .max)
+            guard let leader else {
+                return call.write(.grant(LeaseRequest(id: nil, ttlMilliseconds: ttl), nil))
+            }
+            forward(to: leader, "POST /leases", Array(#"{"ttl":"\#(ttl)ms"}"#.utf8), .write)
+        case .write(let write):
+            let type = call.request.contentType.map { call.message.slice($0).copied } ?? []
+            let document = lock.document(of: write, value: call.body.copied, contentType: type)
+            if let leader { return forward(to: leader, "POST /txn", document, .write) }
+            do throws(Refusal) {
+                let limit = call.settings.valueBytesMax
+                call.write(.transact(try Transaction(reading: document.span, valueBytesMax: limit), nil))
+            } catch {
+                call.refuse(error)
+            }
         case .renew(let lease):
+            if let leader { return forward(to: leader, "POST /leases/\(lease)/keepalive", [], .repeatable) }
             call.ask(.read(.keepAlive(lease: lease, since: Instant(nanoseconds: call.now)), .onLeader))
-        case .revoke(let lease): call.write(.revoke(lease: lease, within: nil, nil))
+        case .revoke(let lease):
+            if let leader { return forward(to: leader, "DELETE /leases/\(lease)", [], .write) }
+            call.write(.revoke(lease: lease, within: nil, nil))
         }
     }
 
@@ -73,9 +74,9 @@ enum LockStep {
     func outcome(of result: ServiceResult) -> Outcome? {
         switch result {
         case .written(.granted(let lease, _), _): .granted(lease: lease)
-        case .written(.written, let revision), .written(.revoked, let revision): .done(revision)
+        case .written(.transacted(let reply), _): reply.succeeded ? .done(reply.revision) : .conditionFailed
+        case .written(.revoked, let revision): .done(revision)
         case .leases(let store, _): .done(store.revision)
-        case .written(.conditionFailed, _): .keyExists
         case .written(.leaseNotFound, _), .leaseNotFound: .leaseNotFound
         case .written: .refused
         case .leaderResponse(let response): outcome(of: response)
@@ -86,9 +87,11 @@ enum LockStep {
     private func outcome(of response: ForwardedResponse) -> Outcome {
         switch (self, response.status) {
         case (.grant, 201): response.grantedLease.flatMap { UInt64($0) }.map(Outcome.granted) ?? .refused
-        case (_, 200), (_, 201): response.revision.map(Outcome.done) ?? .refused
-        case (_, 412): .keyExists
-        case (.join, 409), (.take, 409), (_, 404): .leaseNotFound
+        case (.write, 200):
+            response.body.withSpan { LockRequest.revision(ofWriteAnswered: $0) }.map(Outcome.done)
+                ?? .conditionFailed
+        case (_, 200): response.revision.map(Outcome.done) ?? .refused
+        case (.write, 409), (_, 404): .leaseNotFound
         case (_, 429), (_, 503), (_, 504): .unavailable
         default: .refused
         }

@@ -161,6 +161,12 @@ extension RestAPI {
     private static func respondLeases(_ store: Store, _ times: LeaseTimes, _ call: borrowing CallContext) {
         defer { call.noteLargeResponse() }
         let request = call.request
+        if request.action == .lockState {
+            let queue = LockQueue(of: call.key.copied)
+            return call.respond {
+                $0.appendState(of: queue, in: store, remainingMilliseconds: times.milliseconds, to: &$1)
+            }
+        }
         if let listing = request.listing {
             let body: @Sendable (ResponseWriter) -> [UInt8] = {
                 $0.leasesBody(listing, of: store, remainingMilliseconds: { times.milliseconds($0) })

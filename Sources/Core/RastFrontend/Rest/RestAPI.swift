@@ -141,7 +141,7 @@ enum RestAPI {
             let (lease, prefixes) = (call.request.lease, call.caller?.token?.writablePrefixes)
             if lease == 0 { return respondLeaseNotFound(call.service.revision, call) }
             call.write(.revoke(lease: lease, within: prefixes, call.idempotencyKey(ByteSlice([]))))
-        case .leases, .lease: call.ask(.read(query(call), .onLeader))
+        case .leases, .lease, .lockState: call.ask(.read(query(call), .onLeader))
         case .keepAlive:
             call.write(.read(.keepAlive(lease: call.request.lease, since: call.arrival), .onLeader))
         case .transfer:
@@ -281,7 +281,7 @@ enum RestAPI {
         switch call.request.action {
         case .read where call.request.keyOptions == nil: .record(key: call.key)
         case .backup: .backup
-        case .leases: .leases
+        case .leases, .lockState: .leases
         case .lease: .lease(call.request.lease)
         default: .store
         }

@@ -22,6 +22,20 @@ public struct Grant: Equatable, Sendable {
 
     fileprivate var keys: KeyRange { isExact ? KeyRange(key: prefix) : KeyRange(prefix: prefix) }
 
+    /// The start of the places in the queues of the locks that begin with `keys`: `lock-queue/a` for `lock/a`.
+    package static func queuePrefix(of keys: [UInt8]) -> [UInt8] {
+        let folder = keys.prefix { $0 != UInt8(ascii: "/") }
+        return Array(folder) + "-queue".utf8 + keys.dropFirst(folder.count)
+    }
+
+    /// The prefix of the places that a node creates for the locks of this grant; nil if it has no locks.
+    fileprivate var queuePrefix: [UInt8]? {
+        guard mayWrite, prefix.starts(with: "lock/".utf8) || prefix.starts(with: "election/".utf8) else {
+            return nil
+        }
+        return Self.queuePrefix(of: prefix) + (isExact ? "/" : "").utf8
+    }
+
     func write(to json: inout JSONWriter) {
         json.field("prefix", utf8: prefix)
         if isExact { json.field("exact", true) }
@@ -146,8 +160,11 @@ public final class AccessToken: Sendable {
     /// all.
     public var writablePrefixes: [[UInt8]]? {
         let prefixes = grants.filter(\.mayWrite).map(\.prefix)
-        return isAdmin || prefixes.contains([]) ? nil : prefixes
+        return isAdmin || prefixes.contains([]) ? nil : prefixes + queuePrefixes
     }
+
+    /// A lease still belongs to the token if it has a place in the queue of one of the token's locks.
+    var queuePrefixes: [[UInt8]] { grants.compactMap(\.queuePrefix) }
 
     /// Whether the token may learn that this key exists. A write reveals that as well as a read.
     public func maySee(_ key: [UInt8]) -> Bool { readable.contains(key) || writable.contains(key) }

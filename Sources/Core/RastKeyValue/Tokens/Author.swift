@@ -31,7 +31,7 @@ public struct Author: Equatable, Sendable {
         self.init(fingerprint: token.fingerprint, isFromFile: token.origin == .file)
         guard !leases.isEmpty, !token.writable.contains(KeyRange.all) else { return }
         self.leases = leases
-        prefixes = token.grants.filter { $0.mayWrite && !$0.isExact }.map(\.prefix)
+        prefixes = token.grants.filter { $0.mayWrite && !$0.isExact }.map(\.prefix) + token.queuePrefixes
         keys = token.grants.filter { $0.mayWrite && $0.isExact }.map(\.prefix)
     }
 

@@ -7,19 +7,22 @@ internal import RastReplica
 
 /// Compares each acquisition with the committed log, and watches the queues for waiters that have left.
 ///
-/// Acquisitions are checked under all faults. Time limits apply only while the cluster is *calm*: the faults
-/// have ended, and all nodes follow one leader. A new leader restarts all TTLs, so a waiter that has left
-/// during the faults gets its TTL from the beginning of the calm.
+/// Acquisitions, and the time for which a departed waiter keeps its place, are checked under all faults. The
+/// other limits apply only while the cluster is *calm*: the faults have ended, and all nodes follow one leader.
+/// A new leader restarts all TTLs, so each limit counts from its election.
 final class LockCheck {
     /// By their marks.
     var attempts: [String: LockAttempt] = [:]
+    /// A lock with a long TTL whose client is gone, which no node can know. Somebody must delete its key.
+    var strandedHolder: Record?
     private let nodes: [Machine]
     private let world: SimulatedWorld
     private let oracle: Oracle
     private var calm: (term: Term, since: UInt64)?
     /// By lease: when its waiter was first known to have left.
     private var departures: [UInt64: UInt64] = [:]
-    /// By mark: the first lease that the attempt had in the store.
+    private var departedWaiters = DepartedWaiters()
+    /// By mark: the lease of the attempt's first place.
     private var firstLeases: [String: UInt64] = [:]
 
     /// It covers the keys of the locks and of their queues.
@@ -27,6 +30,8 @@ final class LockCheck {
     private static let interval = 100 * millisecond
     /// A renewal may be in flight when a waiter leaves, and the expiry must be committed.
     private static let tolerance = 1_000 * millisecond
+    /// A node repeats the revocation of a lease that it could not hand over.
+    private static let revocationMax = 3_000 * millisecond
 
     init(_ nodes: [Machine], _ world: SimulatedWorld, _ oracle: Oracle) {
         self.nodes = nodes
@@ -60,17 +65,29 @@ final class LockCheck {
     /// Nobody may still wait who arrived earlier. A request without a place arrives when it is sent.
     private func checkOrder(of attempt: LockAttempt, lease: UInt64, fence: Revision) throws(Violation) {
         let keys = attempt.keys
-        let places = oracle.model.records(in: .prefix(Array(keys.queue.utf8)), at: fence)
-        let own = places.first { $0.key.elementsEqual("\(keys.queue)\(lease)".utf8) }
-        guard (own != nil) == attempt.waits else {
-            throw Violation("lock order: lease \(lease) has \(own == nil ? "no" : "a") place in the queue")
+        func places(at revision: Revision) -> [Record] {
+            oracle.model.records(in: .prefix(Array(keys.queue.utf8)), at: revision).filter {
+                // The queue of `a/1` has the prefix of the queue of `a`.
+                $0.key.dropFirst(keys.queue.utf8.count).allSatisfy("0123456789".utf8.contains)
+            }
         }
-        let arrival = (own?.createdRevision ?? attempt.revisionAtStart.next).rawValue
-        if let ahead = keys.predecessor(of: arrival, among: places, { ($0.key, $0.createdRevision.rawValue) })
-        {
+        let (before, after) = (places(at: Revision(fence.rawValue - 1)), places(at: fence))
+        guard !after.contains(where: { $0.lease == lease }) else {
+            throw Violation("lock queue: lease \(lease) keeps its place when it takes the lock")
+        }
+        let own = before.first { place in !after.contains { $0.lease == place.lease } }
+        guard own.map({ attempt.waits && mark(of: $0) == attempt.mark }) ?? true else {
+            throw Violation("lock order: lease \(lease) removes a place that it cannot have")
+        }
+        let arrival = own?.createdRevision ?? attempt.revisionAtStart.next
+        if let ahead = after.first(where: { $0.createdRevision < arrival }) {
             throw Violation("lock order: lease \(lease) overtakes lease \(ahead.lease) at revision \(fence)")
         }
-        if places.count > 1 { world.counts.count(.lockAwaited) }
+        if own != nil { world.counts.count(.lockAwaited) }
+    }
+
+    private func mark(of record: Record) -> String {
+        String(decoding: record.withContentType { type in type.indices.map { type[$0] } }, as: UTF8.self)
     }
 
     // Waiters ---------------------------------------------------------------------------------------------
@@ -79,12 +96,41 @@ final class LockCheck {
     func begin() {
         guard world.now + Self.interval < world.runEnd else { return }
         world.after(Self.interval) { [self] in
-            try checkWaiters()
+            try checkDepartedWaiters()
+            try checkCalmCluster()
             begin()
         }
     }
 
-    private func checkWaiters() throws(Violation) {
+    /// The keys in a node's store that the clients have created.
+    private func contenders(at process: NodeProcess) -> [(record: Record, attempt: LockAttempt)] {
+        var found: [(Record, LockAttempt)] = []
+        process.replica.store.forEach(in: Self.keys) { record in
+            if let attempt = attempts[mark(of: record)] { found.append((record, attempt)) }
+            return true
+        }
+        return found
+    }
+
+    private func checkDepartedWaiters() throws(Violation) {
+        let leaders = nodes.filter { $0.process?.leads == true }
+        let leader = leaders.max {
+            $0.process?.replica.raft.term ?? .zero < $1.process?.replica.raft.term ?? .zero
+        }
+        guard let leader, let process = leader.process else { return }
+        var leases: [UInt64] = []
+        strandedHolder = nil
+        for (record, attempt) in contenders(at: process) where attempt.method == .nodeLease {
+            if !isPlace(record) {
+                if isStranded(attempt) { strandedHolder = record }
+            } else if attempt.end == .answered || attempt.connection?.pipe.hasNodeEnded == true {
+                leases.append(record.lease)
+            }
+        }
+        try departedWaiters.check(leases, at: leader, after: Self.interval)
+    }
+
+    private func checkCalmCluster() throws(Violation) {
         guard let leader = calmLeader, let process = leader.process else {
             calm = nil
             return
@@ -92,24 +138,40 @@ final class LockCheck {
         let term = process.replica.raft.term
         let since = calm?.term == term ? calm?.since ?? world.now : world.now
         calm = (term, since)
-        try process.replica.store.forEach(in: Self.keys) { record throws(Violation) in
-            let type = record.withContentType { type in type.indices.map { type[$0] } }
-            let mark = String(decoding: type, as: UTF8.self)
-            guard let attempt = attempts[mark] else { return true }
-            let (lease, first) = (record.lease, firstLeases[mark] ?? record.lease)
-            firstLeases[mark] = first
-            guard lease == first || attempt.beganAt < since + Self.tolerance else {
-                throw Violation("lock order: the waiter with lease \(first) loses its place without a fault")
+        for (record, attempt) in contenders(at: process) {
+            let lease = record.lease
+            if isPlace(record) {
+                let first = firstLeases[attempt.mark] ?? lease
+                firstLeases[attempt.mark] = first
+                guard lease == first || attempt.beganAt < since + Self.tolerance else {
+                    throw Violation(
+                        "lock order: the waiter with lease \(first) loses its place without a fault")
+                }
             }
-            guard hasLeft(attempt) else { return true }
+            guard hasLeft(attempt), isPlace(record) || !isStranded(attempt) else { continue }
             let left = departures[lease] ?? world.now
             departures[lease] = left
-            let ttl = attempt.ttlMilliseconds * millisecond * 1_000 / leader.clockRate
-            guard world.now <= max(left, since) + ttl + Self.tolerance else {
-                throw Violation("lock queue: the client of lease \(lease) has left for longer than its TTL")
+            // A node that is still running revokes the lease. Otherwise the lease expires.
+            let limit =
+                !attempt.hasLongTTL
+                ? attempt.ttlMilliseconds * millisecond
+                : hasLostNode(attempt) ? DepartedWaiters.delayMax.nanoseconds : Self.revocationMax
+            guard world.now <= max(left, since) + limit * 1_000 / leader.clockRate + Self.tolerance else {
+                throw Violation("lock queue: lease \(lease) blocks the lock although its client has left")
             }
-            return true
         }
+    }
+
+    private func isPlace(_ record: Record) -> Bool { record.key.starts(with: "lock-queue/".utf8) }
+
+    /// Whether the response that granted a long TTL may have been sent, or the node has stopped just before.
+    private func isStranded(_ attempt: LockAttempt) -> Bool {
+        guard attempt.hasLongTTL, let end = attempt.end else { return false }
+        return attempt.fence != nil || end == .unanswered || hasLostNode(attempt)
+    }
+
+    private func hasLostNode(_ attempt: LockAttempt) -> Bool {
+        attempt.connection.map { !$0.acceptor.isUp || $0.generation != $0.acceptor.generation } ?? true
     }
 
     /// A node cannot know of a client that has left until the end of the connection arrives.
@@ -128,15 +190,9 @@ final class LockCheck {
         return leader
     }
 
-    /// A key of a lock or a queue that one of these nodes still has.
+    /// A key of a lock or a queue that should have expired, and that one of these nodes still has.
     func remainingKey(in nodes: [Machine]) -> String? {
-        var key: String?
-        for node in nodes {
-            node.process?.replica.store.forEach(in: Self.keys, limit: 1) { record in
-                key = String(decoding: record.key, as: UTF8.self)
-                return false
-            }
-        }
-        return key
+        let keys = nodes.compactMap(\.process).flatMap(contenders).filter { !$0.attempt.hasLongTTL }
+        return keys.first.map { String(decoding: $0.record.key, as: UTF8.self) }
     }
 }

@@ -28,7 +28,7 @@ final class LockAttempt {
         case nodeLease
         /// Short polls with the client's own lease, on changing nodes.
         case ownLease
-        /// A conditional put that ignores the queue, as older clients send it.
+        /// A conditional put that ignores the queue.
         case put
     }
 
@@ -51,12 +51,18 @@ final class LockAttempt {
     /// Set once its client has given it up.
     var end: End?
 
+    /// It outlasts every run.
+    private static let longTTLMilliseconds: UInt64 = 3_600_000
+
+    var hasLongTTL: Bool { ttlMilliseconds == Self.longTTLMilliseconds }
+
     init(number: Int, at now: UInt64, after revision: Revision, _ random: inout Random) {
         mark = "text/plain; process=\(number); host=simulator"
         // The second queue has the prefix of the first.
         keys = LockKeys(name: random.happens(850_000) ? "a" : "a/1")
         method = random.happens(100_000) ? .put : random.happens(600_000) ? .nodeLease : .ownLease
-        ttlMilliseconds = random.draw(1_000...3_000)
+        let isLong = method == .nodeLease && random.happens(400_000)
+        ttlMilliseconds = isLong ? Self.longTTLMilliseconds : random.draw(1_000...3_000)
         waits = method == .put ? false : random.happens(750_000)
         beganAt = now
         revisionAtStart = revision
@@ -79,6 +85,9 @@ extension Workloads {
 
     private func step(_ client: LockClient) {
         guard world.now < world.runEnd else { return }
+        if client.attempt == nil, let holder = lockCheck.strandedHolder.take() {
+            return evict(holder, by: client)
+        }
         let attempt = client.attempt ?? beginAttempt(client)
         if client.random.happens(300_000) { client.node = availability.anyNode(&client.random) }
         // Requests stop waiting when the run ends, so all keys must expire afterwards.
@@ -89,6 +98,17 @@ extension Workloads {
         if client.step == .acquire {
             (attempt.connection, attempt.revisionAtRequest) = (client.connection, highestReceived)
         }
+    }
+
+    /// Deletes only the key of a dead holder, as an operator would. That must free the lock.
+    private func evict(_ holder: Record, by client: LockClient) {
+        let line = "DELETE /kv/\(String(decoding: holder.key, as: UTF8.self))?redirect=no"
+        client.node = availability.anyNode(&client.random)
+        world.line(nodes[client.node], "gets \(line) of lock client \(client.index)")
+        network.send(
+            network.request(line, "If-Match: \"\(holder.revision.rawValue)\"\r\n", body: []),
+            on: &client.connection, to: client.node, for: .lockClient(client.index),
+            patience: 1_000 * millisecond)
     }
 
     private func beginAttempt(_ client: LockClient) -> LockAttempt {
@@ -124,7 +144,7 @@ extension Workloads {
     }
 
     func take(_ end: RequestEnd, for client: LockClient) throws(Violation) {
-        guard let attempt = client.attempt else { return }
+        guard let attempt = client.attempt else { return schedule(client, after: 0) }
         let response: ReceivedResponse? = if case .response(let response) = end { response } else { nil }
         let body = JSONMembers(response?.body ?? [])
         if let response, [400, 403, 405, 411].contains(response.status) {

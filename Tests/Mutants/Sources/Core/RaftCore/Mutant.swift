@@ -273,6 +273,12 @@ public enum Mutant: String, CaseIterable, Sendable {
     case waiterNotRenewed
     /// A node keeps renewing the lease of a `POST /lock` whose client has disconnected.
     case departedWaiterRenewed
+    /// A follower's waiter has its place on a lease with the TTL that it wants as the holder.
+    case waiterHasLongLease
+    /// The write that takes a lock leaves the holder's place in the queue.
+    case holderKeepsPlace
+    /// A node sends the revocation of a failed `POST /lock` only once.
+    case revocationNotRepeated
     /// Forwarded requests on a lost connection count as not sent (rule 18).
     case sentRequestTakenForUnsent
     /// The response to a request whose client has left goes to the next request (rule 16).

@@ -152,9 +152,7 @@ function showAccess() {
   $('sign-out').hidden = !token;
   // Links cannot carry the token, so the browser would ask for it again.
   $('to-status').hidden = $('to-metrics').hidden = !!token || isSignedOut;
-  $('to-leases').hidden = $('to-clients').hidden = !isAdmin();
-  // Older nodes keep no tokens in the cluster, and report no `access`.
-  $('to-tokens').hidden = !isAdmin() || !status?.access;
+  $('to-leases').hidden = $('to-clients').hidden = $('to-tokens').hidden = !isAdmin();
   $('new').hidden = !isAdmin() && !access?.grants.some(grant => grant.write);
   if (!access) return;
   const end = Date.parse(access.expires), now = Date.now();

@@ -13,12 +13,8 @@ const onlyKey = key => ({ start: key, end: `${key}\0` });
  * @param {object} [filter]
  * @param {object} [options]
  */
-async function readHistory(range, limit, filter, options) {
-  const query = { ...range, history: true, limit };
-  const answer = await readKeys({ ...query, ...filter, earliest: 'no' }, 'kv', options);
-  // During an upgrade, a proxy may pass the request to an older node.
-  return answer.body?.code === 'unknown_parameter' ? readKeys(query, 'kv', options) : answer;
-}
+const readHistory = (range, limit, filter, options) =>
+  readKeys({ ...range, history: true, limit, ...filter, earliest: 'no' }, 'kv', options);
 /**
  * The latest change in a range, without its values. Null after an error, and undefined if none is known.
  * @param {object} range

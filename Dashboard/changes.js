@@ -40,7 +40,7 @@ async function save(revision) {
   if (!bytes) { notify('bad', 'This is not valid base64.'); return; }
   if (!may('write', key)) { notify('bad', grantsText('write')); return; }
   if (!await allowsTypedTTL(entry) || open !== entry) return;
-  if (revision && typedTTL() && !isValueDirty() && hasExpirySteps()) { await saveTTL(entry); return; }
+  if (revision && typedTTL() && !isValueDirty()) { await saveTTL(entry); return; }
   const fault = jsonFault();
   if (fault && !await confirmed(`This is not valid JSON. ${fault.text}`, 'Save anyway', true)) {
     if (open === entry) goToFault();
@@ -48,7 +48,7 @@ async function save(revision) {
   }
   if (open !== entry) return;
   if (!may('read', key)) { await saveUnseen(key, bytes, contentType); return; }
-  const { answer, stored, present } = await store(key, bytes, contentType, savedExpiry(entry), revision);
+  const { answer, stored, present } = await store(key, bytes, contentType, savedExpiry(), revision);
   if (open !== entry) return;
   if (present) { showConflict(present); return; }
   if (!stored) { showError(answer); return; }
@@ -70,7 +70,7 @@ async function save(revision) {
 async function saveUnseen(key, bytes, contentType) {
   const entry = open, text = `Your token may not read “${key}”. If this key exists, saving replaces its value.`;
   if (!await confirmed(text, 'Save', true)) return;
-  const put = { key, base64: toBase64(bytes), contentType, ...savedExpiry(entry) };
+  const put = { key, base64: toBase64(bytes), contentType, ...savedExpiry() };
   const answer = await transact({ then: [{ put }] });
   if (open !== entry) return;
   if (answer.status !== 200) { showError(answer); return; }
@@ -159,7 +159,10 @@ function setBusy(isOn) {
 
 async function deleteKey() {
   const entry = open, { key, revision, contentType } = entry;
-  if (!await confirmed(`Delete the key “${key}”?`, 'Delete', true) || open !== entry) return;
+  const isRelease = isHeldLock(entry);
+  const question = isRelease ? `Release the lock “${key}”? Its holder loses it, and may still be running.`
+    : `Delete the key “${key}”?`;
+  if (!await confirmed(question, isRelease ? 'Release' : 'Delete', true) || open !== entry) return;
   await busy(async () => {
     const change = { if: [{ key, revision }], then: [{ delete: { key } }], else: [{ get: { key } }] };
     const answer = await transact(change);
@@ -171,6 +174,7 @@ async function deleteKey() {
     history.replaceState(null, '', folderAddress(listed.folder, listed.search));
     arrive();
     if (listed.search) find();
+    if (isRelease) { conclude('good', `Released “${key}”.`); return; }
     const undo = button('Restore it', 'small', async () => {
       const { answer, stored } = await store(key, entry.bytes, contentType, expiryOf(entry), 0);
       if (stored) go(addressOf(key));
@@ -179,7 +183,10 @@ async function deleteKey() {
     conclude('good', `Deleted “${key}”. `, undo);
   });
 }
-$('editor').addEventListener('submit', event => { event.preventDefault(); busy(() => save(open.revision)); });
+$('editor').addEventListener('submit', event => {
+  event.preventDefault();
+  if (!isHeldLock(open)) busy(() => save(open.revision));
+});
 $('delete').addEventListener('click', deleteKey);
 $('discard').addEventListener('click', () => {
   drafts.delete(open.key ?? '');

@@ -107,11 +107,15 @@ function showAbout() {
   const { key, revision, version, createdRevision, lease, contact } = open, exists = revision > 0;
   const isReadOnly = key !== null && !may('write', key);
   $('read-only').hidden = !isReadOnly;
-  $('save').hidden = $('upload').hidden = $('indent').disabled = isReadOnly;
-  $('value').readOnly = $('type').readOnly = isReadOnly || isBusy;
+  // Only its holder changes a lock. Others can release it.
+  const isLock = isHeldLock(open), isFixed = isReadOnly || isLock;
+  $('save').hidden = $('upload').hidden = $('indent').disabled = isFixed;
+  $('value').readOnly = $('type').readOnly = isFixed || isBusy;
   showTTLField();
-  $('delete').hidden = $('move-key').hidden = !exists || isReadOnly;
-  $('copy-key').hidden = !exists || $('new').hidden;
+  $('delete').hidden = !exists || isReadOnly;
+  setText($('delete'), isLock ? 'Release…' : 'Delete…');
+  $('move-key').hidden = !exists || isFixed;
+  $('copy-key').hidden = !exists || isLock || $('new').hidden;
   $('key-menu').hidden = !exists && isReadOnly;
   $('download').hidden = !exists;
   // Links cannot carry the token.
@@ -133,6 +137,7 @@ function showAbout() {
   const rows = facts.map(([name, value]) => make('div', null, make('dt', null, name), make('dd', null, value)));
   $('about').replaceChildren(...rows);
   keepAuthor();
+  keepLock();
 }
 /** There is something to discard only after a change, and for a new key. */
 function showDirty() { $('discard').hidden = !isDirty() && open.key !== null; }

@@ -1,6 +1,4 @@
 // Keeps, sets or removes the expiry of the open key. An empty TTL field keeps it, and `none` removes it.
-/** Whether the cluster has `"ttl":"keep"` and the step `expire`. Before that, the page writes value and TTL together. */
-const hasExpirySteps = () => status?.cluster.format?.active >= 8;
 const typedTTL = () => String($('ttl').value).trim();
 
 /**
@@ -11,17 +9,13 @@ function expiryOf(entry) {
   if (entry.lease !== undefined) return { lease: entry.lease };
   return entry.ttl === undefined ? {} : { ttl: `${Math.max(1, secondsLeft(entry) ?? 0)}s` };
 }
-/**
- * The fields of the put that saves an entry.
- * @param {any} entry
- */
-function savedExpiry(entry) {
+/** The fields of the put that saves the open key. */
+function savedExpiry() {
   const ttl = typedTTL();
-  if (ttl) return ttl === 'none' ? {} : { ttl };
-  return hasExpirySteps() ? { ttl: 'keep' } : expiryOf(entry);
+  return ttl === 'none' ? {} : { ttl: ttl || 'keep' };
 }
 /**
- * Asks before a typed TTL takes a key from its lease, because that key may be a lock.
+ * Asks before a typed TTL takes a key from its lease, whose owner expects the key to end with it.
  * @param {any} entry
  */
 async function allowsTypedTTL({ lease }) {

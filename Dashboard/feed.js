@@ -58,7 +58,7 @@ function extendFeed() {
 /** @param {string} folder */
 function showChanges(folder) {
   feed.rows = new Map(collapsed(feed.changes).map(({ change, hiddenCount }) => {
-    const content = JSON.stringify([change, hiddenCount, hasUndo()]);
+    const content = JSON.stringify([change, hiddenCount]);
     return [content, feed.rows.get(content) ?? changeRow(folder, change, hiddenCount)];
   }));
   setChildren($('change-list'), [...feed.rows.values()]);

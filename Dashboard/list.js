@@ -169,8 +169,7 @@ async function deleteFolder() {
   const amount = `${total.isAll ? '' : 'more than '}${count(total.keys, 'key')}`;
   const steps = total.keys > listMax ? ` They are deleted in steps of ${number(listMax)}.` : '';
   const begins = total.keys === 1 ? 'begins' : 'begin';
-  const undo = !keepsVersions() ? 'This cannot be undone.'
-    : 'You can undo this while the cluster keeps their versions, except for keys with a TTL or lease.';
+  const undo = 'You can undo this while the cluster keeps their versions, except for keys with a TTL or lease.';
   const text = `Delete ${amount} that ${begins} with “${prefix}”?${steps} ${undo}`;
   if (!await confirmed(text, `Delete ${amount}`, true)) return;
   $('delete-folder').disabled = true;

@@ -1,5 +1,5 @@
-// Names the holder of a lock. Converts between a lock's name and its two grants, like GrantOptions.swift, so that the
-// page shows a lock as one right.
+// Shows the holder and the waiters of a lock. Converts between a lock's name and its two grants, like
+// GrantOptions.swift, so that the page shows a lock as one right.
 /** @typedef {{prefix: string, exact?: boolean, read?: boolean, write?: boolean}} Grant */
 
 /**
@@ -12,6 +12,50 @@ function holderOf(contentType, value) {
   const [, process, host] = /^text\/plain; *(?:process=(\d+); *)?host=([\w.-]+)(?:;|$)/.exec(contentType ?? '') ?? [];
   if (!host || !/^\d{1,20}$/.test(process ?? value)) return null;
   return { text: `process ${process ?? value} on ${host}`, hasOwnValue: !!process };
+}
+
+/**
+ * The path that shows the state of a lock or an election; null for any other key.
+ * @param {string | null | undefined} key
+ */
+function lockPathOf(key) {
+  const [, kind, name] = /^(lock|election)\/(?!\1\/)(.+)/s.exec(key ?? '') ?? [];
+  return name && hasPath(name) ? `${kind}/${encodeURIComponent(name)}` : null;
+}
+/** @param {{key: string | null, lease?: string, ttl?: number}} entry */
+const isHeldLock = ({ key, lease, ttl }) => !!lockPathOf(key) && (lease !== undefined || ttl !== undefined);
+
+/** @typedef {{key: string, value: string, encoding: string, contentType: string, lease?: string, ttl?: number}} Contender */
+/** The lock and revision whose state was last requested, and when. */
+let shownLock = { path: '', revision: 0, at: 0 };
+/** Reads the state of the open lock every two seconds, because renewals and waiters do not change its key. */
+async function keepLock() {
+  const path = lockPathOf(open?.key) ?? '', revision = open?.revision, now = Date.now();
+  if (path !== shownLock.path) $('lock').hidden = true;
+  else if (document.hidden || (revision === shownLock.revision && now - shownLock.at < 2000)) return;
+  const own = shownLock = { path, revision, at: now };
+  if (!path) return;
+  const answer = await request(`${path}?timeout=1500ms`);
+  if (own !== shownLock) return;
+  $('lock').hidden = false;
+  /** @type {Contender[]} */
+  const waiters = answer.body?.waiters ?? [];
+  setText($('lock-state'), answer.status === 200 ? lockText(answer.body.holder, waiters.length) : explain(answer));
+  $('lock-waiters').replaceChildren(...waiters.slice(0, namedMax).map(waiter => make('li', null, ...waiterText(waiter))));
+}
+setInterval(keepLock, 500);
+/** @param {Contender | null} holder @param {number} waiterCount */
+function lockText(holder, waiterCount) {
+  const state = !holder ? 'The lock is free.' : holder.ttl === undefined ? 'The lock is held, and does not expire.'
+    : `The lock is held, and expires in ${duration(Math.ceil(holder.ttl))} unless it is renewed.`;
+  return `${state} ${waiterCount ? `${count(waiterCount, 'client')} waiting:` : 'Nobody is waiting.'}`;
+}
+/** @param {Contender} waiter */
+function waiterText({ key, value, encoding, contentType, lease }) {
+  const client = holderOf(contentType, value);
+  const hasValue = value && encoding === 'utf-8' && (!client || client.hasOwnValue);
+  const parts = [...(client ? [client.text] : []), ...(hasValue ? [valuePreview(key, value, value.length)] : [])];
+  return [...parts.flatMap(part => [part, ' · ']), `lease ${lease}`];
 }
 
 /**

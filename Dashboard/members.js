@@ -75,9 +75,8 @@ function showRow(row, member, role, isCut) {
   setText(row.says, says);
   row.says.className = isCut ? 'says bad' : 'says';
 }
-/** Whether a learner will become a voter. Version 0.1 has no other learners, and does not mark them. */
-const isRising = member =>
-  member.role === 'learner' && (!!member.rising || !!member.replaces || !status.cluster.format);
+/** Whether a learner will become a voter. */
+const isRising = member => member.role === 'learner' && (!!member.rising || !!member.replaces);
 function learnerText(member) {
   if (member.replaces) return `replaces node ${member.replaces} once it has caught up`;
   return isRising(member) ? 'no vote until it has caught up' : 'non-voting read replica';

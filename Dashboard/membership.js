@@ -3,7 +3,6 @@
 let memberChange = null;
 let shownWarnings = '';
 
-/** Nodes of version 0.1 cannot change members, and report no free id. */
 const canChangeMembers = () => isAdmin() && status.cluster.nextMemberId !== undefined && status.node.role !== 'removed';
 
 function showMembership() {

@@ -98,7 +98,6 @@ function explain(answer) {
   if (answer.status === -1) return `This node is not responding (${answer.error}).`;
   if (answer.status === 0 || answer.status === 307) return 'The request was redirected, and this page does not follow redirects.';
   if (answer.status === 401) return 'This node requires a token.';
-  if (answer.status === 501) return `This node cannot do that: ${detail || ''}`;
   if (!answer.body && [502, 503, 504].includes(answer.status)) {
     return `The proxy in front of this node gets no response from it (${answer.status}).`;
   }

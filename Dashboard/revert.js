@@ -1,14 +1,10 @@
 // Undoes a change, or reverts a key or a folder, after a dry run.
 const namedMax = 100;
-const keepsVersions = () => status?.cluster.format?.active >= 4;
-const hasUndo = () => status?.cluster.format?.active >= 6;
-const mayRevert = prefix => keepsVersions() && mayAll('read', prefix) && mayAll('write', prefix);
+const mayRevert = prefix => mayAll('read', prefix) && mayAll('write', prefix);
 const scopeText = ({ key, prefix }) => key || prefix ? `“${key || prefix}”` : 'all keys';
 
 function explainHistory(answer) {
-  const { code } = answer.body || {};
-  if (['unknown_parameter', 'no_route'].includes(code)) return 'This node is too old to keep versions.';
-  if (code !== 'compacted') return explain(answer);
+  if (answer.body?.code !== 'compacted') return explain(answer);
   // The response to a dry run names the cause, and the earliest state that works.
   const cause = answer.body.detail?.match(/exactly\. (.*)/s)?.[1] ?? 'Try a later change, a single key, or a backup.';
   return `The cluster no longer has the full history of that revision, so nothing was changed. ${cause}`;
@@ -99,7 +95,7 @@ async function showWritten() {
 /** A button that takes back these revisions of this cluster, and no others. */
 function undoButton(revisions) {
   const cluster = status?.cluster.id;
-  return revisions.length && hasUndo() ? button('Undo…', 'small', () => alone(() => askToUndo(revisions, cluster))) : '';
+  return revisions.length ? button('Undo…', 'small', () => alone(() => askToUndo(revisions, cluster))) : '';
 }
 let isWorking = false;
 /** Ignores further clicks while an action runs, because all of them share one dialog. */

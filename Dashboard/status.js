@@ -207,8 +207,7 @@ function showClusterName(name) {
   const hue = isProduction ? 0 : 100 + [...name].reduce((sum, letter) => (sum * 31 + letter.codePointAt(0)) % 199, 0);
   document.body.style.setProperty('--cluster', name ? `hsl(${hue} 80% 27%)` : '');
 }
-/** Nodes of version 0.1 report no format. */
-function formatText({ active = 1, supported = 1, heldBackBy = [] } = {}) {
+function formatText({ active, supported, heldBackBy }) {
   const why = heldBackBy.length ? `, held back by ${nodes(heldBackBy.map(member => member.id))}` : '';
   return active < supported ? `${active} of ${supported}${why}` : String(active);
 }

@@ -24,8 +24,7 @@ async function readTokens() {
   const answer = await request('cluster/tokens?redirect=no&timeout=3s');
   if (reading !== tokens.reading || !isAdmin()) return;
   if (answer.status !== 200) {
-    const isOld = answer.body?.code === 'no_route';
-    setText($('tokens-note'), isOld ? 'This node’s version keeps no tokens in the cluster.' : explain(answer));
+    setText($('tokens-note'), explain(answer));
     return;
   }
   const firstOfFile = answer.body.tokens.length - Number(answer.headers.get('Rast-File-Tokens'));
@@ -40,10 +39,9 @@ async function readTokens() {
   $('tokens-open').hidden = !isClusterOpen();
   $('new-token').hidden = false;
 }
-/** A node lists only its own tokens file, and an older version lists none. */
+/** A node lists only its own tokens file. */
 function unlistedFiles() {
-  const { tokensFile, otherTokensFiles = [] } = status?.access ?? {};
-  if ((status?.cluster?.format?.supported ?? 1) < 8) return tokensFile ? ' This node’s version does not list its tokens file.' : '';
+  const { otherTokensFiles = [] } = status?.access ?? {};
   return otherTokensFiles.map(id => ` Member ${id} has another tokens file, which “rast token list” includes.`).join('');
 }
 function newTokenRow(shown) {
@@ -183,7 +181,7 @@ function pinNotice(kind, text, content = [], actions = []) {
 async function revokeToken(name) {
   // Browsers resolve these path segments, even if they are escaped.
   if (name === '.' || name === '..') {
-    announce('bad', 'A browser cannot send this name. Use the command:', ...commandBox(`rast token remove ${name}`));
+    announce('bad', 'A browser cannot send this name. Use the command:', ...commandBox(`rast token revoke ${name}`));
     return;
   }
   // Another admin may have revoked a token since the last reading.

@@ -52,9 +52,9 @@ def row(page, node):
 
 def formats(page, status):
     fact = page.locator("#facts div", has_text="Format").locator("dd")
-    status["cluster"]["format"] = {"active": 1, "supported": 2, "heldBackBy": [{"id": 3, "reason": "old_version"}]}
+    status["cluster"]["format"] = {"active": 9, "supported": 10, "heldBackBy": [{"id": 3, "reason": "old_version"}]}
     page.route("**/status", lambda route: route.fulfill(json=status))
-    expect(fact).to_have_text("1 of 2, held back by node 3")
+    expect(fact).to_have_text("9 of 10, held back by node 3")
     page.unroute("**/status")
     expect(fact).to_have_text(re.compile(r"^\d+$"))
 

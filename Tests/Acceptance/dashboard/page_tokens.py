@@ -8,7 +8,7 @@ from playwright.sync_api import Locator, Page, Route, expect
 
 from lib.cluster import SMALL_FILES, Cluster, call, wait_until
 from page_access import sign_in
-from page_setup import Visitor, check, go
+from page_setup import Visitor, check
 
 ODD_NAME, ODD_PREFIX = "<b>ci</b>/ü ?#%", "<img alt=x>/"
 
@@ -60,18 +60,11 @@ def take_secret(page: Page) -> str:
 
 
 def other_nodes(page: Page, status: Any) -> None:
-    """Warnings about access are shown. Older nodes have no view of tokens."""
-    expect(page.locator("#to-tokens")).to_be_visible()
+    """Warnings about access are shown."""
     codes = ["less_protected", "tokens_differ", "tokens_reload_failed"]
     warnings = [{"code": code, "message": f"About {code}."} for code in codes]
-    old = {name: value for name, value in status.items() if name != "access"}
-    page.route("**/status", lambda route: route.fulfill(json=old | {"warnings": warnings}))
-    page.route("**/cluster/tokens?*", lambda route: route.fulfill(status=404, json={"code": "no_route"}))
+    page.route("**/status", lambda route: route.fulfill(json=status | {"warnings": warnings}))
     expect(page.locator("#warnings li")).to_have_text([each["message"] for each in warnings])
-    expect(page.locator("#to-tokens")).to_be_hidden()
-    go(page, "#/tokens")
-    expect(page.locator("#tokens-note")).to_contain_text("keeps no tokens")
-    expect(page.locator("#new-token")).to_be_hidden()
     page.unroute_all()
 
 

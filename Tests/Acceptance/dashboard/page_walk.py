@@ -1,5 +1,6 @@
 # Walks the dashboard's main paths, for CI: sign in, edit, search, move, undo, tokens and the cluster's summary.
 # A single node has no elections.
+import contextlib
 import json
 import pathlib
 import re
@@ -33,7 +34,7 @@ def run(visitor: Visitor, rast: pathlib.Path, folder: pathlib.Path) -> None:
         page = visitor.visit(1, is_open=False, is_patient=True)
         sign_in(page, token)
         for step in [first_page, recent_changes, edit, search, refused_moves, move, keyboard, masks, yaml_colours,
-                     expiry, old_expiry, locks, clients, new_token, file_token, summary]:
+                     expiry, locks, lock_queue, clients, new_token, file_token, summary]:
             step(page, store)
             expect(page.locator("img")).to_have_count(0)
             check("hunter2" not in page.content(), f"{step.__name__}: the page shows a secret")
@@ -64,6 +65,22 @@ def locks(page: Page, store: Store) -> None:
     expect(page.locator("#changes-note")).to_contain_text("such as locks, are not listed")
     open_key(page, "lock/shop/package")
     expect(page.locator("#about")).to_contain_text("process 42 on web-1")
+
+
+def lock_queue(page: Page, store: Store) -> None:
+    """A lock shows its remaining time and its waiters. It cannot be edited, and a release lets the next waiter in."""
+    store.cluster.ask(1, "/lock/shop/deploy?ttl=30m", "POST", "job-77")
+    lease = store.post("/leases", {"ttl": "1h"})["id"]
+    with contextlib.suppress(OSError):
+        store.cluster.ask(1, f"/lock/shop/deploy?lease={lease}&wait=1ms", "POST", "job-78")
+    open_key(page, "lock/shop/deploy")
+    expect(page.locator("#lock-state")).to_contain_text(re.compile(r"expires in (29|30) min.* 1 client waiting"))
+    expect(page.locator("#lock-waiters li")).to_have_text([f"job-78 · lease {lease}"])
+    expect(page.locator("#save")).to_be_hidden()
+    press(page.get_by_role("button", name="Release…"))
+    press(page.locator("#ask-yes"))
+    expect(page.locator("#done")).to_contain_text("Released “lock/shop/deploy”.")
+    store.cluster.ask(1, f"/lock/shop/deploy?lease={lease}", "POST", "job-78")
 
 
 def recent_changes(page: Page, store: Store) -> None:
@@ -283,18 +300,6 @@ def expiry(page: Page, store: Store) -> None:
     expect(page.locator("#save")).to_be_enabled()
     save(page, "5")
     check("lease" in store.entries(key)[0], "an edit has detached a key from its lease")
-
-
-def old_expiry(page: Page, store: Store) -> None:
-    """Before format 8, the page sends the value and a duration. The status is mocked, because formats only rise."""
-    state = store.cluster.status(1)
-    state["cluster"]["format"]["active"] = 7
-    state["node"]["version"] = "older"
-    page.route("**/status", lambda route: route.fulfill(json=state))
-    expect(page.locator("#version")).to_have_text("rast older")
-    steps = change_expiry(page, store, "shop/old-rate")
-    check(all("put" in step and step["put"].get("ttl") != "keep" for step in steps), f"format 7 refuses {steps}")
-    page.unroute("**/status")
 
 
 def clients(page: Page, store: Store) -> None:

@@ -2,16 +2,21 @@
 import asyncio
 import sys
 
-from rast import AsyncRast
+from rast import AsyncRast, RastError
 
 
 async def compete() -> None:
     async with AsyncRast() as client:
-        while True:
-            async with client.lock("lock/shared") as lock:
-                print(lock.fence, flush=True)
-                if not await asyncio.to_thread(sys.stdin.readline):
-                    return
+        has_input = True
+        while has_input:
+            try:
+                async with client.lock("lock/shared") as lock:
+                    print(lock.fence, flush=True)
+                    has_input = bool(await asyncio.to_thread(sys.stdin.readline))
+            except RastError as error:
+                # An outage can keep the package from confirming the lock after the block.
+                if error.code != "lock_lost":
+                    raise
 
 
 asyncio.run(compete())

@@ -3,7 +3,7 @@
 set -u
 IFS=, read -ra nodes <<<"$RAST_ENDPOINTS"
 ask() { # PATH OPTION…
-    curl -sf --cacert "$RAST_CACERT" -H "Authorization: Bearer $RAST_TOKEN" "${nodes[0]}$1" "${@:2}"
+    curl -sf --cacert "$RAST_CACERT" ${RAST_TOKEN:+--oauth2-bearer "$RAST_TOKEN"} "${nodes[0]}$1" "${@:2}"
 }
 next_node() {
     nodes=("${nodes[@]:1}" "${nodes[0]}")

@@ -9,5 +9,8 @@ while (!isStopped) {
   await rast.lock('lock/shared', async lock => {
     console.log(String(lock.fence));
     isStopped = (await lines.next()).done === true;
+  }).catch(error => {
+    // An outage can keep the package from confirming the lock after the block.
+    if (error.code !== 'lock_lost') throw error;
   });
 }

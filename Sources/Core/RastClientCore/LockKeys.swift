@@ -27,17 +27,4 @@ package struct LockKeys: Sendable {
             + "For the key \(quoted(Array(name.utf8))), use the name "
             + "\(quoted(Array(name.utf8.dropFirst(prefix.count))))."
     }
-
-    /// Of entries with the queue's prefix, the last one that was created before the revision `arrival`.
-    package func predecessor<Entry>(
-        of arrival: UInt64, among entries: [Entry], _ describe: (Entry) -> (key: [UInt8], created: UInt64)
-    ) -> Entry? {
-        let ahead = entries.compactMap { entry -> (entry: Entry, created: UInt64)? in
-            let (key, created) = describe(entry)
-            // The queue of `a/b` has the prefix of that of `a`.
-            let isInQueue = key.dropFirst(queue.utf8.count).allSatisfy("0123456789".utf8.contains)
-            return isInQueue && created < arrival ? (entry, created) : nil
-        }
-        return ahead.max { $0.created < $1.created }?.entry
-    }
 }

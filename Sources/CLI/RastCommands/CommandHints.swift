@@ -17,7 +17,7 @@ package struct CommandHints {
     package func correction(of error: String) -> String? {
         guard let command = words.first else { return nil }
         // The parser takes PEM text for an option, because it begins with dashes.
-        if error.contains("Invalid option"), words.contains(where: { $0.contains("-----BEGIN") }) {
+        if words.prefix(while: { $0 != "--" }).contains(where: { $0.contains("-----BEGIN") }) {
             return command == "put"
                 ? "The value starts with a dash: put -- before the key, or use --file."
                 : "An argument is PEM text instead of a path; specify a file, not its contents."

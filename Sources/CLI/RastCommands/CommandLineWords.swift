@@ -1,6 +1,5 @@
 // Adapts the words of the command line for the parser: their order, and negative numbers.
 internal import Glibc
-internal import RastClientCore
 package import RastProgramSupport
 
 /// The words of a command line, as the parser gets them.
@@ -122,18 +121,17 @@ package enum CommandLineWords {
         if error.hasSuffix(" <bytes>'"), error.contains("is invalid") {
             return "\(error): it expects bytes, or a size such as 64MiB, 512Mi or 1.5GB"
         }
-        guard error.hasPrefix("Error: Unknown option '-") || error.hasPrefix("Unknown option '-"),
-            !error.contains("'--"), let command = words.first, textCommands.contains(command)
+        guard error.trimmingPrefix("Error: ").hasPrefix("Unknown option '-"), !error.contains("Did you mean"),
+            let command = words.first, textCommands.contains(command),
+            command == "put" || !error.contains("'--")
         else { return error }
-        let text = error.hasSuffix(".") ? String(error.dropLast()) : error
-        return "\(text). If an argument starts with a dash, put -- before it, as in `rast \(command) -- …`."
+        return dashAdvice(for: "rast \(command)")
     }
 
-    /// An error of the parser without the secrets among the words. The parser quotes any word that it
-    /// refuses, and it takes a PEM key for an option, because of its dashes.
-    package static func withoutSecrets(_ error: String, _ words: [String]) -> String {
-        let values = words.map { $0.replacing(#/^--[a-z][a-z0-9-]*=/#, with: "") }
-        return MisplacedSecret.hiding(values.filter(MisplacedSecret.isLikely), in: error)
+    /// The error for an argument that is taken for an option. It is not quoted, because it may be a secret.
+    package static func dashAdvice(for command: String) -> String {
+        "An argument starts with a dash, but is not a valid option here. If it is not meant as an option, "
+            + "put -- before it, as in `\(command) -- …`."
     }
 
     /// No option of `rast` begins with a digit.

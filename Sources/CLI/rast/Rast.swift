@@ -1,7 +1,6 @@
 // The `rast` program: its subcommands, error output and exit status (cli.md).
 internal import ArgumentParser
 internal import Glibc
-internal import RastClientCore
 internal import RastCommands
 internal import RastProgramSupport
 
@@ -75,13 +74,21 @@ struct Rast: ParsableCommand {
         } catch {
             exitIfFailure(error)
             let code = exitCode(for: error)
-            if code.isSuccess {
-                printLine(HelpText.arranged(fullMessage(for: error), for: CommandLine.arguments))
-                Glibc.exit(0)
-            }
+            if code.isSuccess { exit(showing: fullMessage(for: error)) }
             printError(oneLine(error))
             Glibc.exit(code == .validationFailure ? 2 : 1)
         }
+    }
+
+    /// Prints the help or the version. That is a success only if the user has asked for nothing else.
+    private static func exit(showing text: String) -> Never {
+        let request = HelpRequest(Array(CommandLine.arguments.dropFirst()), root: configuration)
+        if request.isIntended || request.namesHelp {
+            printLine(HelpText.arranged(text, for: CommandLine.arguments))
+        }
+        if request.isIntended { Glibc.exit(0) }
+        printError(request.problem)
+        Glibc.exit(2)
     }
 
     fileprivate static func prepared(_ words: [String]) throws(UsageError) -> [String] {
@@ -95,14 +102,11 @@ struct Rast: ParsableCommand {
 
     /// The parser's error and a hint at the right `--help`, without the usage text.
     private static func oneLine(_ error: any Error) -> String {
-        let problem = CommandLineWords.withoutSecrets(message(for: error), words).split(separator: "\n")
-            .joined(separator: " ")
+        let problem = message(for: error).split(separator: "\n").joined(separator: " ")
         let command = configuration.subcommands.map { $0.configuration }
             .first { $0.commandName == words.first }
         let hints = CommandHints(words, subcommands: command.map(subcommandNames(of:)) ?? [])
-        if let correction = hints.correction(of: problem) {
-            return MisplacedSecret.hiding(words.filter(MisplacedSecret.isCertain), in: correction)
-        }
+        if let correction = hints.correction(of: problem) { return correction }
         let text = CommandLineWords.completed(problem, words)
         let hint = fullMessage(for: error).split(separator: "'").last { $0.hasSuffix(" --help") }
         guard let hint else { return text }

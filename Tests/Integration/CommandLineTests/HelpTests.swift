@@ -51,6 +51,42 @@ extension CLI {
             #expect(try help(["help", "watch"]).contains(" [<options>] [<prefix>] [-- <command> ...]\n"))
         }
 
+        @Test(
+            "the help and the version succeed if nothing else is asked for",
+            arguments: [
+                "", "-h", "--version", "put -h", "cp --help", "token", "token create --help", "get --version",
+                "--context prod put --help", "help put", "--generate-completion-script bash",
+            ])
+        func requested(line: String) throws {
+            #expect(try !ShellSession().run("rast \(line) 2>/dev/null").isEmpty)
+        }
+
+        @Test(
+            "an argument that the parser takes for -h or --version is a usage error",
+            arguments: [
+                ("put k '-Xmx2g -XX:+UseShenandoahGC'", "`rast put -- …`"), ("put k -h", "`rast put -- …`"),
+                ("put put -h", "`rast put -- …`"), ("put k '- host: db1'", "`rast put -- …`"),
+                ("lock job ls -lh", "`rast lock -- …`"), ("token create -ah", "`rast token create -- …`"),
+                ("get k --version 1", "rast history"), ("revert k --version 1", "rast history"),
+            ])
+        func mistaken(line: String, advice: String) throws {
+            let shell = try ShellSession()
+            #expect(try shell.run("rast \(line) 2>errors", 2).isEmpty)
+            try shell.run("cat errors", 0, advice)
+        }
+
+        @Test("--help among other arguments prints the help, and fails")
+        func helpWithArguments() throws {
+            try ShellSession().run("rast put k v --help", 2, "USAGE: rast put", "nothing was done")
+        }
+
+        @Test(
+            "a value that is taken for an option is not quoted",
+            arguments: ["-s3cret", "-s3chret", "--s3cret"])
+        func unquotedValue(value: String) throws {
+            #expect(try !ShellSession().run("rast put k \(value)", 2, "put -- before it").contains("s3c"))
+        }
+
         @Test("a command's own options come first, and tuning options only in the long help")
         func order() throws {
             let lock = try help(["lock", "--help"]).matches(of: /\n(ARGUMENTS|OPTIONS|CLUSTER):\n/)

@@ -166,6 +166,22 @@ extension CLI {
             }
         }
 
+        @Test("a backup replaces only a backup of the same cluster")
+        func replacement() throws {
+            let shell = try ShellSession()
+            let (used, empty) = (try ImportNode(in: shell), try ImportNode(in: shell))
+            shell.profile = "set -e; export RAST_ENDPOINTS=\(used.url)"
+            try shell.run(
+                "touch b.gz; rast backup b.gz; rast put a 1; rast backup b.gz; cp b.gz good", 0, "1 key")
+            try shell.run("ln -s b.gz link; rast backup link; cp b.gz good")
+            for file in ["b.gz", "link"] {
+                try shell.run("rast backup \(file) --endpoints \(empty.url)", 1, "has 0 keys", "move the old")
+            }
+            try shell.run("cmp b.gz good; test ! -e b.gz.part")
+            try shell.run("echo text | gzip >other.gz; rast backup other.gz", 1, "is not a backup")
+            #expect(try shell.run("zcat other.gz") == "text\n")
+        }
+
         @Test(
             "a backup outlasts a pause of 7 s, unless --timeout is shorter",
             arguments: [("", 1, "not a backup"), ("--timeout 2s", 3, "incomplete response")]

@@ -16,8 +16,9 @@ struct BackupCommand: ParsableCommand {
             are replaced or removed only after the new file has been verified and synced to disk. The \
             command fails if the transfer stalls for \(pauseSeconds) seconds, or for --timeout if specified.
 
-            If FILE is a directory, the backup is named after the time and the cluster. Use `rast restore` \
-            to create a new cluster from a backup.
+            An existing FILE is replaced only if it is a backup of the same cluster. If FILE is a directory, \
+            the backup is named after the time and the cluster. Use `rast restore` to create a new cluster \
+            from a backup.
 
             EXAMPLES:
               rast backup /srv/backups --keep 14
@@ -52,7 +53,6 @@ struct BackupCommand: ParsableCommand {
     func run() throws {
         if file.isEmpty { throw UsageError("FILE expects a file name.") }
         try refuse("--verify", with: "--keep", if: verify && keep != nil)
-        try checkPath(file, for: "FILE", isNew: !verify)
         if verify { return try BackupFile.read(file, keepsRecords: false).report(as: file, in: output) }
         if file == "-" && isatty(1) == 1 {
             throw UsageError(
@@ -60,11 +60,18 @@ struct BackupCommand: ParsableCommand {
         }
         var client = try options.client()
         let folder = try folder()
-        if file != "-", folder == nil { try refuseOtherFile() }
+        let replaced = file != "-" && folder == nil ? try clusterOfReplacedBackup() : nil
         let writer = BackupWriter(to: file == "-" ? nil : try AtomicFile(folder?.draft ?? file))
         defer { writer.end() }
         let backup = try download(with: &client, to: writer)
         let cluster = backup.content.head.cluster
+        // A node that has started on an empty directory, as after a failed mount, is a new cluster.
+        if let replaced, replaced != cluster {
+            throw StartFailure(
+                "\(file) is a backup of cluster \(replaced), but the endpoints belong to cluster \(cluster), "
+                    + "which has \(keyCount(backup.content.head.keys)). Nothing was changed. If that is the "
+                    + "right cluster, move the old file away, or choose another name.")
+        }
         let path = folder?.newPath(for: cluster)
         try writer.commit(as: path)
         if file == "-" { return }
@@ -104,16 +111,17 @@ struct BackupCommand: ParsableCommand {
         }
     }
 
+    /// The cluster of the backup in FILE; nil if there is nothing to lose.
+    ///
     /// A mistaken argument must not replace a token file, a key or a node's data.
-    private func refuseOtherFile() throws(StartFailure) {
+    private func clusterOfReplacedBackup() throws(StartFailure) -> ClusterID? {
         var status = stat()
-        guard stat(file, &status) == 0, status.st_mode & S_IFMT == S_IFREG else { return }
-        let raw = open(file, O_RDONLY | O_CLOEXEC)
-        guard raw >= 0 else { return }
-        defer { close(raw) }
-        var start: [UInt8] = [0, 0]
-        guard read(raw, &start, start.count) > 0, start != [0x1F, 0x8B] else { return }
-        throw StartFailure("\(file) exists and is not a backup: choose another file, or remove it first.")
+        guard stat(file, &status) == 0, status.st_mode & S_IFMT == S_IFREG, status.st_size > 0 else {
+            return nil
+        }
+        if let cluster = BackupFile.cluster(of: file, followsLink: true) { return cluster }
+        let problem = access(file, R_OK) == 0 ? "is not a backup" : "cannot be read"
+        throw StartFailure("\(file) exists and \(problem): choose another file, or remove it first.")
     }
 }
 

@@ -57,6 +57,20 @@ package struct BackupFile {
         throw failed("\(path): \(String(cString: strerror(errno))).\(advice)")
     }
 
+    /// The cluster in the header of a backup; nil for any other file.
+    static func cluster(of path: String, followsLink: Bool) -> ClusterID? {
+        let raw = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | (followsLink ? 0 : O_NOFOLLOW))
+        guard raw >= 0 else { return nil }
+        defer { close(raw) }
+        var decoder = BackupDecoder(keepsRecords: false)
+        var chunk = [UInt8](repeating: 0, count: 1 << 10)
+        while decoder.head == nil {
+            let count = Glibc.read(raw, &chunk, chunk.count)
+            guard count > 0, (try? decoder.feed(chunk.span.extracting(0..<count))) != nil else { break }
+        }
+        return decoder.head?.cluster
+    }
+
     /// Such as `of cluster 1f…, taken 2027-01-04T09:30:00Z`.
     package var origin: String {
         "of cluster \(content.head.cluster), taken \(label.time?.description ?? "at an unknown time")"

@@ -2,7 +2,6 @@
 internal import Glibc
 internal import RastKeyValue
 internal import RastProgramSupport
-internal import RastSnapshot
 internal import RastSystem
 internal import RastWire
 
@@ -47,7 +46,7 @@ struct BackupFolder {
     /// Later files do not count: they are those of a later run, or of a wrong clock.
     func prune(to count: Int, upTo newest: String, of cluster: ClusterID) throws(StartFailure) -> [String] {
         let older = try names().filter { Self.isName($0, of: cluster) }.map { path + $0 }
-            .filter { $0 < newest && Self.cluster(of: $0) == cluster }
+            .filter { $0 < newest && BackupFile.cluster(of: $0, followsLink: false) == cluster }
         let surplus = Array(older.sorted().dropLast(count - 1))
         for file in surplus where unlink(file) != 0 && errno != ENOENT {
             throw StartFailure(
@@ -77,19 +76,5 @@ struct BackupFolder {
                 String(cString: UnsafeRawPointer(entry).assumingMemoryBound(to: CChar.self) + offset))
         }
         return names
-    }
-
-    /// The cluster in the header of a backup; nil for a link, and for any other file.
-    private static func cluster(of path: String) -> ClusterID? {
-        let raw = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)
-        guard raw >= 0 else { return nil }
-        defer { close(raw) }
-        var decoder = BackupDecoder(keepsRecords: false)
-        var chunk = [UInt8](repeating: 0, count: 1 << 10)
-        while decoder.head == nil {
-            let count = read(raw, &chunk, chunk.count)
-            guard count > 0, (try? decoder.feed(chunk.span.extracting(0..<count))) != nil else { break }
-        }
-        return decoder.head?.cluster
     }
 }

@@ -42,8 +42,8 @@ struct ImportNode {
     }
 
     /// Keys with values and leases, then leases with TTLs.
-    func contents(from key: String = "AA==", by order: String = "KEY") throws -> [[String?]] {
-        let range = try call("kv/range", #"{"key":"\#(key)","range_end":"AA==","sort_target":"\#(order)"}"#)
+    func contents(from key: String = "AA==") throws -> [[String?]] {
+        let range = try call("kv/range", #"{"key":"\#(key)","range_end":"AA=="}"#)
         let leases = (try call("lease/leases")["leases"] as? [[String: String]] ?? []).compactMap { $0["ID"] }
         let keys = (range["kvs"] as? [[String: String]] ?? []).map { [$0["key"], $0["value"], $0["lease"]] }
         return try keys
@@ -98,7 +98,7 @@ extension CLI {
             try shell.run("test $(rast put next 1) -gt 1000000")
         }
 
-        @Test("a copy with new revisions gets those of the source when it is resumed in format 4")
+        @Test("an earlier release's copy with new revisions gets those of the source when it is resumed")
         func renumbers() throws {
             for key in ["a", "b", "a", String(repeating: "k", count: 4_096)] { try source.put([key]) }
             try copyAndKill()
@@ -109,26 +109,6 @@ extension CLI {
                     + #"rast put .rast-import "$(sed -E "s/(targetRevision\":\")[0-9]+/\1$((R+1))/" old)""#)
             try shell.run("\(command) --finish", 0, "changed 1 in rast")
             #expect(try source.contents() == target.contents() && source.numbers() == target.numbers())
-        }
-
-        @Test("before format 4, the keys of a lock keep their order of creation, also in later changes")
-        func lockOrder() throws {
-            let target = try ImportNode(in: shell, "--hold-format 3")
-            shell.profile = "export RAST_ENDPOINTS=\(target.url)"
-            for lease in [11, 10, 9, 8] {
-                try source.grant(lease)
-                try source.put(["lock/\(String(lease, radix: 16))"], lease: lease)
-                if lease == 10 { try copyAndKill() }
-            }
-            try shell.run("rast delete lock/b --endpoints \(source.url)")
-            try source.put(["lock/b"], lease: 11)
-            try shell.run("\(command) --finish", 0, "revisions are renumbered")
-            #expect(try source.contents(by: "CREATE") == target.contents(by: "CREATE"))
-            let long = String(repeating: "k", count: 1_025)
-            try source.put([long])
-            try shell.run("\(command) --finish --replace --skip-oversized", 0, "key: 1025 bytes")
-            try shell.run("rast delete \(long) --endpoints \(source.url)")
-            #expect(try source.contents(by: "CREATE") == target.contents(by: "CREATE"))
         }
 
         @Test("a resumed import repairs lost and reused leases, and survives a compaction")

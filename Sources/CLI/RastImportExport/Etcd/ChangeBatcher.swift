@@ -24,9 +24,7 @@ struct ChangeBatcher {
     /// Adds changes that stay in one transaction, if they fit into one.
     mutating func add(_ group: [ImportedKey], reaching new: ImportPosition) throws(ImportError) {
         let size = group.reduce(0) { $0 + $1.size }
-        // The key of a lock needs a revision of its own, and must not cancel its earlier deletion.
-        let isQueued = !target.keepsRevisions && group.contains(where: \.isQueued)
-        if isQueued || changes.count + group.count > Self.changesMax || bytes + size > Self.bytesMax {
+        if changes.count + group.count > Self.changesMax || bytes + size > Self.bytesMax {
             try flush()
         }
         for change in group { changes[change.key] = change }
@@ -65,7 +63,7 @@ struct ChangeBatcher {
             "\"\(name)\" is too large for rast (key: \(change.key.count) bytes, value: \(valueBytes) bytes)"
         guard let skip else {
             throw .failed(
-                "\(problem). Keys have at most 4096 bytes (1024 before format 4), and the nodes' "
+                "\(problem). Keys have at most 4096 bytes, and the nodes' "
                     + "--max-value-size limits values. Raise that and run the import again, or add "
                     + "--skip-oversized."
             )

@@ -69,7 +69,6 @@ final class GatewayClient {
         switch response.problem?.code {
         case "condition_failed": return nil
         case "lease_not_found": throw ImportTarget.changed
-        case "no_route", "format_not_active": throw .lacksImport
         case "too_large", "bad_key": throw .refused(cluster: "rast", status: 413, reason: "too large.")
         case _ where !response.isSuccess: throw refusal(response)
         default: break

@@ -29,15 +29,13 @@ struct ImportCheckpoint {
     /// The revision that the target has with this checkpoint, unless something else has changed it.
     let targetRevision: Int64
     let position: ImportPosition
-    /// Whether the keys up to the position have the source's revisions.
-    let keepsRevisions: Bool
 
     var encoded: [UInt8] {
         let next: [UInt8]? = if case .copying(_, let next) = position { next } else { nil }
         return jsonObject([
             "source": jsonString(source), "owner": integerString(owner),
             "targetRevision": integerString(targetRevision), "revision": position.revision.map(integerString),
-            "next": next.map(base64String), "keepsRevisions": keepsRevisions ? jsonTrue : nil,
+            "next": next.map(base64String), "keepsRevisions": jsonTrue,
         ])
     }
 }
@@ -52,9 +50,8 @@ extension ImportCheckpoint {
         let known: ImportPosition =
             fields["next"]?.base64.map { .copying(revision: revision, next: $0) }
             ?? .following(revision: revision)
-        self.init(
-            source: source, owner: owner, targetRevision: target,
-            position: fields["revision"] == nil ? .unknown : known,
-            keepsRevisions: fields["keepsRevisions"]?.boolean == true)
+        // An earlier release may have stored a copy with revisions of its own, which must be compared again.
+        let isUsable = fields["revision"] != nil && fields["keepsRevisions"]?.boolean == true
+        self.init(source: source, owner: owner, targetRevision: target, position: isUsable ? known : .unknown)
     }
 }

@@ -15,9 +15,6 @@ public enum ImportError: Error, Equatable, CustomStringConvertible {
 
     static let compacted = outdated("etcd has compacted a revision that the import needs")
 
-    static let lacksImport = refused(
-        cluster: "rast", status: 409, reason: "POST /import needs format 4, and the port of rast's own API.")
-
     static func malformed(_ field: String) -> ImportError {
         .failed("a response has no valid \"\(field)\": check that the URLs point to etcd and rast.")
     }
@@ -27,10 +24,7 @@ public enum ImportError: Error, Equatable, CustomStringConvertible {
         if case .refused(_, _, let reason) = self { reason.contains(words) } else { false }
     }
 
-    /// In a request of etcd's API, only a long key needs format 4.
-    var isAboutSize: Bool {
-        mentions("too large") || mentions("too long") || mentions("request needs format 4")
-    }
+    var isAboutSize: Bool { mentions("too large") || mentions("too long") }
 
     public var description: String {
         switch self {

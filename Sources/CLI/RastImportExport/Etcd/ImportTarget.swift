@@ -15,8 +15,6 @@ final class ImportTarget {
     /// All changes up to this revision of the target are accounted for.
     private var knownRevision: Int64 = 0
     private(set) var position = ImportPosition.unknown
-    /// Whether keys get the revisions of the source. A target before format 4 gives them its own.
-    private(set) var keepsRevisions = true
 
     private static let key = base64String(ImportCheckpoint.key)
     private static let claimsMax = 100
@@ -39,7 +37,6 @@ final class ImportTarget {
                 switch error {
                 // Another import or a lease has changed the target in between.
                 case .superseded, .outdated: continue
-                case .refused where error == .lacksImport: keepsRevisions = false
                 case .unavailable, .refused, .failed: throw error
                 }
             }
@@ -67,11 +64,10 @@ final class ImportTarget {
 
     /// Applies changes of distinct keys and records the position, all or nothing.
     func commit(_ changes: [ImportedKey], reaching new: ImportPosition) throws(ImportError) {
-        let after = keepsRevisions ? max(new.revision ?? 0, changes.map(\.modified).max() ?? 0) : 0
-        let expected = max(knownRevision + (keepsRevisions ? 1 : 0), after) + 1
+        let after = max(new.revision ?? 0, changes.map(\.modified).max() ?? 0)
+        let expected = max(knownRevision + 1, after) + 1
         let value = ImportCheckpoint(
-            source: source, owner: owner, targetRevision: expected, position: new,
-            keepsRevisions: keepsRevisions
+            source: source, owner: owner, targetRevision: expected, position: new
         ).encoded
         var revision = try write(changes + [ImportedKey(ImportCheckpoint.key, value: value)], after: after)
         if revision == nil {
@@ -98,13 +94,7 @@ final class ImportTarget {
 
     /// Returns the new revision; nil if the target is not as it was known.
     private func write(_ changes: [ImportedKey], after: Int64) throws(ImportError) -> Int64? {
-        if keepsRevisions { return try client.importKeys(changes, after: after, ifAt: knownRevision) }
-        let condition = jsonObject([
-            "key": Self.key, "target": jsonString("MOD"), "mod_revision": integerString(checkpointRevision),
-        ])
-        let response = try client.call(
-            "kv/txn", ["compare": jsonArray([condition]), "success": jsonArray(changes.map(\.operation))])
-        return response["succeeded"]?.boolean == true ? try response.revision() : nil
+        try client.importKeys(changes, after: after, ifAt: knownRevision)
     }
 
     private func readCheckpoint() throws(ImportError) -> ImportCheckpoint? {
@@ -131,9 +121,7 @@ final class ImportTarget {
         guard checkpoint.source == source else {
             throw .failed("rast holds an unfinished import from another cluster. \(Self.replaceAdvice)")
         }
-        let isCurrent =
-            checkpoint.targetRevision == knownRevision && checkpoint.keepsRevisions == keepsRevisions
-        position = isCurrent ? checkpoint.position : .unknown
+        position = checkpoint.targetRevision == knownRevision ? checkpoint.position : .unknown
         let gaps = [
             (checkpoint.targetRevision, checkpointRevision - 1), (checkpointRevision + 1, knownRevision),
         ]

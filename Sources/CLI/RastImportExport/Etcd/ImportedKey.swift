@@ -8,7 +8,7 @@ struct ImportedKey {
     /// In base64, because the import only compares and forwards it. Nil deletes the key.
     private(set) var value: [UInt8]?
     private(set) var lease: Int64 = 0
-    private(set) var created: Int64 = 0
+    private var created: Int64 = 0
     private(set) var modified: Int64 = 0
     private var version: Int64 = 0
 
@@ -34,24 +34,7 @@ struct ImportedKey {
         modified < 2 ? nil : [min(max(created, 2), modified), modified, min(max(version, 1), modified)]
     }
 
-    /// Whether the key is named `NAME/LEASE`, like those of locks and elections. Their order of creation
-    /// decides on the owner.
-    var isQueued: Bool {
-        lease != 0 && key.reversed().starts(with: "/\(String(lease, radix: 16))".utf8.reversed())
-    }
-
     var size: Int { key.count + (value?.count ?? 0) }
-
-    /// The operation for a transaction.
-    var operation: [UInt8] {
-        guard let value else {
-            return jsonObject(["request_delete_range": jsonObject(["key": base64String(key)])])
-        }
-        var text: [UInt8] = []
-        text.append(jsonString: value.span)
-        let put = jsonObject(["key": base64String(key), "value": text, "lease": integerString(lease)])
-        return jsonObject(["request_put": put])
-    }
 
     /// The element of a list in `POST /import`.
     var listed: [UInt8] {

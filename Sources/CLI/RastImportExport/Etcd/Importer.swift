@@ -28,9 +28,6 @@ public final class Importer {
     private static let restartsMax = 10
     private static let v2Advice =
         "The import reads the v3 API: convert them first, with `etcdctl migrate` of etcd 3.4."
-    private static let newRevisionsNotice =
-        "Revisions are renumbered, so etcd's clients must be restarted. To keep them, rast needs format 4, "
-        + "and --endpoints must name the port of its own API."
     private static let pauseMilliseconds: Int32 = 200
 
     /// Contacts both clusters, and takes the target over from an earlier import.
@@ -49,7 +46,6 @@ public final class Importer {
             throw .failed("etcd has only v2 keys, so nothing was changed. \(Self.v2Advice)")
         }
         target = try ImportTarget(targetClient, source: source.clusterID, replaces: replaces)
-        if !target.keepsRevisions { report(.notice(Self.newRevisionsNotice)) }
         leases = try LeaseMirror(source: source, target: targetClient)
         emptyBatch = ChangeBatcher(
             target: target, leases: leases,
@@ -137,14 +133,10 @@ public final class Importer {
         var (wanted, present) = (
             KeyPager(source, from: start, at: revision), KeyPager(targetClient, from: start, at: 0)
         )
-        var (batch, position) = (emptyBatch, target.position)
+        var batch = emptyBatch
         var (keys, bytes, changes) = (Int64(0), UInt64(0), 0)
-        // With new revisions, the keys of locks are written last, in their order of creation. The position
-        // stays before them.
-        var queued: [ImportedKey] = []
         func write(_ change: ImportedKey) throws(ImportError) {
-            if queued.isEmpty { position = .copying(revision: revision, next: change.key) }
-            try batch.add([change], reaching: position)
+            try batch.add([change], reaching: .copying(revision: revision, next: change.key))
             changes += 1
         }
         var old = try present.next()
@@ -155,11 +147,8 @@ public final class Importer {
             }
             let same = old?.key == new.key ? old : nil
             if same != nil { old = try present.next() }
-            if new.isQueued, !target.keepsRevisions {
-                queued.append(new)
-                if same != nil { try batch.add([ImportedKey(new.key, value: nil)], reaching: position) }
-            } else if same?.value != new.value || same?.lease != new.lease
-                || target.keepsRevisions && new.numbers ?? same?.numbers != same?.numbers
+            if same?.value != new.value || same?.lease != new.lease
+                || new.numbers ?? same?.numbers != same?.numbers
             {
                 try write(new)
             }
@@ -170,7 +159,6 @@ public final class Importer {
             try write(ImportedKey(surplus.key, value: nil))
             old = try present.next()
         }
-        for change in queued.sorted(by: { $0.created < $1.created }) { try write(change) }
         try batch.add([], reaching: .following(revision: revision))
         try batch.flush()
         report(.copied(keys: keys, changes: changes, revision: revision))

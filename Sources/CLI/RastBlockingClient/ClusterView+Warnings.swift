@@ -33,13 +33,14 @@ extension ClusterView {
         }
     }
 
-    /// Nil if only nodes of 0.1.0 responded. A corrupted node may have lost its record of the format.
+    /// Nil if no member responded. A corrupted node may have lost its record of the format.
     public var format: FormatSummary? { mostInformed?.condition == "damaged" ? nil : mostInformed?.format }
 
-    /// During an upgrade, the leader may be too old to report formats and warnings.
+    /// The leader, or else the member with the most committed entries.
     private var mostInformed: NodeStatus? {
-        if leader?.format != nil { return leader }
-        return rows.compactMap(\.status).filter { $0.format != nil && $0.role != "removed" }
-            .max { $0.commitIndex < $1.commitIndex }
+        leader
+            ?? rows.compactMap(\.status).filter { $0.role != "removed" }.max {
+                $0.commitIndex < $1.commitIndex
+            }
     }
 }

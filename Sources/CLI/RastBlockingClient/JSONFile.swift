@@ -1,4 +1,4 @@
-// A JSON text from a file: without its byte order mark, and with line and column for errors (RFC 8259 §8.1).
+// A JSON text from a file, with line and column for errors.
 internal import RastClientCore
 internal import RastJSON
 
@@ -6,7 +6,7 @@ internal import RastJSON
 public struct JSONFile: Sendable {
     /// As shown in errors.
     public let name: String
-    /// The text without a byte order mark, which editors on Windows write.
+    /// The text in UTF-8, without a byte order mark. A file that cannot be decoded stays as it is.
     public let text: [UInt8]
 
     /// - Parameters:
@@ -14,18 +14,13 @@ public struct JSONFile: Sendable {
     ///   - name: the file's name for errors.
     public init(_ bytes: [UInt8], name: String) {
         self.name = name
-        text = bytes.starts(with: Self.byteOrderMark) ? Array(bytes.dropFirst(3)) : bytes
+        text = Notation.text(ofFile: bytes) ?? bytes
     }
-
-    private static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
 
     /// The first syntax error, as `move.json, line 3, column 17: a colon was expected.`; nil if the text is
     /// valid.
     public var syntaxError: String? {
-        // PowerShell writes UTF-16. Its texts begin with a mark, or have a zero byte beside each letter.
-        if text.starts(with: [0xFF, 0xFE]) || text.starts(with: [0xFE, 0xFF]) || text.prefix(2).contains(0) {
-            return "\(name) is UTF-16 or UTF-32, and JSON is UTF-8: save it as UTF-8."
-        }
+        if text.prefix(4).contains(0) { return "\(name) is not UTF-8 text: save it as UTF-8." }
         do throws(JSONSyntaxError) {
             _ = try JSONValue(parsing: text)
             return nil

@@ -71,8 +71,7 @@ package struct KeyReader: Sendable {
                 throw KeyReadFailure(description: "\(node): its response is not a list of keys.")
             }
             guard entry["keyBase64"] == nil, let key = entry["key"]?.bytes else { continue }
-            let expires = entry["ttl"] != nil || entry["lease"] != nil
-            keys.append(FollowedKey(key: key, value: value, revision: revision, expires: expires))
+            keys.append(FollowedKey(key: key, value: value, revision: revision))
             guard value.count <= 4, let type = entry["contentType"]?.string else { continue }
             keys[keys.count - 1].isNull = MediaType(type).isNull(value)
         }

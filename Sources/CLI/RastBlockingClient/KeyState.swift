@@ -7,13 +7,11 @@ package struct FollowedKey: Equatable, Sendable {
     package let key: [UInt8]
     package let value: [UInt8]
     package let revision: UInt64
-    /// Whether it has a TTL or a lease.
-    package let expires: Bool
     /// Whether an import has stored it for a null in JSON or YAML, with a text such as `~`.
     package var isNull = false
 
-    package init(key: [UInt8], value: [UInt8], revision: UInt64, expires: Bool) {
-        (self.key, self.value, self.revision, self.expires) = (key, value, revision, expires)
+    package init(key: [UInt8], value: [UInt8], revision: UInt64) {
+        (self.key, self.value, self.revision) = (key, value, revision)
     }
 }
 

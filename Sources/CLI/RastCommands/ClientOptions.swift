@@ -162,12 +162,6 @@ func keyBytes(_ text: String, isWritten: Bool = false) throws(UsageError) -> [UI
     return bytes
 }
 
-/// Warns of a prefix such as `shop`, whose slash was probably forgotten.
-func warnOfMissingSlash(after prefix: [UInt8], _ consequence: @autoclosure () -> String) {
-    guard endsWithinName(prefix) else { return }
-    printError("\(consequence()): did you mean the prefix \(quoted(prefix + "/".utf8))?")
-}
-
 /// A number of keys in words.
 package func keyCount(_ count: some BinaryInteger) -> String { count == 1 ? "1 key" : "\(count) keys" }
 

@@ -31,8 +31,6 @@ struct CredentialOptions: ParsableArguments {
     /// A command may create several clients, but a file such as `<(command)` can be read only once.
     private static let loaded = Mutex<Credentials?>(nil)
 
-    private static let hasWarned = Mutex(false)
-
     /// The contexts at the start of the command. It must not change its cluster when the user switches.
     private static let contexts = Result { () throws(UsageError) in try ContextFile.read() }
 
@@ -52,12 +50,10 @@ struct CredentialOptions: ParsableArguments {
         let own = context.endpoints.compactMap { try? Endpoint(prefixed: $0) }
         let nodes = try? Endpoint.list(withSchemes(given, isSecure: own.contains(where: \.isSecure)))
         if nodes?.allSatisfy(own.contains) == true { return context }
-        if option == nil, variable != nil, !Self.hasWarned.withLock({ exchange(&$0, with: true) }) {
-            printError(
-                "warning: RAST_CONTEXT=\(name) is ignored, because RAST_ENDPOINTS lists other nodes: "
-                    + "\(printable(Array(given.utf8))). --context \(shellWord(name)) takes precedence.")
-        }
-        return nil
+        guard option == nil, variable != nil else { return nil }
+        throw UsageError(
+            "RAST_CONTEXT is \(name), but RAST_ENDPOINTS lists other nodes: \(printable(Array(given.utf8))). "
+                + "Unset one of them, or add --context \(shellWord(name)).")
     }
 
     /// Orders a value of the environment and one of the context. `--context` is an option, so it wins.
@@ -75,7 +71,7 @@ struct CredentialOptions: ParsableArguments {
                 context: context.map { ("The context \($0.name)", $0.endpoints.joined(separator: ",")) })
             ?? (argument, String(endpointDefault.trimmingPrefix("http://")))
         let ca = cacert ?? preferred(variable: environmentValue("RAST_CACERT"), context: context?.caFile)
-        let identity = identity(with: context)
+        let identity = try identity(with: context)
         let isSecure =
             ca != nil || identity.certificate != nil
             || context?.endpoints.contains { $0.hasPrefix("https:") } == true
@@ -96,10 +92,13 @@ struct CredentialOptions: ParsableArguments {
     private typealias ClientIdentity = (certificate: String?, key: String?)
 
     /// A context's key goes only with its certificate.
-    private func identity(with context: ClusterContext?) -> ClientIdentity {
-        // Scripts may use the name RAST_KEY for a key of the store, so it counts only beside a certificate.
+    private func identity(with context: ClusterContext?) throws(UsageError) -> ClientIdentity {
         func pair(_ certificate: String?, _ key: String?) -> ClientIdentity? { certificate.map { ($0, key) } }
         let key = environmentValue("RAST_KEY")
+        if key != nil, cert ?? environmentValue("RAST_CERT") == nil {
+            throw UsageError(
+                "RAST_KEY is the private key of a client certificate: set RAST_CERT too, or unset RAST_KEY.")
+        }
         let found =
             pair(cert, key)
             ?? preferred(

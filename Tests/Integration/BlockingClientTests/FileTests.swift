@@ -9,6 +9,7 @@ struct FileTests {
     func byteOrderMark() {
         let file = JSONFile([0xEF, 0xBB, 0xBF] + bytes("{}"), name: "a.json")
         #expect(text(file.text) == "{}" && file.syntaxError == nil)
+        #expect(text(JSONFile([0xFF, 0xFE, 0x7B, 0, 0x7D, 0], name: "a.json").text) == "{}")
         #expect(text(JSONFile(bytes("{}"), name: "a.json").text) == "{}")
     }
 
@@ -26,10 +27,12 @@ struct FileTests {
         #expect(error.hasPrefix(start), "\(error)")
     }
 
-    @Test("a text in UTF-16 is named as such", arguments: [[0xFF, 0xFE, 0x7B, 0], [0, 0x7B, 0, 0x7D]])
+    @Test(
+        "UTF-16 that is cut off or has no mark is refused",
+        arguments: [[0xFF, 0xFE, 0x7B, 0, 0x7D], [0, 0x7B, 0, 0x7D]])
     func otherEncoding(body: [UInt8]) throws {
         let error = try #require(JSONFile(body, name: "a.json").syntaxError)
-        #expect(error == "a.json is UTF-16 or UTF-32, and JSON is UTF-8: save it as UTF-8.")
+        #expect(error == "a.json is not UTF-8 text: save it as UTF-8.")
     }
 
     @Test(

@@ -53,7 +53,7 @@ extension CLI {
                 """
                 for n in $(seq 24); do head -c 1000000 /dev/urandom | node /kv/$n -T - >/dev/null; done
                 node /backup -I; node /backup | head -c 1 >/dev/null || true; [ $(last) = 0 ]
-                rast delete --prefix 1; rast delete --prefix 2
+                rast delete --prefix 1 --yes; rast delete --prefix 2 --yes
                 before=$(date +%s); rast backup b.gz; gzip -t b.gz; [ $(last) -ge $before ]
                 RAST_ENDPOINTS=none rast backup --verify b.gz --output json >report
                 [ $(jq -r .cluster report) = $(node /status | jq -r .cluster.id) ]

@@ -45,12 +45,13 @@ extension CLI {
             try shell.run("rast delete --prefix a/", 0, "deleting in the cluster \"Live 1\"", "--context one")
             try shell.run("rast revert --prefix a/ --to 3", 0, "reverting in the cluster \"Live 1\"")
             // The undo goes to the cluster of the change, not to that of the context in use.
-            try shell.run("RAST_ENDPOINTS=\(two.url) rast delete --prefix k 2>undo")
+            try shell.run("RAST_ENDPOINTS=\(two.url) rast delete --all 2>undo")
             try shell.run(#"eval "$(grep -o 'rast undo.*' undo)""#)
             #expect(try shell.run("rast get k; rast get k --context two") == "onetwo")
             try shell.run(
-                "RAST_CONTEXT=one RAST_ENDPOINTS=\(two.url) rast get k", 0, "RAST_CONTEXT=one is ignored",
-                "two")
+                "RAST_CONTEXT=one RAST_ENDPOINTS=\(two.url) rast put k lost", 2, "Unset one of them")
+            #expect(try shell.run("RAST_CONTEXT=two RAST_ENDPOINTS=\(two.url) rast get k") == "two")
+            try shell.run("RAST_KEY=key.pem rast get k", 2, "set RAST_CERT too")
             try shell.run("rast get k --context tow", 2, "one, two")
             try shell.run("rast --context two", 2, "command is missing")
             try shell.run("rast context add one --endpoints \(two.url)", 1, "--force")
@@ -78,7 +79,7 @@ extension CLI {
                 "rast serve --data d --listen 127.0.0.1:\(port) --certs certs", until: LogMessage.becameLeader
             )
             let node = "--endpoints 127.0.0.1:\(port) --cacert certs/ca.pem"
-            try shell.run("rast token create ci --grant a:r --to root.token \(node)", 1, "admin")
+            try shell.run("rast token create ci --grant a/:r --to root.token \(node)", 1, "admin")
             try shell.run(
                 "rast \(node) token create root --admin --to root.token; stat -c %a root.token", 0, "600")
             try shell.run(
@@ -112,7 +113,7 @@ extension CLI {
                 rast get k -o json | jq -e '.value == "2" and .contentType == "a/b" and .ttl > 3000'
                 rast get held -o json | jq -e '.value == "2" and .lease == "7"'
                 typed 'echo {} >' "it's new.json"; rast get "it's new.json" -o json | grep application/json
-                echo 1 | rast put lines; typed 'echo 2 >>' lines; rast get lines | cmp - <(seq 2)
+                echo 1 | rast put lines -; typed 'echo 2 >>' lines; rast get lines | cmp - <(seq 2)
                 """)
             try shell.run("typed 'echo >>' k", 0, "unchanged")
             try shell.run("typed false k", 1, "nothing was stored")

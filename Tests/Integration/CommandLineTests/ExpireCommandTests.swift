@@ -5,10 +5,10 @@ import Testing
 extension CLI {
     @Suite("Expiring keys in scripts", .serialized)
     struct ExpireCommands {
-        private func session(_ flags: String = "") throws -> ShellSession {
+        private func session() throws -> ShellSession {
             let (shell, port) = (try ShellSession(), try Ports.free(1)[0])
             try shell.start(
-                "rast serve --data d --listen 127.0.0.1:\(port) \(flags)", until: LogMessage.becameLeader)
+                "rast serve --data d --listen 127.0.0.1:\(port)", until: LogMessage.becameLeader)
             shell.profile = """
                 set -e; export RAST_ENDPOINTS=http://127.0.0.1:\(port)
                 holds() { rast get k -o json | jq -e "$1"; }
@@ -35,38 +35,49 @@ extension CLI {
             try shell.run("rast put k v --keep-ttl --ttl 1h", 2, "cannot be used together")
         }
 
-        @Test("a put that makes a key permanent warns, unless --ttl none asks for that")
-        func lostExpiry() throws {
+        @Test("a put and an edit keep the TTL or lease, unless --ttl none removes it")
+        func keptExpiry() throws {
             let shell = try session()
             try shell.run(#"curl -s $RAST_ENDPOINTS/leases -d '{"id":"7","ttl":"1h"}'"#)
-            try shell.run("rast put k 1 --ttl 1h; rast put k 2", 0, #""k" had a TTL and is now permanent"#)
-            try shell.run("holds '.ttl == null'")
-            try shell.run("rast put k 1 --lease 7; rast put k 2 --content-type a/b", 0, "had a lease")
-            let quiet = try shell.run("rast put k 3; rast put k 1 --ttl 1h; rast put k 2 --ttl none")
-            #expect(quiet == "6\n7\n8\n")
-            try shell.run("holds '.ttl == null'")
-        }
-
-        @Test("--keep-ttl warns if it creates the key, and rast expire if it detaches a lease")
-        func surprisingExpiry() throws {
-            let shell = try session()
-            try shell.run("rast put k 1 --keep-ttl >/dev/null", 0, "created a permanent key")
-            try shell.run("rast put typed 1 --keep-ttl --content-type a/b", 0, "created a permanent key")
-            try shell.run(#"curl -s $RAST_ENDPOINTS/leases -d '{"id":"7","ttl":"1h"}'"#)
-            for ttl in ["1h", "none"] {
-                try shell.run(
-                    "rast put k 1 --lease 7; rast expire k \(ttl) >/dev/null", 0, "no longer attached")
+            for write in [
+                "rast put k 2", "rast put k 2 --content-type a/b", "EDITOR='printf 2 >' rast edit k",
+            ] {
+                try shell.run(#"rast put k 1 --ttl 1h; \#(write); holds '.value == "2" and .ttl > 3000'"#)
+                try shell.run(#"rast put k 1 --lease 7; \#(write); holds '.value == "2" and .lease == "7"'"#)
             }
-            try shell.run("rast token create root --admin --to root")
-            try shell.run("rast token create writer --grant k:w --to writer --token-file root")
-            #expect(try shell.run("rast expire k 1h --token-file writer >/dev/null").isEmpty)
+            try shell.run("rast put k 3 --ttl none; holds '.ttl == null and .lease == null'")
         }
 
-        @Test("both writes need format 8")
-        func heldFormat() throws {
-            let shell = try session("--hold-format 7")
-            try shell.run("rast put k 1 --ttl 1h; rast expire k none", 1, "needs format 8")
-            try shell.run("rast put k 2 --keep-ttl", 1, "needs format 8")
+        @Test("--keep-ttl does not bring an expired key back")
+        func expiredKey() throws {
+            let shell = try session()
+            for options in ["", "--content-type a/b"] {
+                try shell.run("rast put k 1 --keep-ttl \(options)", 1, "does not exist or has expired")
+            }
+            #expect(try shell.run("rast list").isEmpty)
+        }
+
+        @Test("rast expire leaves a key with its lease")
+        func leasedKey() throws {
+            let shell = try session()
+            try shell.run(
+                #"curl -s $RAST_ENDPOINTS/leases -d '{"id":"7","ttl":"1h"}'; rast put k 1 --lease 7"#)
+            for ttl in ["1h", "none"] { try shell.run("rast expire k \(ttl)", 1, "belongs to lease 7") }
+            try shell.run(#"holds '.lease == "7" and .revision == 2'"#)
+        }
+
+        @Test("a token that may only write creates keys, and keeps or changes their TTL")
+        func writeOnly() throws {
+            try session().run(
+                #"""
+                rast token create root --admin --to root; export RAST_TOKEN_FILE=root
+                rast token create writer --grant w/:w --to writer
+                rast put w/k 1 --token-file writer
+                rast get w/k -o json | jq -e '.ttl == null'
+                rast expire w/k 1h --token-file writer
+                rast put w/k 2 --token-file writer
+                rast get w/k -o json | jq -e '.value == "2" and .ttl > 3000'
+                """#)
         }
 
         @Test("a default is printed for an absent key, and for no other failure")

@@ -48,7 +48,7 @@ extension CLI {
                 api /v3/kv/range -d '{"key":"YS8=","range_end":"YTA="}' >range
                 """)
             for (dump, format) in [("page", "json"), ("range", "yaml")] {
-                try shell.run("rast import \(dump) --prefix a/ --prune", 1, "--select a/ instead")
+                try shell.run("rast import \(dump) --prefix a/", 1, "--select a/ instead")
                 try shell.run("rast import \(dump) --prefix a/ --prune --format \(format)", 1, "a saved list")
                 try shell.run(
                     "rast import \(dump) --select a/ --prune", 0, "0 deleted, 2 unchanged", "a/held")
@@ -102,11 +102,46 @@ extension CLI {
             try node.put(["a/held"], "x", lease: 7)
             try shell.run("rast put a/t 1 --ttl 1h; rast export a/ >f; rast backup saved")
             for source in ["f", "saved"] {
-                try shell.run("rast import \(source) --prefix b/", 0, "1 added", "with a lease: \"b/a/held\"")
+                try shell.run("rast import \(source) --prefix b/", 0, "1 added", "or lease: \"b/a/held\"")
                 try shell.run("api /kv/b/a/t?format=json | jq -e '.ttl > 3000'; rast delete b/a/t")
             }
             try shell.run("echo held=y | rast import - --prefix a/", 1, "belongs to lease 7")
-            try shell.run("echo n=1 | rast import - --prefix a/ --prune", 0, "1 deleted", "\"a/held\"")
+            try shell.run("echo n=1 | rast import - --prefix a/ --prune", 0, "0 deleted", #""a/held", "a/t""#)
+        }
+
+        @Test("settings leave out expiring keys, and their import keeps the TTL of a key")
+        func expiringSettings() throws {
+            try node.grant(7)
+            try node.put(["a/held"], "x", lease: 7)
+            try shell.run("rast put a/t 1 --ttl 1h; rast export a/ --format env", 1, "no permanent keys")
+            try shell.run("rast put a/p 1; rast export a/ --format env >e", 0, #""a/held", "a/t""#)
+            #expect(try shell.run("cat e; rast export a/ --to out &>/dev/null; ls out") == "p=1\np\n")
+            try shell.run("echo t=1 | rast import - --prefix a/", 0, "1 unchanged")
+            try shell.run("echo t=2 | rast import - --prefix a/", 0, "1 changed")
+            try shell.run(#"api /kv/a/t?format=json | jq -e '.value == "2" and .ttl > 3000'"#)
+        }
+
+        @Test("pairs with Key and Value are decoded as Base64 only in a dump of Consul")
+        func pairs() throws {
+            try shell.run(#"echo '[{"Key":"stage","Value":"prod"}]' >tags.json"#)
+            try shell.run("rast import tags.json", 1, "add --format jsonl or --format consul")
+            try shell.run("rast import tags.json --format jsonl")
+            try shell.run(#"echo '[{"Key":"name","Flags":0,"Value":"c2hvcA=="}]' | rast import -"#)
+            #expect(try shell.run("rast get stage; rast get name") == "prodshop")
+        }
+
+        @Test(
+            "transactions and dumps are read as Windows saves them",
+            arguments: ["UTF-8", "UTF-16LE", "UTF-16BE"])
+        func encodings(encoding: String) throws {
+            try shell.run(
+                #"""
+                saved() { { printf '\357\273\277'; cat; } | iconv -f UTF-8 -t \#(encoding); }
+                echo '{"then":[{"put":{"key":"a","value":"ä"}}]}' | saved | rast txn -
+                for key in b c d s/1; do echo "{\"key\":\"$key\",\"value\":\"ö\"}"; done | saved >dump
+                rast import dump --select s/
+                """#)
+            #expect(try shell.run("rast list | cut -f 1,3") == "a\tä\ns/1\tö\n")
         }
 
         @Test("a dry run and mistaken arguments change nothing")
@@ -118,7 +153,7 @@ extension CLI {
                 "change\ta/x\nadd\ta/z\ndelete\ta/y\nDry run")
             let cases: [(String, Int32, String)] = [
                 ("import e --prune", 2, "non-empty"), ("import e --prune --prefix ''", 2, "non-empty"),
-                ("import e --prune --prefix a", 2, "separator"),
+                ("import e --prune --prefix a", 2, "ends within a name"),
                 ("import no --prefix a/ --prune", 1, "no keys"),
                 ("import - --prefix a/ --prune </dev/null", 1, "no keys"),
                 ("import before --prefix a/ --prune", 1, "--select a/ instead"),
@@ -185,7 +220,7 @@ extension CLI {
                 rast put a/flag/x 1; rast put a//y/ 2; rast export a/ --format json >out.json
                 rast import out.json --prefix a/ --prune --dry-run --exit-code
                 """, 0, "5 unchanged")
-            try shell.run("printf '\\377' | rast put a/bin; rast export a/ --format json", 1, "is not text")
+            try shell.run("printf '\\377' | rast put a/bin -; rast export a/ --format json", 1, "is not text")
             try shell.run("rast export a/ --format yaml | rast import - --prefix a/", 0, "6 unchanged")
             try shell.run("rast import in.yaml --prefix a/ --prune --dry-run --exit-code", 1, "3 deleted")
             try shell.run(
@@ -231,7 +266,7 @@ extension CLI {
             try shell.run(
                 #"""
                 echo '{"hosts": [], "on": true, "none": {}}' | rast import - --prefix x/
-                rast put x/hosts ' ["a", "\u0062"]'; echo false | rast put x/on; rast put x/none '{ }'
+                rast put x/hosts ' ["a", "\u0062"]'; echo false | rast put x/on -; rast put x/none '{ }'
                 rast export x/ --format json >out.json 2>&1
                 jq -e '. == {hosts: ["a", "b"], on: false, none: {}}' out.json
                 rast import out.json --prefix x/
@@ -289,17 +324,19 @@ extension CLI {
             try shell.run(#"echo '{"key":"e"}' >>l; rast import l --select s/"#, 1, "l, line 6")
         }
 
-        @Test("a diff warns of secrets or masks them, and tells a difference from an error")
+        @Test("a diff masks secrets, and tells a difference from an error")
         func review() throws {
             try shell.run("rast put a/dbPass old; printf 'dbPass=new\\nurl=pg://u:hidden@h\\nport=80' >e")
             let review = "rast import e --prefix a/ --dry-run --diff --detailed-exit-code"
-            try shell.run(review, 4, #"--mask-secrets to hide them): "a/dbPass", "a/url""#, "+new")
+            try shell.run("\(review) --no-mask-secrets", 4, "+new", "hidden")
             for output in ["text", "json"] {
-                let text = try shell.run("\(review) --mask-secrets -o \(output)", 4, "80", "<new secret>")
+                let text = try shell.run("\(review) -o \(output)", 4, "80", "<new secret>")
                 #expect(!text.contains("hidden"))
             }
             try shell.run("rast import missing --dry-run --detailed-exit-code", 1)
             try shell.run("rast diff a/ --from 1 --detailed-exit-code --mask-secrets", 4, "<new secret>")
+            #expect(try !shell.run("rast diff a/ --from 1", 0, "<new secret>").contains("old"))
+            try shell.run("rast diff a/ --from 1 --no-mask-secrets", 0, "+old")
             try shell.run("rast diff a/ --from 2 --detailed-exit-code")
         }
 
@@ -312,11 +349,8 @@ extension CLI {
             #expect(try shell.run("rast put a.json {} >/dev/null; rast put mark/ '' >/dev/null") == "")
         }
 
-        @Test("probable mistakes get a warning")
+        @Test("names that would be unsafe or unexpected are refused or skipped")
         func traps() throws {
-            try shell.run("echo PORT=1 | rast import - --prefix shop", 0, "\"shopPORT\"", "\"shop/\"")
-            try shell.run("rast export shpo/ --format env", 0, "no keys found", "--fail-if-empty")
-            try shell.run("rast export shpo/ --format env --fail-if-empty", 1, "no keys found")
             try shell.run("rast put e/LD_SDK_KEY 1; rast export e/ --format env", 1, "--allow LD_SDK_KEY")
             try shell.run("rast put u/db/host 1; rast export u/ --format env", 1, "--upper")
             #expect(try shell.run("rast export u/ --format env --upper") == "DB_HOST=1\n")
@@ -326,8 +360,8 @@ extension CLI {
                 """
                 mkdir -p g/.github; touch g/.github/ci g/.env g/PORT~ g/.PORT.swp; echo 1 >g/PORT
                 rast put g/.github/old 1; rast import g --prefix g/ --prune
-                """, 0, #"".PORT.swp", ".github/", "PORT~""#, #"--hidden no: ".env""#, "line feed",
-                "2 added, 0 changed, 0 del")
+                """, 0, #"".PORT.swp", ".env", ".github/", "PORT~""#, "line feed",
+                "1 added, 0 changed, 0 del")
             try shell.run("rast import g --prefix h/ --hidden no", 0, "1 added")
             try shell.run("rast import g --prefix i/ --hidden yes", 0, "5 added")
         }

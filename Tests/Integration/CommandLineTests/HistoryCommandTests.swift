@@ -101,8 +101,8 @@ extension CLI {
             try shell.run(
                 #"""
                 seq 1 60 >old; sed -e '3d;20s/$/\tx\\/;22a new' -e '40,42d;$a end' old >new
-                rast put f/text <old; printf 'a\0' | rast put f/binary; rast put f/gone 1
-                rast put f/text <new; printf 'b\0b' | rast put f/binary; rast delete f/gone
+                rast put f/text - <old; printf 'a\0' | rast put f/binary -; rast put f/gone 1
+                rast put f/text - <new; printf 'b\0b' | rast put f/binary -; rast delete f/gone
                 rast put f/red $'\e[31m'
                 """#)
             try shell.run(
@@ -141,38 +141,28 @@ extension CLI {
                 "rast put a 1; TZ=CET-1CEST,M3.5.0,M10.5.0/3 rast get a --at '\(typed)'", 1, meaning)
         }
 
-        @Test(
-            "a delete that no revert can undo says so, also beforehand",
-            arguments: [
-                ("--versions-bytes 1000 --history-bytes 1000", "exceed the version history limit"),
-                ("--hold-format 3", "needs format"),
-            ])
-        func noUndo(flags: String, cause: String) throws {
-            let shell = try session(flags)
-            try shell.run("seq 1000 | rast put cache/a")
+        @Test("a delete that no revert can undo says so, also beforehand")
+        func noUndo() throws {
+            let shell = try session("--versions-bytes 1000 --history-bytes 1000")
+            try shell.run("seq 1000 | rast put cache/a -")
             for option in ["--dry-run", ""] {
                 let text = try shell.run(
-                    "rast delete --prefix cache/ \(option)", 0, "cannot be undone", cause)
+                    "rast delete --prefix cache/ \(option)", 0, "cannot be undone", "version history limit")
                 #expect(!text.contains("rast undo"))
             }
         }
 
-        @Test(
-            "the dry run of an import says what no revert can undo",
-            arguments: [
-                ("--versions-bytes 1000 --history-bytes 1000", "too large to undo"),
-                ("--hold-format 3", "cannot be undone: a revert needs format 4"),
-            ])
-        func noImportUndo(flags: String, warning: String) throws {
-            let shell = try session(flags)
-            try shell.run("seq 1000 | rast put app/old; mkdir new; echo 2 >new/b")
-            try shell.run("rast import new --prefix app/ --prune --dry-run", 0, warning)
+        @Test("the dry run of an import says what no revert can undo")
+        func noImportUndo() throws {
+            let shell = try session("--versions-bytes 1000 --history-bytes 1000")
+            try shell.run("seq 1000 | rast put app/old -; mkdir new; echo 2 >new/b")
+            try shell.run("rast import new --prefix app/ --prune --dry-run", 0, "too large to undo")
         }
 
         @Test("the dry run of a revert warns if the values that it replaces may be too large to keep")
         func noRevertUndo() throws {
             let shell = try session("--versions-bytes 1000 --history-bytes 1000")
-            try shell.run("rast put other 1; seq 1000 | rast put app/new")
+            try shell.run("rast put other 1; seq 1000 | rast put app/new -")
             try shell.run("rast revert --prefix app/ --to 2 --dry-run", 0, "too large to undo")
         }
 
@@ -250,14 +240,6 @@ extension CLI {
             }
         }
 
-        @Test("a cluster without undo gets a revert that names it, and says what else that takes back")
-        func revertHint() throws {
-            let shell = try session("--hold-format 5")
-            try shell.run("rast put a/b 1; rast delete --prefix a/ 2>hint; cat hint", 0, "all later ones")
-            try shell.run(
-                #"unset RAST_ENDPOINTS; eval "$(cut -d'`' -f4 hint) a/b""#, 0, "restored 1 key")
-        }
-
         @Test("an undo names the writers, refuses after a later write, and on another cluster")
         func refusals() throws {
             let shell = try session("--tokens tokens")
@@ -270,7 +252,8 @@ extension CLI {
             try shell.run("rast undo 4", 1, "TTL or lease: t")
             try shell.run("rast undo 9", 1, "future")
             try shell.run(
-                "rast revert a --dry-run", 0, "is revision 5 by root", "itself undone revision 3")
+                "rast revert a", 1, "is revision 5 by root", "itself undone revision 3",
+                "rast revert a --to 4")
             try shell.run("rast undo 2-3 5 && rast list --keys", 0, "deleted 1")
         }
 
@@ -299,7 +282,7 @@ extension CLI {
             let (shell, port) = (try session(), try Ports.free(1)[0])
             try shell.run("rast put app/color good && rast backup b.gz && rast restore b.gz --data restored")
             try shell.start(
-                "rast serve --data restored --listen 127.0.0.1:\(port)", until: "format 9 is active")
+                "rast serve --data restored --listen 127.0.0.1:\(port)", until: "format 10 is active")
             shell.profile = "export RAST_ENDPOINTS=http://127.0.0.1:\(port)"
             try shell.run("rast put app/color wrong && rast get app/color --at 2", 0, "good")
             try shell.run("rast revert app/color --to 2 && rast get app/color", 0, "good")
@@ -315,7 +298,7 @@ extension CLI {
                 }
             }
             try shell.run("rast revert pa --to 2 && rast history pa --purge && rast revert pay/A --to 3")
-            try shell.run("rast delete pay -o json", 0, "--prefix pay/")
+            try shell.run("rast delete pay -o json", 1, "--prefix pay/")
             try shell.run("rast watch --key pay --count 1 -- true", 0, "--prefix")
             for words in ["list", "export", "usage", "diff --from 2", "watch --initial --count 1"] {
                 #expect(try shell.run("rast \(words) --prefix pay/") == shell.run("rast \(words) pay/"))

@@ -67,7 +67,7 @@ extension CLI {
                 "rast transfer-leader 2 --endpoints \(server.url) --timeout 3s", 3, "no successor")
         }
 
-        @Test("wrong arguments, old nodes and other servers are explained")
+        @Test("wrong arguments and other servers are explained")
         func mistakes() throws {
             for (command, words) in [
                 ("add 4", "--url"), ("add n4:1", "--url expects"), ("promote 0", "ID expects"),
@@ -75,7 +75,6 @@ extension CLI {
             ] {
                 #expect(try run("members \(command)", 2, words, (200, "{}")).isEmpty)
             }
-            try run("members demote 1", 1, "upgrade all nodes", (404, #"{"code":"not_found"}"#))
             try run("members", 0, "may be out of date", (200, members()))
             try run("members", 1, "did not return a member list", (200, "<html>"))
         }

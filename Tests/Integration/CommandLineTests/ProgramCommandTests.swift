@@ -11,7 +11,7 @@ extension CLI {
                 let output = try shell.run(
                     #"""
                     touch go
-                    rast watch a/ --count 3 -- sh -c '
+                    rast watch a/ --no-fail-if-empty --count 3 -- sh -c '
                         mkdir running || echo twice
                         jq -c "[length, .[\"a/1\"]]" >>runs
                         until [ -e go ]; do sleep 0.03; done; rmdir running' &
@@ -41,7 +41,7 @@ extension CLI {
                 try shell.run("rast watch --initial --count 1 -- -7", 0, "put\t-7\tx")
                 try shell.run(
                     """
-                    head -c 200000 /dev/zero | tr '\\0' x | put a/large
+                    head -c 200000 /dev/zero | tr '\\0' x | put a/large -
                     rast list a/ | cut -f3 | wc -c
                     rast watch a/ -- sh -c 'mkdir first 2>/dev/null && exit 9
                         trap "echo ended; exit" TERM; touch second; while :; do sleep 0.03; done' &
@@ -59,14 +59,14 @@ extension CLI {
                 try shell.run(
                     """
                     put e/A '$(touch hacked) b'; put e/db/host 1; put e/LD_PRELOAD x; put e/NODE_OPTIONS y
-                    printf 'a\\0' | put e/NUL; head -c 140000 /dev/zero | tr '\\0' x | put e/LARGE
+                    printf 'a\\0' | put e/NUL -; head -c 140000 /dev/zero | tr '\\0' x | put e/LARGE -
                     A=old B=kept RAST_TOKEN=secret rast exec e/ --allow NODE_OPTIONS -- \
                     sh -c 'echo "[$A|$B|$NODE_OPTIONS|$LD_PRELOAD$NUL$LARGE$RAST_TOKEN]"; exit 7'
                     """, 7, "[$(touch hacked) b|kept|y|]", "\"db/host\" is not a valid variable name",
                     "--allow LD_PRELOAD", "NUL byte", "140000 bytes")
                 try shell.run(
-                    "RAST_TOKEN=secret rast exec none/ --keep-token -- printenv RAST_TOKEN", 0, "secret")
-                try shell.run("rast exec e -- true; test ! -e hacked", 0, "Add a trailing slash")
+                    "RAST_TOKEN=secret rast exec e/ --keep-token -- printenv RAST_TOKEN", 0, "secret")
+                try shell.run("test ! -e hacked; rast exec e --yes -- true", 1, "Add a trailing slash")
                 try shell.run("rast exec e/", 2, "COMMAND")
             }
         }
@@ -76,8 +76,8 @@ extension CLI {
             try withProgramShell { shell, _ in
                 try shell.run(
                     #"""
-                    put a/db/host 1; put a/log-level 2; put a/ld.preload 3; put b/DB_HOST 4; put apple 5
-                    printf 'x\r\n\n' | put n/P
+                    put a/db/host 1; put a/log-level 2; put a/ld.preload 3; put b/DB_HOST 4
+                    printf 'x\r\n\n' | put n/P -
                     """#)
                 try shell.run(
                     "rast exec a/ b/ --upper -- sh -c 'echo [$DB_HOST$LOG_LEVEL$LD_PRELOAD]'", 0, "[42]",
@@ -85,14 +85,13 @@ extension CLI {
                 try shell.run("rast exec b/ a/ --upper -- sh -c 'echo [$DB_HOST]'", 0, "[1]")
                 try shell.run(
                     "put a/db-host 6; rast exec a/ --upper -- true", 1, #""a/db-host" and "a/db/host""#)
-                try shell.run("rast exec app -- printenv le", 0, "5", #"did you mean "app/"?"#)
                 try shell.run(#"rast exec n/ -- sh -c 'echo "[$P]"'"#, 0, "[x\r\n\n]", "ends with a newline")
                 #expect(try shell.run(#"rast exec n/ --trim-newline -- sh -c 'echo "[$P]"'"#) == "[x]\n")
                 for (words, message) in [
                     ("a/ b/ env", "rast exec a/ b/ -- env"), ("a/ --settle 1s -- env", "needs --restart"),
                     ("a/ --stop-signal STOP -- env", "--stop-signal expects"),
                     ("a/ --stop-timeout soon -- env", "--stop-timeout expects"),
-                    ("'' --restart --one-at-a-time -- env", "include its lock's keys"),
+                    ("--all --restart --one-at-a-time -- env", "include its lock's keys"),
                 ] {
                     try shell.run("rast exec \(words)", 2, message)
                 }
@@ -106,7 +105,7 @@ extension CLI {
                     #"""
                     echo 'echo $$ >$1.new; mv $1.new $1; exec sleep 99' >daemon
                     trap 'kill $(cat pid-*) 2>/dev/null || true' EXIT
-                    rast exec a/ -- sh -c 'sh daemon pid-exec &'
+                    put a/a 1; rast exec a/ -- sh -c 'sh daemon pid-exec &'
                     rast watch a/ -- sh -c 'mkdir ran 2>/dev/null && { sh daemon pid-first & exit; }
                         setsid sh daemon pid-setsid & sh daemon pid-worker; :' &
                     await test -e pid-first; put a/b 1; await cat pid-exec pid-setsid pid-worker
@@ -122,7 +121,7 @@ extension CLI {
             try withProgramShell { shell, _ in
                 let output = try shell.run(
                     #"""
-                    nohup rast watch a/ --settle 3s --count 2 -- jq length >>runs 2>&1 &
+                    nohup rast watch a/ --no-fail-if-empty --settle 3s --count 2 -- jq length >>runs 2>&1 &
                     await test -s runs; kill -HUP $!
                     for key in 1 2 3; do
                         curl -s -X PUT $RAST_ENDPOINTS/kv/a/$key -d x >/dev/null; sleep 0.2
@@ -240,11 +239,11 @@ extension CLI {
             }
         }
 
-        @Test("watch does not run if a prefix loses all its keys, unless they expire or that is allowed")
+        @Test("watch does not run if a prefix loses all its keys, unless that is allowed")
         func watchWithoutKeys() throws {
             try withProgramShell { shell, _ in
                 try shell.run("put e/a 1; put s/a 1 --ttl 1h")
-                for words in ["e/", "e/ --allow-empty", "--key e/a", "s/"] {
+                for words in ["e/", "e/ --allow-empty", "--key e/a", "s/ --no-fail-if-empty"] {
                     try shell.start("rast watch \(words) -- cat", until: "/a")
                 }
                 let runs = try shell.run(
@@ -285,7 +284,8 @@ extension CLI {
                 try shell.run("rast register s/a up -- sh -c 'rast get s/a; exit 6'", 6, "up")
                 try shell.run("rast get s/a", 1)
                 try shell.run(
-                    "rast register s/a up -- rast put s/a other >/dev/null; rast get s/a", 0, "other")
+                    "rast register s/a up -- rast put s/a other --ttl none >/dev/null; rast get s/a", 0,
+                    "other")
                 try shell.start(
                     "rast register s/b up --ttl 2s --timeout 1s -- sh -c 'echo ready; exec sleep 99' 2>&1",
                     until: "ready")

@@ -61,10 +61,11 @@ extension CLI {
                 try shell.start("rast watch e/ -- cat", until: "e/a")
                 try shell.run(
                     #"""
-                    rast delete g/a; await grep 12 starts
+                    rast delete g/a; await grep 'all keys with the prefix "g/"' output-0
+                    put g/c 3; await grep 12 starts
                     rast delete --prefix f/; await grep 'all keys with the prefix "f/"' output-0
                     await grep -F '[]' output-1
-                    put f/b 2; await grep 'receiving updates again' output-0
+                    put f/b 2; await eval '[ $(grep -c "receiving updates" output-0) = 2 ]'
                     put e/A 4; await grep 'both become' output-0
                     """#)
                 cluster.kill(1)
@@ -74,7 +75,8 @@ extension CLI {
                     #"""
                     await grep 'different cluster' output-0; await grep 'no matching keys' output-2
                     put e/a other; await grep '"other"' output-2; test $(grep -cF '{}' output-2) = 0
-                    put f/b 2; put e/a 1; await eval '[ $(grep -c "receiving updates" output-0) = 2 ]'
+                    put f/b 2; put g/c 3; put e/a 1
+                    await eval '[ $(grep -c "receiving updates" output-0) = 3 ]'
                     put e/a 5; await grep 52 starts; cat starts
                     """#)
                 #expect(starts == "32\n12\n52\n")
@@ -288,7 +290,8 @@ extension CLI {
                     echo '{"revision":1}' >own; rast exec e/ --fallback own -- true
                     grep -x '{"revision":1}' own
                     """#, 0, "has other content")
-                try shell.run("rast exec mistyped/ --fallback kept -- true", 0, "has other content")
+                try shell.run(
+                    "rast exec mistyped/ --no-fail-if-empty --fallback kept -- true", 0, "has other content")
                 let refusing = try CannedServer([(401, #"{"code":"unauthorized"}"#)])
                 defer { refusing.end() }
                 try shell.run("\(exec) --endpoints \(refusing.url) -- touch ran", 1, "token")
@@ -316,7 +319,7 @@ extension CLI {
                 #expect(
                     try shell.run("cmp kept before; put e/A 1; await grep 1 starts; cat starts") == "2\n1\n")
                 try shell.run("cmp kept.revision-2 before")
-                try shell.run("rast delete e/A; \(exec) --allow-empty -- sh -c 'echo [$A]'", 0, "[]")
+                try shell.run("rast delete e/A; \(exec) --no-fail-if-empty -- sh -c 'echo [$A]'", 0, "[]")
             }
         }
 

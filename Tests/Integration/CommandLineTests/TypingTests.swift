@@ -56,42 +56,21 @@ extension CLI {
             }
         }
 
-        @Test("a missing value does not empty a key, but an empty value that is named does")
+        @Test("a missing value and an empty input store nothing, but an empty argument is stored")
         func missingValue() throws {
-            try withCluster(of: 1) { cluster throws in
-                /// Whether a script stores an empty value. Otherwise, it must be refused.
-                func empties(_ script: String) throws -> Bool {
-                    let run = try shell(
-                        "rast put k value >/dev/null; \(script); echo $?; rast get k", cluster)
-                    let isRefused =
-                        run.output.contains("no VALUE specified") && run.output.hasSuffix("2\nvalue")
-                    let isEmpty = run.output.hasSuffix("0\n")
-                    #expect(isRefused != isEmpty, "\(script): \(run)")
-                    return isEmpty
-                }
-                // Neither systemd nor a container gives a job an input.
-                #expect(try !empties("rast put k $UNSET </dev/null"))
-                #expect(try !empties("rast put k $UNSET <&-"))
-                // cron and the runners of CI give it an empty pipe.
-                #expect(try !empties(": | rast put k $UNSET"))
-                for script in [
-                    "true | rast put k -", "rast put k ''", "rast put k - </dev/null",
-                    "rast put k --file - </dev/null",
-                ] {
-                    #expect(try empties(script), "\(script)")
-                }
-            }
-        }
-
-        @Test("a key that takes standard input without a dash is named")
-        func implicitInput() throws {
             try withCluster(of: 1) { cluster in
-                let loop = #"printf 'PROXY\nAPI_KEY s3cret\n' | while read k v; do rast put $k $v; done"#
-                let note = #"no VALUE specified; read 15 bytes from standard input for "PROXY"."#
-                expect(
-                    try shell(loop, cluster), 0,
-                    "rast: \(note) Pass - as VALUE to suppress this message.\n2\n")
-                expect(try shell("echo 1 | rast put k -; rast get k", cluster), 0, "3\n1\n")
+                expect(try shell("echo value | rast put k -", cluster), 0, "2\n")
+                for (script, words) in [
+                    ("rast put k $UNSET </dev/null", "VALUE is missing"),
+                    ("echo next line | rast put k $UNSET", "VALUE is missing"),
+                    ("false | rast put k -", "input is empty"),
+                    ("rast put k --file - </dev/null", "input is empty"),
+                ] {
+                    let run = try shell(script, cluster)
+                    #expect(run.end == 2 && run.output.contains(words), "\(script): \(run)")
+                }
+                expect(try shell("rast get k", cluster), 0, "value\n")
+                expect(try shell("rast put k '' && rast get k", cluster), 0, "3\n")
             }
         }
 
@@ -150,7 +129,7 @@ extension CLI {
                     #expect(try shell(script, cluster).end == 2, "\(script)")
                 }
                 let folder = try shell("rast delete flags", cluster)
-                #expect(folder.output.contains("start with flags/: rast delete --prefix flags/"), "\(folder)")
+                #expect(folder.output.contains("is a folder. Use: rast delete --prefix flags/"), "\(folder)")
                 // The command undoes all steps.
                 let undo = "rast: to undo this: rast undo"
                 let many = try shell("rast delete --prefix flags/", cluster)

@@ -185,14 +185,15 @@ struct SourceTextTests {
         #expect(try pairs("{a: {b: c}}".utf8, name: "a.YML") == ["a/b=c"])
         #expect(try pairs("a.b=${c.d}\ne.f: 1".utf8) == ["a.b=${c.d}", "e.f=1"])
         for (text, name, words) in [
-            ("a = 1", "a.toml", "TOML"), ("a.b=1 # c", "f", "--format properties"), ("A=a$$", "f", "$$"),
-            ("A=“x”", "f", "typographic"), (#"A="\`""#, "f", "backslash"), (#"a=b\:c"#, "f", ".properties"),
+            ("a = 1", "a.toml", "TOML"), ("A=a$$", "f", "$$"),
+            ("A=“x”", "f", "typographic"), (#"A="\`""#, "f", "backslash"),
             ("A= # optional", ".env", "the value is empty"),
         ] {
             let warnings = try SourceText(Array(text.utf8), name: name).contents(as: nil).warnings
             #expect(warnings.count == 1 && warnings.allSatisfy { $0.contains(words) }, "\(text): \(warnings)")
         }
         for (text, name, words) in [
+            ("a.b=1 # c", "f", "--format properties"), (#"a=b\:c"#, "f", "--format env"),
             ("[a]\nb=1", "a.ini", "is INI"), ("a=\\u12", "a.properties", "four hexa"),
         ] {
             let error = #expect(throws: EntryError.self) { try pairs(text.utf8, name: name) }

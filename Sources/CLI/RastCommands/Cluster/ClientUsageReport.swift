@@ -34,7 +34,7 @@ struct ClientUsageReport {
                 if response.isSuccess, let usage = JSONValue(response.body) {
                     nodes.append((usage, response.body))
                 } else {
-                    printError(UsageCommand.errorText(of: response))
+                    printError("\(response.endpoint): \(response.errorText)")
                     isRefused = true
                 }
             }

@@ -73,9 +73,6 @@ struct MembersClient {
         }
         let isUnknownMember = response.problem?.code == "member_not_found"
         if method == .delete, isUnknownMember, client.hasRepeatedWrite { return try send(.get) }
-        if request.isWrite, !isUnknownMember, [404, 405, 501].contains(response.status) {
-            throw StartFailure("\(response.endpoint) cannot change members: upgrade all nodes first.")
-        }
         throw StartFailure("\(response.endpoint): \(response.errorText)")
     }
 

@@ -46,6 +46,7 @@ private struct SetQuota: ParsableCommand {
     var prefix: String
     @Argument(help: "The limit, such as 100MiB.")
     var size: String
+    @OptionGroup var partial: PartialPrefixOption
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
     func run() throws {
@@ -53,12 +54,10 @@ private struct SetQuota: ParsableCommand {
             throw UsageError("SIZE expects a size such as 100MiB, not \"\(size)\".")
         }
         var request = try ClientRequest(.put, quota: prefix)
+        try partial.check(Array(prefix.utf8))
         request.attach(json: JSONWriter.object { $0.field("bytes", bytes) })
         var client = try options.client()
-        _ = try client.sendQuotaRequest(request)
-        if prefix.utf8.last != UInt8(ascii: "/") {
-            printError("warning: the quota \(folderAdvice(for: Array(prefix.utf8)))")
-        }
+        _ = try client.expectSuccess(request)
         // The quota is set, whether or not this read succeeds.
         let listed = (try? client.send(.read("/quotas".utf8))).flatMap { JSONValue($0.body) }
         guard let quota = listed?.list("quotas").first(where: { $0["prefix"]?.string == prefix }) else {
@@ -88,7 +87,7 @@ private struct ListQuotas: ParsableCommand {
         var request = ClientRequest.read("/quotas".utf8)
         if read.consistency == .local { request.add("consistency", "local") }
         var client = try options.client()
-        let body = try client.sendQuotaRequest(request)
+        let body = try client.expectSuccess(request).body
         let quotas = JSONValue(body)?.list("quotas") ?? []
         guard output == .json else { return try QuotaCommand.show(quotas) }
         try writeOutput(quotas.flatMap { Array(body[$0.range]) + [0x0A] })
@@ -110,7 +109,7 @@ private struct RemoveQuota: ParsableCommand {
     func run() throws {
         let request = try ClientRequest(.delete, quota: prefix)
         var client = try options.client()
-        let body = try client.sendQuotaRequest(request)
+        let body = try client.expectSuccess(request).body
         guard JSONValue(body)?["deleted"]?.number == 1 || client.hasRepeatedWrite else {
             throw failed("\(quoted(Array(prefix.utf8))) has no quota: `rast quota list` shows the prefixes.")
         }
@@ -126,17 +125,5 @@ extension ClientRequest {
         self.init(method, path: "/quotas")
         add("prefix", bytes)
         (sendsTimeout, isRepeatable) = (true, true)
-    }
-}
-
-extension ClusterClient {
-    /// Returns the body of the response.
-    fileprivate mutating func sendQuotaRequest(_ request: ClientRequest) throws -> [UInt8] {
-        let response = try send(request)
-        if response.problem?.code == "no_route" {
-            throw failed("\(response.endpoint) does not support quotas: upgrade all nodes first.")
-        }
-        guard response.isSuccess else { throw refused(response) }
-        return response.body
     }
 }

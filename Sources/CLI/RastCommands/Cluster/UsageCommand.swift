@@ -53,7 +53,7 @@ struct UsageCommand: ParsableCommand {
         var client = try options.client()
         let response = try client.send(request)
         guard response.isSuccess, let usage = JSONValue(response.body) else {
-            throw failed(Self.errorText(of: response))
+            throw refused(response)
         }
         if output == .json { return try writeOutput(response.body) }
         try writeTable([["SIZE", "MEMORY", "KEYS", "NAME"]] + Self.rows(of: usage))
@@ -64,12 +64,6 @@ struct UsageCommand: ParsableCommand {
         if usage["partial"]?.boolean == true {
             printError("only the keys that your token may read are counted.")
         }
-    }
-
-    static func errorText(of response: ClientResponse) -> String {
-        let isOld = response.problem?.code == "no_route"
-        let reason = isOld ? "this node cannot report its usage: upgrade it." : response.errorText
-        return "\(response.endpoint): \(reason)"
     }
 
     /// Folders and single keys by their size, then the rest, and the total.

@@ -12,7 +12,8 @@ struct ExportCommand: ParsableCommand {
         discussion: """
             Reads all keys at a single revision and validates their names before writing any output. The \
             default format, JSON lines, preserves full key names, content types and TTLs for `rast import`. \
-            The other formats strip PREFIX from the names. To save the whole cluster, use `rast backup`.
+            The other formats strip PREFIX from the names, and skip keys with a TTL or lease. To save the \
+            whole cluster, use `rast backup`.
 
             EXAMPLES:
               rast export app/ > app.jsonl
@@ -20,8 +21,8 @@ struct ExportCommand: ParsableCommand {
               rast export app/ --format yaml > app.yaml
               rast export app/ --to config
 
-            EXIT STATUS: 0 success, 1 request rejected or output not written, 2 invalid usage, 3 cluster \
-            unavailable or transfer interrupted.
+            EXIT STATUS: 0 success, 1 no keys, request rejected or output not written, 2 invalid usage, 3 \
+            cluster unavailable or transfer interrupted.
             """)
 
     enum ExportFormat: String, ExpressibleByArgument, CaseIterable { case jsonl, env, json, yaml }
@@ -39,11 +40,11 @@ struct ExportCommand: ParsableCommand {
         help: .value(
             "name", "With env: allow a protected variable, such as PATH, that controls which code runs."))
     var allow: [String] = []
-    @Flag(help: "Exit with 1 if no key has the prefix.")
-    var failIfEmpty = false
+    @OptionGroup var empty: EmptyPrefixOption
+    @OptionGroup var partial: PartialPrefixOption
     @Option(
         help: .value("dir", "Write one file per key into this directory, keeping any other files."),
-        completion: .directory, transform: PathArgument.new)
+        completion: .directory)
     var to: String?
     @Option(help: PastMoment.help("Export a past state"))
     var at: String?
@@ -56,21 +57,16 @@ struct ExportCommand: ParsableCommand {
         if upper || !allow.isEmpty, format != .env {
             throw UsageError("--upper and --allow require --format env.")
         }
+        if writesSettings, prefix == "" {
+            throw UsageError("PREFIX is empty. To export all keys, omit it.")
+        }
         let prefix = try argumentBytes(prefix ?? "", "PREFIX")
+        if writesSettings { try partial.check(prefix) }
         let moment = try at.map { try PastMoment($0, option: "--at", options) }
         var client = try options.client(read)
         try moment?.requireKnown(below: prefix, with: &client)
         var store = EntryStore(client)
-        let entries = try store.entries(below: prefix, at: moment?.parameter)
-        if entries.isEmpty {
-            let problem = "no keys found with the prefix \(quoted(prefix))."
-            if failIfEmpty { throw EntryError(problem) }
-            printError("\(problem) Use --fail-if-empty to treat this as an error.")
-        }
-        if to != nil || format ?? .jsonl != .jsonl, let first = entries.first?.key {
-            let name = quoted(Array(first.dropFirst(prefix.count)))
-            warnOfMissingSlash(after: prefix, "the key \(quoted(first)) gets the name \(name)")
-        }
+        let entries = try exportable(try store.entries(below: prefix, at: moment?.parameter), below: prefix)
         if let to {
             let files = entries.filter { !$0.isFolderMarker }
             try KeyFolder(path: to).write(files, without: prefix)
@@ -95,6 +91,24 @@ struct ExportCommand: ParsableCommand {
                 try writeOutput(entries[start...].prefix(256).flatMap(\.exported))
             }
         }
+    }
+
+    /// Whether the output has only names without the prefix, and values.
+    private var writesSettings: Bool { to != nil || format ?? .jsonl != .jsonl }
+
+    /// Settings cannot record an expiry, so their import would make a session or a lock permanent.
+    private func exportable(_ all: [FileEntry], below prefix: [UInt8]) throws(EntryError) -> [FileEntry] {
+        let skipped = writesSettings ? all.filter(\.expires).map(\.key) : []
+        if !skipped.isEmpty {
+            printError(
+                "skipped \(keyCount(skipped.count)) with a TTL or lease, which only --format jsonl can "
+                    + "record: \(keyNames(skipped))")
+        }
+        guard all.count > skipped.count || empty.acceptsEmpty else {
+            throw EntryError(
+                EmptyPrefixOption.problem(of: prefix, lacking: all.isEmpty ? "keys" : "permanent keys"))
+        }
+        return skipped.isEmpty ? all : all.filter { !$0.expires }
     }
 
     private func writeVariables(_ entries: [FileEntry], without prefix: [UInt8]) throws {

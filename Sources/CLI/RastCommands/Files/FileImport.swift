@@ -31,6 +31,7 @@ struct FileImport: ParsableArguments {
     var prefix: String?
     @Option(help: .value("prefix", "Import only the names in SOURCE with this prefix."))
     var select: String?
+    @OptionGroup var partial: PartialPrefixOption
     @Flag(help: "Delete keys under --prefix (or else --select) that are not in SOURCE.")
     var prune = false
     @Flag(help: "Rewrite unchanged keys too, if their YAML or JSON type is not recorded.")
@@ -44,15 +45,14 @@ struct FileImport: ParsableArguments {
     var document: Int?
     @Option(help: "The format of SOURCE, if its content is ambiguous.")
     var format: SourceFormat?
-    @Option(help: .value("yes|no", "Whether to import hidden files and editor backups from a folder."))
+    @Option(help: .value("yes|no", "Import hidden files and editor backups from a folder. (default: no)"))
     var hidden: String?
     @Option(help: "text: a summary; json: an object listing the keys by type of change.")
     var output = OutputFormat.text
 
     var isGiven: Bool {
         prefix != nil || select != nil || prune || dryRun || diff || differences.isGiven || format != nil
-            || hidden != nil || document != nil || retype
-            || output != .text
+            || hidden != nil || document != nil || retype || partial.yes || output != .text
     }
 
     func run(_ source: String, into options: ClientOptions) throws {
@@ -63,7 +63,7 @@ struct FileImport: ParsableArguments {
         try checkOptions()
         let selected = try argumentBytes(select ?? "", "--select")
         let target = try prefix.map { try argumentBytes($0, "--prefix") } ?? selected
-        if prune { try checkPruning(below: target) }
+        try checkPrefixes(selected: selected, target: target)
         var store = EntryStore(try options.client())
         let name = source == "-" ? "standard input" : source
         let plan: ImportPlan
@@ -76,11 +76,6 @@ struct FileImport: ParsableArguments {
             var entries = contents.entries
             for index in entries.indices { entries[index].key = moved(entries[index].key) }
             try ImportPlan.check(entries, from: name)
-            if let first = entries.first?.key, target != selected,
-                first.dropFirst(target.count).first.map({ !"/._-:".utf8.contains($0) }) == true
-            {
-                warnOfMissingSlash(after: target, "the first key is \(quoted(first))")
-            }
             // A skipped folder may be around the selected names.
             let spared = contents.skipped.filter { $0.starts(with: selected) || selected.starts(with: $0) }
                 .map(moved)
@@ -102,10 +97,9 @@ struct FileImport: ParsableArguments {
             }
         }
         try carryOut(plan, in: &store)
-        if dryRun, !plan.changes.isEmpty, prune || plan.changes.count > 1 {
+        if dryRun, plan.changes.contains(where: { $0.kind != .add }), prune || plan.changes.count > 1 {
             var client = try options.client()
-            KeySelection(folderOf: plan.changes.map(\.entry.key), below: target).warnOfChange(
-                replacesValues: plan.changes.contains { $0.kind != .add }, with: &client)
+            KeySelection(folderOf: plan.changes.map(\.entry.key), below: target).warnOfChange(with: &client)
         }
         try differences.exit(isDifferent: !plan.changes.isEmpty)
     }
@@ -113,7 +107,7 @@ struct FileImport: ParsableArguments {
     private func checkOptions() throws(UsageError) {
         if diff || differences.isGiven, !dryRun {
             throw UsageError(
-                "--diff, --exit-code, --detailed-exit-code and --mask-secrets require --dry-run.")
+                "--diff, --exit-code, --detailed-exit-code and --no-mask-secrets require --dry-run.")
         }
         try differences.check()
         guard let document else { return }
@@ -121,15 +115,18 @@ struct FileImport: ParsableArguments {
         if format ?? .yaml != .yaml { throw UsageError("--document applies only to YAML.") }
     }
 
-    /// A script can have an unset variable, and `app` also begins the keys of `apple/`.
-    private func checkPruning(below target: [UInt8]) throws(UsageError) {
-        guard !target.isEmpty else {
+    /// An empty prefix may be an unset variable. --select alone only filters, so it may end anywhere.
+    private func checkPrefixes(selected: [UInt8], target: [UInt8]) throws(UsageError) {
+        if prune, target.isEmpty {
             throw UsageError("--prune requires a non-empty --prefix or --select, such as app/.")
         }
-        guard endsWithinName(target) else { return }
-        throw UsageError(
-            "--prune would also delete the keys of other folders that begin with \(quoted(target)): "
-                + "end the prefix with a separator, as in \(quoted(target + "/".utf8)).")
+        if !partial.yes, prefix == "" || select == "" {
+            throw UsageError(
+                "\(prefix == "" ? "--prefix" : "--select") is empty. Specify a folder, such as app/, or add "
+                    + "--yes if you mean the empty prefix.")
+        }
+        if target != selected { try partial.check(selected) }
+        if target != selected || prune { try partial.check(target) }
     }
 
     private func checkSelection(
@@ -147,22 +144,18 @@ struct FileImport: ParsableArguments {
             )
         }
         if contents.isDumpAsSettings {
-            try suspect(
-                "\(name) is a saved list, and --format would read it as settings. Omit --format.")
+            // The user has named the format, and exported settings may look like this.
+            let doubt = "\(name) is a saved list, and --format would read it as settings. Omit --format."
+            if prune { throw EntryError(doubt) }
+            printError(doubt)
         }
         if contents.hasWholeKeys, select == nil, !target.isEmpty,
             entries.contains(where: { $0.key.starts(with: target) })
         {
-            try suspect(
+            throw EntryError(
                 "\(name) already has keys under \(folder), and --prefix would add \(folder) again. Use "
                     + "--select \(folder) instead.")
         }
-    }
-
-    /// A probable mistake only adds keys, unless --prune deletes the right ones too.
-    private func suspect(_ mistake: String) throws(EntryError) {
-        if prune { throw EntryError(mistake) }
-        printError(mistake)
     }
 
     private func read(_ source: String, named name: String, below selected: [UInt8]) throws -> SourceContents
@@ -174,7 +167,7 @@ struct FileImport: ParsableArguments {
             }
             var folder = KeyFolder(path: source)
             folder.selection = selected
-            return try folder.contents(hidden: try hidden.map { try isOn($0, for: "--hidden") })
+            return try folder.contents(includesHidden: try isOn(hidden ?? "no", for: "--hidden"))
         }
         if hidden != nil { throw UsageError("--hidden requires a folder, and \(name) is not one.") }
         let file = try SourceFile(source, named: name)
@@ -189,9 +182,9 @@ struct FileImport: ParsableArguments {
     }
 
     private func carryOut(_ plan: ImportPlan, in store: inout EntryStore) throws {
-        if !plan.leasedKeys.isEmpty {
-            printError(
-                "skipped \(keyCount(plan.leasedKeys.count)) with a lease: \(keyNames(plan.leasedKeys))")
+        if !plan.expiringKeys.isEmpty {
+            let keys = plan.expiringKeys
+            printError("skipped \(keyCount(keys.count)) with a TTL or lease: \(keyNames(keys))")
         }
         if !plan.untypedKeys.isEmpty {
             printError(
@@ -202,7 +195,6 @@ struct FileImport: ParsableArguments {
         func keys(_ kind: EntryChange.ChangeKind) -> [[UInt8]] {
             plan.changes.filter { $0.kind == kind }.map(\.entry.key)
         }
-        if diff { differences.warn(of: plan.changes.compactMap(\.difference)) }
         if output == .json {
             let report = JSONWriter.line { json in
                 func add(_ name: StaticString, _ keys: [[UInt8]]) {
@@ -211,7 +203,7 @@ struct FileImport: ParsableArguments {
                 add("added", keys(.add))
                 add("changed", keys(.change))
                 add("deleted", keys(.delete))
-                add("leased", plan.leasedKeys)
+                add("leased", plan.expiringKeys)
                 if diff {
                     let shown = plan.changes.compactMap(\.difference).map(differences.shown)
                     json.objects("differences", shown) { $1.write(to: &$0) }

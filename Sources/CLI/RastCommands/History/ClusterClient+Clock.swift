@@ -7,9 +7,8 @@ internal import RastSystem
 extension ClusterClient {
     /// The time since 1970 by the leader's clock.
     ///
-    /// If this client cannot reach the leader, the node that answers stands in for it. Nodes up to 0.4.0 do
-    /// not show their clocks, so this machine's does.
-    mutating func leaderMilliseconds() throws(ClientError) -> UInt64 {
+    /// If this client cannot reach the leader, the node that answers stands in for it.
+    mutating func leaderMilliseconds() throws -> UInt64 {
         let request = ClientRequest(.get, path: "/status")
         let response = try send(request)
         var (status, readAt) = (JSONValue(response.body), bootNanoseconds())
@@ -31,7 +30,8 @@ extension ClusterClient {
                 "warning: the members' clocks differ, and the leader's cannot be read. Prefer a revision.")
         }
         guard let text = status?["node"]?["time"]?.string, let time = Timestamp(text) else {
-            return wallClockMilliseconds()
+            throw response.isSuccess
+                ? failed("\(response.endpoint): its response has no time.") : refused(response)
         }
         return UInt64(time.seconds * 1_000 + (Timestamp.millisecond(in: text) ?? 0))
             + (bootNanoseconds() - readAt) / 1_000_000

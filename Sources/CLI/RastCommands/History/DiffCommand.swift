@@ -12,7 +12,8 @@ struct DiffCommand: ParsableCommand {
         abstract: "Show the changes to a key or folder as a unified diff.",
         discussion: """
             Compares the values at --from with the current values, or with those at --to. Binary values are \
-            listed by name only, and control characters are escaped. Times without a time zone are local.
+            listed by name only, secrets are masked, and control characters are escaped. Times without a \
+            time zone are local.
 
             To compare two folders, run diff on the output of `rast export --format yaml`.
 
@@ -58,12 +59,11 @@ struct DiffCommand: ParsableCommand {
         let new = try Self.values(of: keys, at: newer, with: &client)
         if old.isEmpty, new.isEmpty {
             let words = ["--from", from] + (to.map { ["--to", $0] } ?? [])
-            let mask = report.maskSecrets ? ["--mask-secrets"] : []
+            let mask = report.maskSecrets == false ? ["--no-mask-secrets"] : []
             try keys.refuseFolder(for: "diff", words + mask + options.words, with: &client)
         }
         let differences = ValueDifference.all(from: old.mapValues(\.value), to: new.mapValues(\.value))
         let diff = UnifiedDiff(oldLabel: older.text, newLabel: newer?.text ?? "now")
-        report.warn(of: differences)
         for difference in differences.map(report.shown) {
             try writeOutput(
                 output == .json ? JSONWriter.line(difference.write) : Array(diff.text(of: difference).utf8))

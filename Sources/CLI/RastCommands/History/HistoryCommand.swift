@@ -37,7 +37,7 @@ struct HistoryCommand: ParsableCommand {
     var limit: Int?
     @Flag(help: "Permanently delete the old versions. This cannot be undone.")
     var purge = false
-    @OptionGroup var neighbors: NeighborCheck
+    @OptionGroup var partial: PartialPrefixOption
     @Option(help: "text: a table, or the number of purged values; json: the node's response.")
     var output = OutputFormat.text
     @OptionGroup var read: ReadOptions
@@ -50,12 +50,14 @@ struct HistoryCommand: ParsableCommand {
             guard prefix || all else { throw UsageError("--limit requires --prefix or --all.") }
             guard limit > 0 else { throw UsageError("--limit expects a positive number, not \(limit).") }
         }
+        if purge { try partial.check(keys) }
         var client = try options.client(read)
-        if purge { try neighbors.run(on: keys, reaching: .alsoDeletedKeys, with: &client) }
         var request = keys.historyRequest(purges: purge)
         if let limit { request.add("limit", "\(limit)") }
-        let isForPerson = (prefix || all) && !purge && output == .text && isatty(STDOUT_FILENO) == 1
-        let response = try isForPerson ? sendWithoutExpiring(request, &client) : client.send(request)
+        // Registrations and locks would bury the changes that a person can undo.
+        let hidesExpiring = (prefix || all) && !purge && output == .text && isatty(STDOUT_FILENO) == 1
+        if hidesExpiring { request.add("expiring", "no") }
+        let response = try client.send(request)
         if case .key(let key) = keys, response.problem?.code == "key_not_found" {
             let hint = FolderHint(at: key, client).map {
                 ", but \($0.text): rast history --prefix \($0.prefix)"
@@ -64,6 +66,9 @@ struct HistoryCommand: ParsableCommand {
             throw failed("no versions found for \(keys.text)\(hint ?? ".")")
         }
         guard response.isSuccess else { throw refused(response) }
+        if hidesExpiring {
+            printError("keys with a TTL or lease are hidden. Use --output json to include them.")
+        }
         if purge, JSONValue(response.body)?["deleted"]?.number == 0 {
             try keys.refuseFolder(for: "history", ["--purge"] + options.words, with: &client)
         }
@@ -92,21 +97,6 @@ struct HistoryCommand: ParsableCommand {
         } else {
             throw failed("\(response.endpoint): its response is not a history.")
         }
-    }
-
-    /// Registrations and locks would bury the changes that a person can undo.
-    private func sendWithoutExpiring(
-        _ request: ClientRequest, _ client: inout ClusterClient
-    ) throws -> ClientResponse {
-        var filtered = request
-        filtered.add("expiring", "no")
-        let response = try client.send(filtered)
-        // A node of 0.6.0 or earlier does not know the parameter.
-        if response.problem?.code == "unknown_parameter" { return try client.send(request) }
-        if response.isSuccess {
-            printError("keys with a TTL or lease are hidden. Use --output json to include them.")
-        }
-        return response
     }
 
     // `writeTable` escapes the cells.

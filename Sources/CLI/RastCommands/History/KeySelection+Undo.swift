@@ -17,8 +17,7 @@ extension KeySelection {
     func warnOfDelete(with client: inout ClusterClient) { Self.warn(checkUndo(with: &client)) }
 
     /// Says so if a change of some of these keys could not be undone.
-    func warnOfChange(replacesValues: Bool, with client: inout ClusterClient) {
-        guard replacesValues else { return Self.warn(Self.checkFormat(with: &client)) }
+    func warnOfChange(with client: inout ClusterClient) {
         let check = checkUndo(with: &client)
         if !warnOfSize(check) { Self.warn(check) }
     }
@@ -41,17 +40,8 @@ extension KeySelection {
         }
     }
 
-    private static func checkFormat(with client: inout ClusterClient) -> UndoCheck {
-        let status = (try? client.send(ClientRequest(.get, path: "/status"))).flatMap { JSONValue($0.body) }
-        guard let cluster = status?["cluster"], cluster["format"]?["active"]?.number ?? 1 < 4 else {
-            return .works
-        }
-        return .impossible("a revert needs format 4, which is not active. See `rast status`.")
-    }
-
     /// Plans the revert that goes back to the present state after a deletion of these keys.
     private func checkUndo(with client: inout ClusterClient) -> UndoCheck {
-        if case .impossible(let reason) = Self.checkFormat(with: &client) { return .impossible(reason) }
         do {
             let response = try client.send(revertRequest(to: nil, isDryRun: true))
             switch response.problem?.code {

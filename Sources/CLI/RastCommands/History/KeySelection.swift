@@ -42,6 +42,11 @@ enum KeySelection {
         return Array(valid.prefix { $0 != 0 })
     }
 
+    /// Commands refuse such a prefix before any request, unless they have --yes.
+    private var isPartial: Bool {
+        if case .prefix(let prefix) = self { PartialPrefixOption.isPartial(prefix) } else { false }
+    }
+
     /// For messages, such as `the key "a"`.
     var text: String {
         switch self {
@@ -72,6 +77,7 @@ enum KeySelection {
             result = request(Array("/kv".utf8))
             result.add("prefix", prefix)
             if purges && prefix.isEmpty { result.add("all", "true") }
+            if purges && isPartial { result.add("partial", "yes") }
         }
         result.add("history")
         return result
@@ -92,8 +98,7 @@ enum KeySelection {
         request.attach(
             json: jsonObject([
                 "key": key, "prefix": prefix, "all": flag(isAll), "to": moment?.json,
-                "dryRun": flag(isDryRun),
-                "afterDelete": flag(moment == nil),
+                "partial": flag(isPartial), "dryRun": flag(isDryRun), "afterDelete": flag(moment == nil),
             ]))
         return request
     }

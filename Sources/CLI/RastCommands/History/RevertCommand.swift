@@ -35,20 +35,20 @@ struct RevertCommand: ParsableCommand {
     var to: String?
     @Flag(help: "Preview which keys would be restored or deleted.")
     var dryRun = false
-    @OptionGroup var neighbors: NeighborCheck
+    @OptionGroup var partial: PartialPrefixOption
     @Option(help: "text: the revision, or the keys of a dry run; json: the node's response.")
     var output = OutputFormat.text
     @OptionGroup(title: "Cluster") var options: ClientOptions
 
     func run() throws {
-        if prefix || all, !dryRun { options.nameCluster(before: "reverting") }
         let keys = try KeySelection(name, isPrefix: prefix, isAll: all)
+        try partial.check(keys)
+        if prefix || all, !dryRun { options.nameCluster(before: "reverting") }
         let named = try to.map { try PastMoment($0, option: "--to", options) }
         if named == nil, case .prefix = keys {
             throw UsageError("--to is missing. See the changes: \(keys.command("history"))")
         }
         var client = try options.client()
-        try neighbors.run(on: keys, reaching: .alsoDeletedKeys, isDryRun: dryRun, with: &client)
         let moment = try named ?? beforeLastChange(of: keys, with: &client)
         let response = try client.send(keys.revertRequest(to: moment, isDryRun: dryRun))
         if response.status == 410 { printError("nothing was changed.") }
@@ -73,7 +73,7 @@ struct RevertCommand: ParsableCommand {
         if case .prefix = keys { keys.warnOfRevert(with: &client) }
     }
 
-    /// Says whose change that is, because another user may just have reverted the key.
+    /// Refuses if that change has undone an earlier one, because another user may just have reverted the key.
     private func beforeLastChange(
         of key: KeySelection, with client: inout ClusterClient
     ) throws -> PastMoment {
@@ -95,9 +95,10 @@ struct RevertCommand: ParsableCommand {
         if versions.count > 2 || isFirstBefore,
             last["value"]?.bytes == versions.dropFirst(2).first?["value"]?.bytes
         {
-            printError(
-                "warning: that change had itself undone \(origin(of: versions[1])), which this revert "
-                    + "reapplies. `rast undo REVISION` undoes a change only once.")
+            let words = ["--to", "\(revision - 1)"] + (dryRun ? ["--dry-run"] : []) + options.words
+            throw failed(
+                "nothing was changed, because that change has itself undone \(origin(of: versions[1])). To "
+                    + "apply that revision again: \(key.command("revert", words))")
         }
         return .revision(revision - 1)
     }

@@ -42,7 +42,6 @@ struct UndoCommand: ParsableCommand {
         let undo = UndoLine(revisions: try parsedRevisions(), cluster: cluster)
         var client = try options.client()
         let response = try client.send(undo.request(isDryRun: dryRun))
-        if response.status == 404 { throw failed("\(response.endpoint): \(UndoLine.oldCluster)") }
         guard response.isSuccess else {
             if output == .json { try writeOutput(response.body) }
             let failure = refused(response)

@@ -10,7 +10,6 @@ struct UndoLine {
     /// The id of the cluster, or its first 16 digits.
     let cluster: String?
 
-    static let oldCluster = "an undo needs format 6, which is not active. See `rast status`."
     static let expiringKeys = "undo does not restore locks, or keys with a TTL or lease."
 
     func request(isDryRun: Bool) -> ClientRequest {
@@ -27,17 +26,8 @@ struct UndoLine {
 
     /// Prints the command that takes back the revisions of one command, or why none does.
     static func print(for revisions: [UInt64], _ options: ClientOptions, with client: inout ClusterClient) {
-        guard let first = revisions.first else { return }
+        if revisions.isEmpty { return }
         let status = (try? client.send(ClientRequest(.get, path: "/status"))).flatMap { JSONValue($0.body) }
-        if let cluster = status?["cluster"], case let format = cluster["format"]?["active"]?.number ?? 1,
-            format < 6
-        {
-            let words = ["rast", "revert", "--to", "\(first - 1)"] + options.words
-            let revert =
-                " With a key or folder, `\(words.map(KeySelection.pasted).joined(separator: " "))` rolls "
-                + "back this change and all later ones."
-            return printError("this cannot be undone: \(oldCluster)\(format < 4 ? "" : revert)")
-        }
         let id = status?["cluster"]?["id"]?.string.map { String($0.prefix(16)) }
         let steps = UndoLine(revisions: revisions, cluster: id).tried(with: &client)
         var (skipped, purpose) = (UInt64(0), "to undo this")

@@ -3,6 +3,7 @@ internal import ArgumentParser
 internal import RastBlockingClient
 internal import RastClientCore
 internal import RastImportExport
+internal import RastJSON
 internal import RastProgramSupport
 
 struct CopyCommand: ParsableCommand {
@@ -27,9 +28,6 @@ struct MoveCommand: ParsableCommand {
 
 struct CopyArguments: ParsableArguments {
     enum Verb: String { case copy, move }
-
-    /// The characters that can end a folder's name.
-    private static let separators = Array("/:._-|".utf8)
 
     static func discussion(of verb: Verb) -> String {
         """
@@ -117,7 +115,7 @@ struct CopyArguments: ParsableArguments {
             return (source, destination)
         }
         // Otherwise `pay` would also match `payroll/`, and `a/x` would become `payx`.
-        let unterminated = [source, destination].filter { !Self.separators.contains($0.last ?? slash) }
+        let unterminated = [source, destination].filter { !Notation.endsInSeparator($0) }
         if !unterminated.isEmpty {
             let folders = unterminated.map { quoted($0 + [slash]) }.joined(separator: " and ")
             throw UsageError("--prefix expects folders: did you mean \(folders)?")

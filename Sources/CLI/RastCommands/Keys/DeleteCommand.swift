@@ -2,6 +2,7 @@
 internal import ArgumentParser
 internal import RastBlockingClient
 internal import RastClientCore
+internal import RastJSON
 internal import RastProgramSupport
 
 struct DeleteCommand: ParsableCommand {
@@ -10,11 +11,10 @@ struct DeleteCommand: ParsableCommand {
         abstract: "Delete a key, or all keys with a prefix.",
         discussion: """
             Prints the new revision. Deleting a key that does not exist succeeds with a note on standard \
-            error, unless you specify --if-revision.
+            error, unless the name is a folder or you specify --if-revision.
 
             With --prefix, prints the number of deleted keys and an undo command. Up to 10,000 keys are \
-            deleted atomically. Include the trailing slash of a folder, because tenants/1 also matches \
-            tenants/10.
+            deleted atomically. The prefix must end in a separator, such as a slash.
 
             EXAMPLES:
               rast delete greeting
@@ -22,8 +22,8 @@ struct DeleteCommand: ParsableCommand {
               rast delete --prefix flags/ --dry-run     preview the keys to be deleted
               rast delete --prefix flags/               delete a whole folder
 
-            EXIT STATUS: 0 success, 1 condition failed or request rejected, 2 invalid usage, 3 cluster \
-            unavailable or outcome unknown.
+            EXIT STATUS: 0 success, 1 condition failed, KEY is a folder or request rejected, 2 invalid usage, \
+            3 cluster unavailable or outcome unknown.
             """)
 
     @Argument(help: .value("key", "The key, or a key prefix with --prefix."))
@@ -34,7 +34,7 @@ struct DeleteCommand: ParsableCommand {
     var all = false
     @Flag(help: "With --prefix or --all: list the keys without deleting them.")
     var dryRun = false
-    @OptionGroup var neighbors: NeighborCheck
+    @OptionGroup var partial: PartialPrefixOption
     @Option(help: .value("revision", "Only if the key has this revision."))
     var ifRevision: UInt64?
     @Option(help: "text: the revision, or the number of keys; json: the node's response.")
@@ -61,16 +61,19 @@ struct DeleteCommand: ParsableCommand {
         if response.status == 412 { throw failed("nothing was deleted: \(present(key, response)).") }
         guard response.isSuccess else { throw refused(response) }
         let revision = try revision(of: response)
-        if output == .json { try writeOutput(response.body) }
-        if JSONValue(response.body)?["deleted"]?.number == 0 {
-            let hint = FolderHint(at: key, client).map {
-                " \($0.text): \($0.keys.command("delete", options.words))"
-            }
-            if output == .json, hint == nil { return }
-            printError("there is no key \(quoted(key)): nothing was deleted.\(hint ?? "")")
-        } else if output == .text {
-            try writeLine("\(revision)")
-        }
+        let isAbsent = JSONValue(response.body)?["deleted"]?.number == 0
+        if isAbsent { try refuseFolder(key, client) }
+        if output == .json { return try writeOutput(response.body) }
+        if isAbsent { return printError("there is no key \(quoted(key)): nothing was deleted.") }
+        try writeLine("\(revision)")
+    }
+
+    /// A script that means a folder must not continue as if that were gone.
+    private func refuseFolder(_ name: [UInt8], _ client: ClusterClient) throws {
+        let folder = Notation.endsInSeparator(name) ? name : name + "/".utf8
+        guard name.last == UInt8(ascii: "/") || FolderHint(at: folder, client) != nil else { return }
+        let command = KeySelection.prefix(folder).command("delete", options.words)
+        throw failed("nothing was deleted, because \(quoted(name)) is a folder. Use: \(command)")
     }
 
     // Ranges ----------------------------------------------------------------------------------------------
@@ -87,9 +90,9 @@ struct DeleteCommand: ParsableCommand {
             throw UsageError(
                 "--prefix expects a key prefix, such as flags/. --all deletes every key.")
         }
+        try partial.check(prefix)
         if !dryRun { options.nameCluster(before: "deleting") }
         var client = try options.client()
-        try neighbors.run(on: .prefix(prefix), reaching: .presentKeys, isDryRun: dryRun, with: &client)
         if dryRun { return try showKeys(prefix, with: &client) }
         var deleted = DeletedKeys()
         defer { UndoLine.print(for: deleted.revisions, options, with: &client) }
@@ -150,6 +153,7 @@ struct DeleteCommand: ParsableCommand {
             var request = ClientRequest.write(.delete, "/kv".utf8)
             request.add("prefix", prefix)
             if all { request.add("all", "true") }
+            if PartialPrefixOption.isPartial(prefix) { request.add("partial", "yes") }
             let response = try sendDelete(request, with: &client)
             // Nothing was deleted: a node deletes a limited number of keys at once.
             if response.problem?.code == "too_many_keys" {

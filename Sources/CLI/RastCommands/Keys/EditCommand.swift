@@ -40,7 +40,6 @@ struct EditCommand: ParsableCommand {
         guard entry?["revision"] != nil || response.problem?.code == "key_not_found" else {
             throw refused(response)
         }
-        let readAt = ContinuousClock.now
         let old =
             (entry?["encoding"]?.string == "base64" ? entry?["value"]?.base64 : entry?["value"]?.bytes) ?? []
 
@@ -58,9 +57,8 @@ struct EditCommand: ParsableCommand {
             return printError("the value is unchanged, so nothing was stored.")
         }
         do {
-            let elapsed = UInt64((ContinuousClock.now - readAt).components.seconds)
-            let stored = try client.send(write(new, to: key, replacing: entry, after: elapsed))
-            if stored.status == 412 {
+            let stored = try client.send(write(new, to: key, replacing: entry))
+            if stored.status == 412 || stored.problem?.code == "key_not_found" {
                 throw failed(
                     "nothing was stored, because the key changed while you were editing: "
                         + "\(present(key, stored)).")
@@ -85,21 +83,14 @@ struct EditCommand: ParsableCommand {
         return TerminalQuestion.ask("Edit it again? Otherwise it is stored.", default: true)
     }
 
-    /// The write that replaces the entry, `seconds` after it was read.
-    private func write(
-        _ value: [UInt8], to key: [UInt8], replacing entry: JSONValue?, after seconds: UInt64
-    ) -> ClientRequest {
+    private func write(_ value: [UInt8], to key: [UInt8], replacing entry: JSONValue?) -> ClientRequest {
         var request = ClientRequest.write(.put, keyPath(key))
         request.body = value
         (entry?["revision"]?.number.map(WriteCondition.revision) ?? .absent).apply(to: &request)
         if let type = mediaType(of: value, replacing: entry), type != .unspecified {
             request.addField("Content-Type", type.description.utf8)
         }
-        if let lease = entry?["lease"]?.string {
-            request.add("lease", lease)
-        } else if let ttl = entry?["ttl"]?.number {
-            request.add("ttl", "\(max(1, ttl - min(ttl, seconds)))s")
-        }
+        if entry != nil { request.add("ttl", "keep") }
         return request
     }
 }

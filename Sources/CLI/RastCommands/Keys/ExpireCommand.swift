@@ -15,16 +15,15 @@ struct ExpireCommand: ParsableCommand {
             Watchers see this as a normal write. `rast undo` skips expiring keys, so use \
             `rast expire KEY none` to remove a TTL.
 
-            A key with a lease is detached from that lease, with a warning. Do not use this command to \
-            extend a lock: the holder would lose it.
+            A key with a lease, such as a lock, is refused: it expires with its lease.
 
             EXAMPLES:
               rast expire session/7 30m                 expires in half an hour
               rast expire session/7 none                never expires
               rast expire session/7 1h --if-revision 7  only if still at revision 7
 
-            EXIT STATUS: 0 success, 1 key not found, condition failed or request rejected, 2 invalid usage, \
-            3 cluster unavailable or outcome unknown.
+            EXIT STATUS: 0 success, 1 key not found or leased, condition failed or request rejected, 2 \
+            invalid usage, 3 cluster unavailable or outcome unknown.
             """)
 
     @Argument(help: .value("key", "The key."))
@@ -39,24 +38,33 @@ struct ExpireCommand: ParsableCommand {
 
     func run() throws {
         let key = try keyBytes(name, isWritten: true)
-        var request = ClientRequest.write(.post, keyPath(key))
-        request.add("ttl", ttl == "none" ? ttl : try ttlParameter(ttl, of: "TTL"))
-        if let ifRevision { WriteCondition.revision(ifRevision).apply(to: &request) }
+        let ttl = ttl == "none" ? ttl : try ttlParameter(ttl, of: "TTL")
         var client = try options.client()
-        let previous = entry(in: try client.send(entryRequest(key)))
-        let response = try client.send(request)
+        let given = ifRevision.map(WriteCondition.revision)
+        let response = try client.readAndWrite(key, if: given) { known, condition, client in
+            if case .absent = known { throw failed("nothing was changed: there is no key \(quoted(key)).") }
+            // A lock would be taken from its holder, and would block the waiters until the new TTL expires.
+            if let lease = known["lease"]?.string {
+                throw failed(
+                    "nothing was changed: \(quoted(key)) belongs to lease \(lease), and expires with it. To "
+                        + "detach the key, write it again with `rast put --ttl`.")
+            }
+            var request = ClientRequest.write(.post, keyPath(key))
+            request.add("ttl", ttl)
+            condition?.apply(to: &request)
+            return try client.send(request)
+        }
         if response.status == 412 || response.problem?.code == "key_not_found" {
             throw failed("nothing was changed: \(present(key, response)).")
         }
-        guard response.isSuccess else { throw refused(expiryWrite: response) }
-        if let previous { warnOfDetachedLease(of: key, previous) }
+        guard response.isSuccess else { throw refused(response) }
         try output.write(text: "\(try revision(of: response))", json: response.body)
     }
 }
 
 /// The query parameter `ttl` for the duration in an argument.
 func ttlParameter(_ text: String, of argument: String) throws(UsageError) -> String {
-    if text == "keep" { throw UsageError("to keep a key's expiry, use `rast put --keep-ttl`.") }
+    if text == "keep" { throw UsageError("`rast put` without --ttl keeps a key's expiry.") }
     // Round up, so that a key never expires too early.
     let milliseconds = interval(text).map { ($0.nanoseconds + 999_999) / 1_000_000 }
     guard let milliseconds, Lifetime.ttlMilliseconds.contains(milliseconds) else {
@@ -65,12 +73,4 @@ func ttlParameter(_ text: String, of argument: String) throws(UsageError) -> Str
                 + "\"\(CommandLineWords.unmarked(text))\".")
     }
     return "\(milliseconds)ms"
-}
-
-/// Prints the refusal of `ttl=keep` or of a new expiry. An older node takes these for wrong requests.
-func refused(expiryWrite response: ClientResponse) -> ExitCode {
-    guard response.status == 405 || response.errorText.contains("ttl must be a duration") else {
-        return refused(response)
-    }
-    return failed("\(response.endpoint): this needs format 8, so upgrade all nodes. Nothing was changed.")
 }

@@ -8,7 +8,6 @@ struct FolderHint {
     let text: String
     /// The common beginning, quoted for a shell.
     let prefix: String
-    let keys: KeySelection
 
     private static let nanosecondsMax: UInt64 = 1_000_000_000
 
@@ -25,6 +24,5 @@ struct FolderHint {
         let count = "\(page["next"] == nil ? "" : "more than ")\(keyCount(entries.count))"
         text = "\(count) \(entries.count == 1 ? "starts" : "start") with \(start)"
         prefix = shellWord(start)
-        keys = .prefix(isFolder ? folder : key)
     }
 }

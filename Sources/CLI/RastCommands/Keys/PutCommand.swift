@@ -2,6 +2,7 @@
 internal import ArgumentParser
 internal import RastBlockingClient
 internal import RastClientCore
+internal import RastImportExport
 internal import RastProgramSupport
 
 struct PutCommand: ParsableCommand {
@@ -9,12 +10,11 @@ struct PutCommand: ParsableCommand {
         commandName: "put",
         abstract: "Store a value and print its revision.",
         discussion: """
-            Creates or overwrites the key. If VALUE is -, the value is read from standard input. An existing \
-            key keeps its content type unless --content-type or the extension of --file specifies another.
+            Creates or overwrites the key. If VALUE is -, the value is read from standard input, which must \
+            not be empty. To store an empty value, pass ''.
 
-            Without --ttl, --keep-ttl or --lease, the key becomes permanent, with a warning if it had an \
-            expiry. --keep-ttl also creates a permanent key, with a warning, if the key does not exist or \
-            has already expired.
+            An existing key keeps its TTL or lease unless you specify --ttl or --lease. It keeps its content \
+            type unless --content-type or the extension of --file specifies another.
 
             EXAMPLES:
               rast put greeting hello
@@ -22,7 +22,7 @@ struct PutCommand: ParsableCommand {
               date | rast put started - --content-type text/plain
               rast put owner/reports "$(hostname)" --if-absent
               rast put session/7 alice --ttl 30m        expire after 30 minutes
-              rast put session/7 bob --keep-ttl         keep the expiry, if the key exists
+              rast put session/7 bob --keep-ttl         only if it has not expired yet
               rast put greeting hi --if-revision 7      only if still at revision 7
               rast put temperature -5
               rast put -- -dashed -value                arguments that start with a dash
@@ -36,8 +36,7 @@ struct PutCommand: ParsableCommand {
     @Argument(help: .value("value", "The value, or - for standard input."))
     var value: String?
     @Option(
-        help: .value("path", "Store the contents of this file; - is standard input."), completion: .file(),
-        transform: PathArgument.existing)
+        help: .value("path", "Store the contents of this file; - is standard input."), completion: .file())
     var file: String?
     @Option(
         help: .value(
@@ -47,9 +46,9 @@ struct PutCommand: ParsableCommand {
     var ifAbsent = false
     @Option(help: .value("revision", "Only if the key has this revision."))
     var ifRevision: UInt64?
-    @Option(help: .time("Expire the key after this time, 1s to ten years, or none."))
+    @Option(help: .time("Expire the key after this time, 1s to ten years, or none to make it permanent."))
     var ttl: String?
-    @Flag(help: "Keep the existing key's TTL or lease.")
+    @Flag(help: "Fail if there is no key whose TTL or lease can be kept.")
     var keepTtl = false
     @Option(help: .value("id", "Delete the key when this lease expires or is revoked."))
     var lease: UInt64?
@@ -67,7 +66,6 @@ struct PutCommand: ParsableCommand {
         var request = ClientRequest(.put, path: keyPath(key))
         request.sendsTimeout = true
         if let ttl, ttl != "none" { request.add("ttl", try ttlParameter(ttl, of: "--ttl")) }
-        if keepTtl { request.add("ttl", "keep") }
         if let lease { request.add("lease", "\(lease)") }
         var type: MediaType?
         if let contentType {
@@ -77,107 +75,84 @@ struct PutCommand: ParsableCommand {
             type = MediaType(contentType)
         }
         var client = try options.client()
-        let input = try PutInput(value: value, file: file, key: key)
-        request.body = input.bytes
+        let bytes = try readValue(for: key)
+        request.body = bytes
+        let fileType = file.flatMap { MediaType(ofFile: $0, content: bytes) }
         let response: ClientResponse
-        var replaced: JSONValue?
-        if type != nil || ifAbsent {
-            // An absent key has no type to keep, and no expiry to lose.
-            if !ifAbsent, !namesExpiry { replaced = entry(in: try client.send(entryRequest(key))) }
-            response = try store(request, type ?? input.type, userCondition, with: &client)
+        if ifAbsent || type != nil && !keepsExpiry {
+            // There is nothing to keep.
+            response = try store(request, type ?? fileType, userCondition, with: &client)
         } else {
-            (response, replaced) = try storeKeepingType(request, key, fileType: input.type, with: &client)
+            response = try client.readAndWrite(key, if: userCondition) { known, condition, client in
+                if keepTtl, case .absent = known { throw failed(expired(key)) }
+                return try store(request, type ?? keptType(of: known, or: fileType), condition, with: &client)
+            }
         }
         if response.status == 412 {
             throw failed("nothing was stored: \(present(key, response)).")
         }
-        guard response.isSuccess else { throw keepTtl ? refused(expiryWrite: response) : refused(response) }
-        if !namesExpiry, let replaced { warnOfLostExpiry(of: key, replaced) }
-        if keepTtl, response.status == 201 { warnOfMissingExpiry(of: key) }
+        if response.problem?.code == "key_not_found" { throw failed(expired(key)) }
+        guard response.isSuccess else { throw refused(response) }
         // Tools mark a folder with an empty key.
-        if response.status == 201, !input.bytes.isEmpty { warnOfFolder(key) }
+        if response.status == 201, !bytes.isEmpty { warnOfFolder(key) }
         try output.write(text: "\(try revision(of: response))", json: response.body)
     }
 
-    private var namesExpiry: Bool { ttl != nil || keepTtl || lease != nil }
+    /// The shell drops an unset variable, and a failed command leaves an empty pipe. Neither is a value.
+    private func readValue(for key: [UInt8]) throws -> [UInt8] {
+        if let value, value != "-" { return try argumentBytes(value, "VALUE") }
+        guard let path = file ?? value else {
+            throw UsageError("VALUE is missing: specify a value, --file PATH, or - for standard input.")
+        }
+        let bytes = try fileContents(path, limit: (ImportPlan.valueBytesMax >> 20, "a value"))
+        if path == "-", bytes.isEmpty {
+            throw UsageError(
+                "Standard input is empty, so nothing was stored for \(quoted(key)). To store an empty value, "
+                    + "pass '' as VALUE.")
+        }
+        return bytes
+    }
+
+    private var keepsExpiry: Bool { ttl == nil && lease == nil }
 
     /// The condition of --if-absent or --if-revision.
     private var userCondition: WriteCondition? {
         ifAbsent ? .absent : ifRevision.map { .revision($0) }
     }
 
+    private func expired(_ key: [UInt8]) -> String {
+        "nothing was stored: \(quoted(key)) does not exist or has expired. To create it, use --ttl instead "
+            + "of --keep-ttl."
+    }
+
+    /// A node replaces value and type together, so the write must repeat the key's type.
+    private func keptType(of known: KnownKey, or fileType: MediaType?) -> MediaType? {
+        let type = known["contentType"]?.string.map { MediaType($0) } ?? .unspecified
+        if let fileType, !type.isForm(of: fileType) { return fileType }
+        return type == .unspecified ? nil : type
+    }
+
     private func store(
         _ request: ClientRequest, _ type: MediaType?, _ condition: WriteCondition?,
         with client: inout ClusterClient
     ) throws -> ClientResponse {
-        var request = request
-        request.addIdempotencyKey()
-        if let type { request.addField("Content-Type", type.description.utf8) }
-        condition?.apply(to: &request)
-        let response = try client.send(request)
+        func send(keepingExpiry: Bool) throws -> ClientResponse {
+            var request = request
+            request.addIdempotencyKey()
+            if keepingExpiry { request.add("ttl", "keep") }
+            if let type { request.addField("Content-Type", type.description.utf8) }
+            condition?.apply(to: &request)
+            return try client.send(request)
+        }
+        var response = try send(keepingExpiry: keepsExpiry && condition != .absent)
+        // A token that may only write learns only now that there is no expiry to keep.
+        if response.problem?.code == "key_not_found", !keepTtl { response = try send(keepingExpiry: false) }
         if response.isSuccess { warnOfInvalidJSON(request.body ?? [], as: type) }
         return response
-    }
-
-    /// Stores the value with the key's media type. Also returns the replaced entry, if it is known.
-    ///
-    /// A node replaces value and type together. So the type is read first, and the write has the condition
-    /// that the key has not changed since. Otherwise both are repeated, so that a type which another client
-    /// stores meanwhile is not lost. A key that changes each time gets the type that it had last.
-    private func storeKeepingType(
-        _ request: ClientRequest, _ key: [UInt8], fileType: MediaType?, with client: inout ClusterClient
-    ) throws -> (ClientResponse, replaced: JSONValue?) {
-        var attempts = Self.attemptsMax
-        while true {
-            attempts -= 1
-            let listing = try client.send(entryRequest(key))
-            // A token that may only write cannot learn the type.
-            if listing.status == 403 {
-                return (try store(request, fileType, userCondition, with: &client), nil)
-            }
-            guard listing.isSuccess else { throw refused(listing) }
-            let entry = self.entry(in: listing)
-            var type = entry?["contentType"]?.string.map { MediaType($0) } ?? .unspecified
-            if let fileType, !type.isForm(of: fileType) { type = fileType }
-            let revision = entry?["revision"]?.number
-            let unchanged = revision.map { WriteCondition.revision($0) } ?? .absent
-            let response = try store(
-                request, type == .unspecified ? nil : type,
-                userCondition ?? (attempts > 0 ? unchanged : nil), with: &client)
-            // With --if-revision, the condition is the user's.
-            if response.status != 412 || ifRevision != nil { return (response, entry) }
-        }
-    }
-    private static let attemptsMax = 8
-}
-
-/// The condition of a write.
-enum WriteCondition {
-    case absent
-    case revision(UInt64)
-
-    func apply(to request: inout ClientRequest) {
-        switch self {
-        case .absent: request.addField("If-None-Match", "*".utf8)
-        case .revision(let revision): request.addField("If-Match", "\"\(revision)\"".utf8)
-        }
     }
 }
 
 extension ParsableCommand {
-    func entry(in listing: ClientResponse) -> JSONValue? {
-        JSONValue(listing.body)?.list("entries").first
-    }
-
-    /// Lists the key with its revision, media type and expiry, without its value.
-    func entryRequest(_ key: [UInt8]) -> ClientRequest {
-        var request = ClientRequest.read("/kv".utf8)
-        request.add("start", key)
-        request.add("end", key + [0])
-        request.add("keys")
-        return request
-    }
-
     /// Why a condition was false, from a 412 response.
     func present(_ key: [UInt8], _ response: ClientResponse) -> String {
         response.keyRevision.map { "the key \(quoted(key)) is at revision \($0)" }

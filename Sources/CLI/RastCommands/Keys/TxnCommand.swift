@@ -22,7 +22,7 @@ struct TxnCommand: ParsableCommand {
             unavailable or outcome unknown.
             """)
 
-    @Argument(help: .file("The transaction, or - for standard input."), transform: PathArgument.existing)
+    @Argument(help: .file("The transaction, or - for standard input."), completion: .file())
     var file: String
     @Option(help: "text: the revision; json: the node's response, with the values that were read.")
     var output = OutputFormat.text

@@ -17,7 +17,7 @@ struct WatchCommand: ParsableCommand {
 
             COMMAND runs once at startup and again after changes, never concurrently. It receives all \
             matching keys and values as a JSON object on standard input. Failed runs are retried \
-            automatically.
+            automatically. A prefix without keys is an error at startup, and later suspends the runs.
 
             Manual: docs/guide/programs.md
 
@@ -29,9 +29,9 @@ struct WatchCommand: ParsableCommand {
               rast watch --since 41                  the changes after revision 41
               rast watch --output json | jq -r .key
 
-            EXIT STATUS: 0 --count reached, 1 events no longer available, 2 invalid usage, 3 cluster \
-            unreachable (with COMMAND, only at startup), 126 or 127 COMMAND could not be run. With both \
-            --count and COMMAND, the status of the last run.
+            EXIT STATUS: 0 --count reached, 1 events no longer available or no keys for COMMAND, 2 invalid \
+            usage, 3 cluster unreachable (with COMMAND, only at startup), 126 or 127 COMMAND could not be \
+            run. With both --count and COMMAND, the status of the last run.
             """)
 
     @Argument(help: .value("prefix", "Only keys with this prefix (default: all keys)."))
@@ -52,7 +52,8 @@ struct WatchCommand: ParsableCommand {
             "Wait until the keys have been unchanged for this long before running the command. (default: 0s)")
     )
     var settle: String?
-    @Flag(help: "Run the command even if all keys with the prefix were deleted.")
+    @OptionGroup var empty: EmptyPrefixOption
+    @Flag(help: "The same as --no-fail-if-empty.")
     var allowEmpty = false
     @Option(help: "text: one line per event; json: one object per event.")
     var output = OutputFormat.text
@@ -80,9 +81,11 @@ struct WatchCommand: ParsableCommand {
         var query: [UInt8] = []
         let selector = try key.map { try keyBytes($0) } ?? argumentBytes(prefix ?? "", "PREFIX")
         if let job { return try runProgram(job, selector: selector) }
-        if settle ?? program.stop.stopSignal ?? program.stop.stopTimeout != nil || allowEmpty {
+        let namesEmpty = allowEmpty || empty.failIfEmpty != nil
+        if settle ?? program.stop.stopSignal ?? program.stop.stopTimeout != nil || namesEmpty {
             throw UsageError(
-                "--settle, --allow-empty, --stop-signal and --stop-timeout need a COMMAND after --.")
+                "--settle, --stop-signal, --stop-timeout and the options for an empty prefix need a COMMAND "
+                    + "after --.")
         }
         warnIfFolder(selector)
         appendParameter(key == nil ? "prefix" : "key", selector, to: &query)

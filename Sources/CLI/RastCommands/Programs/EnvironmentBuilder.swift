@@ -3,22 +3,12 @@ internal import Glibc
 internal import RastBlockingClient
 internal import RastClientCore
 
-/// The environment of a command, with the origin of its variables.
+/// The environment of a command.
 struct CommandVariables {
     /// `NAME=value`, sorted.
     let environment: [[UInt8]]
-    /// The names that the keys of each prefix set.
-    let names: [Set<[UInt8]>]
-
-    /// The index of a prefix that has lost all its variables since `earlier`, which looks like an accident.
-    func emptiedPrefix(since earlier: CommandVariables) -> Int? {
-        let all = Set(names.joined())
-        return names.indices.first { index in
-            let lost = earlier.names[index]
-            // The last override of another prefix's variable may go.
-            return names[index].isEmpty && !lost.isEmpty && !(lost.count == 1 && lost.isSubset(of: all))
-        }
-    }
+    /// The index of the first prefix that sets no variable.
+    let emptyPrefix: Int?
 }
 
 /// Builds a command's environment from the inherited one and from keys.
@@ -63,9 +53,9 @@ struct EnvironmentBuilder {
     mutating func variables(from ranges: [[FollowedKey]]) throws(CommandError) -> CommandVariables {
         var variables = inherited
         var problems: [String] = []
-        var origins: [Set<[UInt8]>] = []
+        var counts: [Int] = []
         for (prefix, keys) in zip(prefixes, ranges) {
-            var set: Set<[UInt8]> = []
+            var count = 0
             let names = try VariableNames.names(of: keys.map(\.key), without: prefix, upper: isUpper)
             for (entry, name) in zip(keys, names) {
                 let value = trimsNewlines ? Self.trimmed(entry.value) : entry.value
@@ -73,16 +63,20 @@ struct EnvironmentBuilder {
                     problems.append("the key \(quoted(entry.key)) is skipped: \(problem).")
                     continue
                 }
-                problems += Self.warnings(for: entry.key, prefix: prefix, name: name, value: value)
+                if value.last == 0x0A {
+                    problems.append(
+                        "the value of \(quoted(entry.key)) ends with a newline. Use --trim-newline to remove "
+                            + "it.")
+                }
                 if entry.isNull {
                     problems.append(
                         "the key \(quoted(entry.key)) is a YAML or JSON null, and the command gets its "
                             + "text, \(quoted(value)).")
                 }
                 variables[name] = name + "=".utf8 + value
-                set.insert(name)
+                count += 1
             }
-            origins.append(set)
+            counts.append(count)
         }
         for problem in problems where !reported.contains(problem) { printError(problem) }
         reported = Set(problems)
@@ -95,7 +89,8 @@ struct EnvironmentBuilder {
                 exitStatus: 126)
         }
         return CommandVariables(
-            environment: variables.values.sorted { $0.lexicographicallyPrecedes($1) }, names: origins)
+            environment: variables.values.sorted { $0.lexicographicallyPrecedes($1) },
+            emptyPrefix: counts.firstIndex(of: 0))
     }
 
     /// Without the line ends at its end: LF, or CR LF.
@@ -103,24 +98,6 @@ struct EnvironmentBuilder {
         var value = value
         while value.last == 0x0A { value.removeLast(value.dropLast().last == 0x0D ? 2 : 1) }
         return value
-    }
-
-    /// The likely mistakes in a variable that is set nevertheless.
-    private static func warnings(for key: [UInt8], prefix: [UInt8], name: [UInt8], value: [UInt8]) -> [String]
-    {
-        var warnings: [String] = []
-        if value.last == 0x0A {
-            warnings.append(
-                "the value of \(quoted(key)) ends with a newline. Use --trim-newline to remove it.")
-        }
-        if let last = prefix.last.map({ Character(Unicode.Scalar($0)) }),
-            !last.isASCII || last.isLetter || last.isNumber
-        {
-            warnings.append(
-                "the key \(quoted(key)) becomes the variable \(quoted(name)), because PREFIX ends within a "
-                    + "word: did you mean \(quoted(prefix + "/".utf8))?")
-        }
-        return warnings
     }
 
     /// Why this cannot be a variable; nil if it can.

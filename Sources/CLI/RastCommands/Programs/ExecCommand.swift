@@ -14,8 +14,8 @@ struct ExecCommand: ParsableCommand {
         discussion: """
             Each key under PREFIX becomes an environment variable, with the prefix removed from its name. \
             Keys override inherited variables, and values are never interpreted by a shell. Invalid \
-            variables and protected names such as PATH or LD_PRELOAD are skipped with a warning. Signals are \
-            forwarded to the command.
+            variables and protected names such as PATH or LD_PRELOAD are skipped with a warning. If a prefix \
+            sets no variable, the command is not started. Signals are forwarded to the command.
 
             With --restart, the command is restarted when its values change, and keeps running during \
             cluster outages. Add --one-at-a-time for a rolling restart that stops if an instance fails.
@@ -30,9 +30,9 @@ struct ExecCommand: ParsableCommand {
               rast exec app/ --fallback /var/lib/app/values -- ./server
               rast exec app/ --allow NODE_OPTIONS -- node server.js
 
-            EXIT STATUS: COMMAND's status (128 + N if killed by signal N), or 1 request rejected or \
-            conflicting variable names, 2 invalid usage, 3 cluster unavailable, 126 or 127 COMMAND could not \
-            be run.
+            EXIT STATUS: COMMAND's status (128 + N if killed by signal N), or 1 request rejected, no keys \
+            or conflicting variable names, 2 invalid usage, 3 cluster unavailable, 126 or 127 COMMAND could \
+            not be run.
             """)
 
     /// The prefixes, and then the command: the parser allows only one list of arguments.
@@ -40,6 +40,9 @@ struct ExecCommand: ParsableCommand {
         help: .value(
             "prefix", "One or more key prefixes, such as app/. Later prefixes override earlier ones."))
     var words: [String]
+    @Flag(help: "Use every key in the cluster, instead of a prefix.")
+    var all = false
+    @OptionGroup var partial: PartialPrefixOption
     @OptionGroup var stop: StopOptions
     @Flag(help: "Convert names such as db/host, db-host or db.host to DB_HOST.")
     var upper = false
@@ -54,7 +57,8 @@ struct ExecCommand: ParsableCommand {
     @Option(
         help: .time("Wait until the keys have been unchanged for this long before restarting. (default: 1s)"))
     var settle: String?
-    @Flag(help: "With --restart or --fallback: accept a prefix whose keys have all been deleted.")
+    @OptionGroup var empty: EmptyPrefixOption
+    @Flag(help: "The same as --no-fail-if-empty.")
     var allowEmpty = false
     @Flag(help: "Do a rolling restart of the instances that share the first prefix.")
     var oneAtATime = false
@@ -66,7 +70,7 @@ struct ExecCommand: ParsableCommand {
     var lock: String?
     @Option(
         help: .file("Cache the values in this file, and start from it during an outage."),
-        completion: .file(), transform: PathArgument.new)
+        completion: .file())
     var fallback: String?
     @OptionGroup var read: ReadOptions
     @OptionGroup(title: "Cluster") var options: ClientOptions
@@ -77,7 +81,8 @@ struct ExecCommand: ParsableCommand {
         try checkUsage(prefixes: given, hasCommand: !command.isEmpty)
         var job = try JobOptions(command, stop)
         (job.endsDescendants, job.isRepeated) = (restart, restart)
-        let prefixes = try given.map { try argumentBytes($0, "PREFIX") }
+        let prefixes = try checkedPrefixes(given)
+        let allowsEmpty = allowEmpty || empty.acceptsEmpty
         var builder = EnvironmentBuilder(prefixes: prefixes, keepsToken: keepToken)
         builder.allowed = allow.flatMap { Notation.list($0) }
         (builder.isUpper, builder.trimsNewlines) = (upper, trimNewline)
@@ -110,13 +115,15 @@ struct ExecCommand: ParsableCommand {
                 keys = try saved(after: error)
             }
             var variables = try builder.variables(from: keys.ranges)
-            if !allowEmpty, let kept = file?.replacement(for: variables, by: &builder) {
+            if !allowsEmpty, let kept = file?.replacement(for: variables, by: &builder) {
                 (keys, variables) = kept
                 isFallback = true
             }
-            for (prefix, range) in zip(prefixes, keys.ranges) where range.isEmpty {
-                printError(
-                    "no keys found with the prefix \(quoted(prefix)), so it adds no environment variables.")
+            if !allowsEmpty, let index = variables.emptyPrefix {
+                let lacking = keys.ranges[index].isEmpty ? "keys" : "usable variables"
+                throw CommandError(
+                    description: EmptyPrefixOption.problem(of: prefixes[index], lacking: lacking),
+                    exitStatus: 1)
             }
             if !isFallback { try turns?.begin(mayLackLeader: file != nil || read.consistency == .local) }
             // With turns, values must prove themselves before they replace others.
@@ -125,14 +132,31 @@ struct ExecCommand: ParsableCommand {
             try runner.start(environment: variables.environment)
             guard let follower else { return runner.waitForEnd() }
             let service = RestartedCommand(
-                runner, follower, builder, keys, variables, allowsEmpty: allowEmpty, fallback: file)
+                runner, follower, builder, keys, variables, allowsEmpty: allowsEmpty, fallback: file)
             if let turns { try turns.follow(service) } else { try service.follow() }
             return runner.waitForEnd()
         }
     }
 
+    /// An empty prefix may be an unset variable, and would pass the secrets of every folder.
+    private func checkedPrefixes(_ given: [String]) throws(UsageError) -> [[UInt8]] {
+        let words = given.isEmpty ? [""] : given
+        guard words.contains("") == all else {
+            throw UsageError(
+                all
+                    ? "PREFIX and --all cannot be used together."
+                    : "A non-empty PREFIX is expected before --, such as app/. For all keys, add --all.")
+        }
+        var prefixes: [[UInt8]] = []
+        for word in words {
+            let prefix = try argumentBytes(word, "PREFIX")
+            try partial.check(prefix)
+            prefixes.append(prefix)
+        }
+        return prefixes
+    }
+
     private func checkUsage(prefixes: [String], hasCommand: Bool) throws(UsageError) {
-        if prefixes.isEmpty { throw UsageError("A PREFIX is expected before --. Write '' for all keys.") }
         if !hasCommand, prefixes.count > 1 {
             let count = max(1, prefixes.prefix { $0.hasSuffix("/") }.count)
             let words = prefixes.map(shellWord)
@@ -143,7 +167,6 @@ struct ExecCommand: ParsableCommand {
         if fallback == "" || fallback == "-" { throw UsageError("--fallback expects the name of a file.") }
         let needs = [
             ("--settle", settle != nil, "--restart", restart),
-            ("--allow-empty", allowEmpty, "--restart or --fallback", restart || fallback != nil),
             ("--one-at-a-time", oneAtATime, "--restart", restart),
             ("--min-uptime", minUptime != nil, "--one-at-a-time", oneAtATime),
             ("--exit-is-failure", exitIsFailure, "--one-at-a-time", oneAtATime),

@@ -68,12 +68,11 @@ struct FallbackFile {
     func replacement(
         for current: CommandVariables, by builder: inout EnvironmentBuilder
     ) -> (KeyState, CommandVariables)? {
-        guard current.names.contains(where: \.isEmpty), let keys = try? read().keys,
-            let variables = try? builder.variables(from: keys.ranges),
-            let index = current.emptiedPrefix(since: variables)
+        guard let index = current.emptyPrefix, let keys = try? read().keys,
+            let variables = try? builder.variables(from: keys.ranges), variables.emptyPrefix == nil
         else { return nil }
         printError(
-            "all keys with the prefix \(quoted(prefixes[index])) are gone. Use --allow-empty if this "
+            "all keys with the prefix \(quoted(prefixes[index])) are gone. Use --no-fail-if-empty if this "
                 + "is intended.")
         announce(keys)
         return (keys, variables)
@@ -151,7 +150,8 @@ struct FallbackFile {
     /// The keys lack the cluster's id, so that a command that starts with them follows any cluster.
     private func read() throws(StartFailure) -> (keys: KeyState, cluster: String?) {
         let invalid = StartFailure("\(path) is not a complete --fallback file.")
-        guard let document = JSONValue(try fileContents(path)), let revision = document["revision"]?.number,
+        let text = JSONFile(try fileContents(path), name: path).text
+        guard let document = JSONValue(text), let revision = document["revision"]?.number,
             let saved = document["prefixes"]?.elements
         else { throw invalid }
         guard saved.map({ $0["prefix"]?.bytes }) == prefixes else {
@@ -165,8 +165,7 @@ struct FallbackFile {
                     let value = entry["base64"]?.base64,
                     let revision = entry["revision"]?.number
                 else { throw invalid }
-                ranges[ranges.count - 1].append(
-                    FollowedKey(key: key, value: value, revision: revision, expires: false))
+                ranges[ranges.count - 1].append(FollowedKey(key: key, value: value, revision: revision))
             }
         }
         return (KeyState(ranges: ranges, revision: revision), document["cluster"]?.string)

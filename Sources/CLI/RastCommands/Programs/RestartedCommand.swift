@@ -74,11 +74,11 @@ final class RestartedCommand {
                 exitStatus: 1)
         }
         cluster = keys.cluster ?? cluster
-        if !allowsEmpty, let index = variables.emptiedPrefix(since: applied) {
+        if !allowsEmpty, let index = variables.emptyPrefix {
             let prefix = builder.prefixes[index]
             throw CommandError(
                 description: "all keys with the prefix \(quoted(prefix)) are gone. Use `rast revert` to "
-                    + "restore them, or --allow-empty to restart without them.",
+                    + "restore them, or --no-fail-if-empty to restart without them.",
                 exitStatus: 1)
         }
         if variables.environment == applied.environment { (applied, appliedKeys) = (variables, keys) }

@@ -10,6 +10,9 @@ internal import RastSystem
 extension WatchCommand {
     private static let retrySecondsMax: UInt64 = 60
 
+    /// A single key may be absent.
+    private var mayBeEmpty: Bool { allowEmpty || empty.acceptsEmpty || key != nil }
+
     /// Runs the command until a signal arrives or `--count` is reached.
     func runProgram(_ options: JobOptions, selector: [UInt8]) throws {
         try refuse("COMMAND", with: "--since", if: since != nil)
@@ -24,7 +27,12 @@ extension WatchCommand {
         try CommandRunner.run(job, as: "watch-runner") { runner in
             let follower = try KeyFollower([reader], client: client, settle: settle, waker: runner.waker)
             var state = follower.first
-            if state.ranges[0].isEmpty { warnIfFolder(selector) }
+            if state.ranges[0].isEmpty {
+                guard mayBeEmpty else {
+                    throw CommandError(description: EmptyPrefixOption.problem(of: selector), exitStatus: 1)
+                }
+                warnIfFolder(selector)
+            }
             // The input of the last run, if that succeeded.
             var applied: [UInt8]?
             var runs = 0
@@ -73,12 +81,10 @@ extension WatchCommand {
                 continue
             }
             guard state.isOfOtherCluster(than: last.cluster) else {
-                // One key may go, and so may the keys of registered services.
-                let mayBeEmpty = allowEmpty || key != nil || last.ranges[0].allSatisfy(\.expires)
                 if mayBeEmpty || !state.ranges[0].isEmpty { return state }
                 printError(
-                    "all keys with the prefix are gone, so \(runner.name) will not run until a key "
-                        + "exists. Use `rast revert` to restore them, or --allow-empty to run without them.")
+                    "all keys with the prefix are gone, so \(runner.name) will not run until a key exists. "
+                        + "Use `rast revert` to restore them, or --no-fail-if-empty to run without them.")
                 continue
             }
             let text = "the nodes now belong to a different or restored cluster"

@@ -14,8 +14,8 @@ struct ImportCommand: ParsableCommand {
         discussion: """
             SOURCE can be a YAML, JSON, .env or .properties file, a directory, a backup, or a key dump from \
             rast, etcd or Consul. It is validated before anything is written. Unchanged keys and keys with a \
-            lease are skipped. Imports of up to 1,000 changes and 4 MiB are atomic; if a larger import is \
-            interrupted, run it again.
+            lease are skipped, and existing keys keep their TTL. Imports of up to 1,000 changes and 4 MiB \
+            are atomic; if a larger import is interrupted, run it again.
 
             --from-etcd copies a running etcd cluster without modifying it, preserving revisions and lease \
             ids. You can stop and resume it at any time. To switch over, stop the etcd clients, run the \
@@ -37,8 +37,7 @@ struct ImportCommand: ParsableCommand {
             """)
 
     @Argument(
-        help: .value("source", "A file, a directory, or - for standard input."), completion: .file(),
-        transform: PathArgument.existing)
+        help: .value("source", "A file, a directory, or - for standard input."), completion: .file())
     var file: String?
     @OptionGroup(title: "From files") var files: FileImport
     @OptionGroup(title: "From etcd") var source: ImportSourceOptions
@@ -147,7 +146,7 @@ struct ImportSourceOptions: ParsableArguments {
         }
         let line = try etcdPasswordFile.map { path in
             do throws(UsageError) {
-                if path != "-" { try checkPasswordPath(path, for: "--etcd-password-file") }
+                if path != "-" { try checkCredentialPath(path, for: "--etcd-password-file") }
             } catch {
                 throw StartFailure(error.description)
             }

@@ -75,7 +75,7 @@ package struct CopyPlan {
 
     /// A running program owns such keys under their present names, and no undo restores them.
     private static func requirePermanent(_ entries: [FileEntry]) throws(EntryError) {
-        let held = entries.filter { $0.ttl != nil || $0.lease != nil || isTerraformLock($0) }
+        let held = entries.filter { $0.expires || isTerraformLock($0) }
         if held.isEmpty { return }
         throw EntryError(
             "locks and keys with a TTL or lease cannot be copied, moved or overwritten: "

@@ -25,7 +25,6 @@ package struct EntrySelection {
     /// The first entries stay, because they show the format.
     private static let keptCountMin = 2
     private static let etcdHeaderBytesMax = 1_024
-    private static let byteOrderMark: [UInt8] = [0xEF, 0xBB, 0xBF]
 
     package init(prefix: [UInt8]) {
         self.prefix = prefix
@@ -56,7 +55,9 @@ package struct EntrySelection {
             // A comment can have quotes and brackets.
             case "/", "#": layout = nil
             case "\"" where depth > 0: isInString = true
-            default: if depth == 0, byte > 0x20, !Self.byteOrderMark.contains(byte) { layout = nil }
+            // UTF-16 has such bytes, and is decoded only when the text is complete.
+            case "\0": layout = nil
+            default: if depth == 0, (0x21..<0x80).contains(byte) { layout = nil }
             }
         }
         text += chunk[copied...]

@@ -42,6 +42,9 @@ public struct FileEntry: Equatable, Sendable {
         ]) + [0x0A]
     }
 
+    /// Whether it has a TTL or a lease.
+    public var expires: Bool { ttl != nil || lease != nil }
+
     /// Consul and other tools mark a folder with an empty key that ends in a slash.
     public var isFolderMarker: Bool { key.last == UInt8(ascii: "/") && value.isEmpty }
 }

@@ -126,7 +126,7 @@ struct FormatGuess {
         let isShell = lines.contains { $0.text.begins("export ") }
         let hasSections = lines.contains { Self.isSection($0.text) }
         guard !isShell, !hasSections, lines.contains(where: Self.isAssignment),
-            var properties = try? source.contents(as: .properties)
+            let properties = try? source.contents(as: .properties)
         else {
             return try variables(orElse: nil)
         }
@@ -136,19 +136,14 @@ struct FormatGuess {
         // The further lines of a quoted value are no evidence.
         let starts = env.map { Set($0.entries.map(\.line)) }
         let hasEscapes = lines.contains { starts?.contains($0.number) != false && Self.hasJavaEscape($0) }
-        let hasQuotes = lines.contains { $0.text.drop { $0 != 0x3D }.begins("='", "=\"") }
-        if hasEscapes && hasLowerCase && (env == nil || !hasQuotes) || env == nil && hasOnlyDottedNames {
-            properties.warnings.append(
-                "\(source.name) is read as Java's .properties. --format selects another format.")
-            return properties
+        guard hasEscapes || hasOnlyDottedNames else { return try variables(orElse: nil) }
+        guard env == nil else {
+            throw source.error(
+                "this may be a .env or a .properties file, and their values would differ: add --format env "
+                    + "or --format properties", line: 0)
         }
-        var contents = try variables(orElse: nil)
-        if hasEscapes || hasOnlyDottedNames {
-            contents.warnings.append(
-                "\(source.name) is read as a .env file. If it is Java's .properties, add --format properties."
-            )
-        }
-        return contents
+        guard hasLowerCase || hasOnlyDottedNames else { return try variables(orElse: nil) }
+        return properties
     }
 
     // MARK: The signs of each format

@@ -11,6 +11,8 @@ public struct EntryChange: Sendable {
     public let entry: FileEntry
     /// The value in the cluster. For a deletion, the plan has read it only on request.
     public var oldValue: [UInt8]?
+    /// Whether the key has a TTL about which the source says nothing.
+    var keepsTTL = false
 
     /// The operation for a transaction. The value is text or base64, whichever is shorter.
     var operation: [UInt8] {
@@ -24,7 +26,7 @@ public struct EntryChange: Sendable {
             "key": key, "keyBase64": exactKey, "value": isText ? text : nil,
             "base64": isText ? nil : base64String(entry.value),
             "contentType": isTextKey ? entry.contentType.map(jsonString) : nil,
-            "ttl": entry.ttl.map { Array("\(max(1, $0))".utf8) },
+            "ttl": keepsTTL ? jsonString("keep") : entry.ttl.map { Array("\(max(1, $0))".utf8) },
         ])
         return jsonObject(["put": put])
     }
@@ -37,6 +39,7 @@ public struct EntryChange: Sendable {
         var request = ClientRequest.write(.put, keyPath(entry.key))
         if let type = entry.contentType { request.addField("Content-Type", type.utf8) }
         if let ttl = entry.ttl { request.add("ttl", "\(max(1, ttl))s") }
+        if keepsTTL { request.add("ttl", "keep") }
         request.body = entry.value
         return request
     }
@@ -47,8 +50,9 @@ public struct ImportPlan {
     /// Deletions come last, so that an interrupted import has lost no renamed key.
     public private(set) var changes: [EntryChange] = []
     public private(set) var unchangedCount = 0
-    /// Keys that are neither written nor pruned, because they belong to the holder of a lease.
-    public private(set) var leasedKeys: [[UInt8]] = []
+    /// The source's keys with a lease, which are not written, and the cluster's keys with a TTL or lease,
+    /// which are not pruned. They belong to a running application, and no undo would restore them.
+    public private(set) var expiringKeys: [[UInt8]] = []
     /// Unchanged keys that lack the type which the source has for them.
     public private(set) var untypedKeys: [[UInt8]] = []
 
@@ -93,7 +97,7 @@ public struct ImportPlan {
         _ entries: [FileEntry], pruning prefix: [UInt8]?, sparing spared: [[UInt8]] = [],
         readsPruned: Bool = false, retypes: Bool = false, in store: inout EntryStore
     ) throws {
-        leasedKeys = entries.filter { $0.lease != nil }.map(\.key)
+        expiringKeys = entries.filter { $0.lease != nil }.map(\.key)
         var wanted = entries.filter { $0.lease == nil }
         // A new long key ends the import, so the other keys need not be read.
         if let long = wanted.first(where: { $0.key.count > Self.keyBytesMax }),
@@ -117,11 +121,11 @@ public struct ImportPlan {
         for entry in try store.entries(below: prefix, hasValues: readsPruned) where !keys.contains(entry.key)
         {
             if folders.contains(where: { entry.key.starts(with: $0) }) { continue }
-            if entry.lease == nil {
+            if entry.expires {
+                expiringKeys.append(entry.key)
+            } else {
                 changes.append(
                     EntryChange(kind: .delete, entry: entry, oldValue: readsPruned ? entry.value : nil))
-            } else {
-                leasedKeys.append(entry.key)
             }
         }
     }
@@ -144,7 +148,7 @@ public struct ImportPlan {
             new.contentType = nil
         }
         new.contentType = new.contentType ?? old.contentType
-        let hasSameValue = new.value == old.value && (new.ttl == nil) == (old.ttl == nil)
+        let hasSameValue = new.value == old.value && (new.ttl == nil || old.ttl != nil)
         if hasSameValue, new.contentType == old.contentType {
             unchangedCount += 1
         } else if hasSameValue, new.typeOrigin == .setting, !retypes, !SettingType.isRecorded(in: old) {
@@ -152,10 +156,11 @@ public struct ImportPlan {
             untypedKeys.append(old.key)
         } else if let lease = old.lease {
             throw EntryError(
-                "\(quoted(old.key)) belongs to lease \(lease), and the import would make it permanent. "
+                "\(quoted(old.key)) belongs to lease \(lease), so only its holder should change it. "
                     + "Delete that key, or remove it from the source.")
         } else {
-            changes.append(EntryChange(kind: .change, entry: new, oldValue: old.value))
+            let keepsTTL = new.ttl == nil && old.ttl != nil
+            changes.append(EntryChange(kind: .change, entry: new, oldValue: old.value, keepsTTL: keepsTTL))
         }
     }
 }

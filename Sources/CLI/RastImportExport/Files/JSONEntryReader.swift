@@ -100,8 +100,8 @@ struct JSONEntryReader {
         guard documents.count == 1, let document = documents.first else { return .jsonLines }
         let line = line(of: document.value, in: document)
         if let elements = document.value.elements {
-            if elements.first?["flags"] != nil || elements.first?["Key"] != nil { return .consul }
-            if elements.first.map({ $0["key"] == nil && $0["keyBase64"] == nil }) == true {
+            if elements.first?["flags"] != nil || elements.first?["Flags"] != nil { return .consul }
+            if let first = elements.first, first["key"] ?? first["keyBase64"] ?? first["Key"] == nil {
                 throw source.error(
                     "this JSON array has no keys with values: an object was expected", line: line)
             }
@@ -191,6 +191,10 @@ extension FileEntry {
 
     /// Reads an entry of an export or a list. The error is a part of a sentence.
     init(listed object: JSONValue, isFromNode: Bool = false) throws(EntryError) {
+        if let pair = try FileEntry(capitalised: object) {
+            self = pair
+            return
+        }
         // A newer node may add members. In a file, an unknown name is probably a typing error.
         if !isFromNode { try object.requireNames(Self.names) }
         let exact = try object.member("keyBase64", "base64", \.base64)
@@ -212,6 +216,15 @@ extension FileEntry {
         }
         ttl = try object.member("ttl", "a number of seconds", \.number)
         lease = try object.member("lease", "a string", \.string)
+    }
+
+    /// Reads `{"Key":…,"Value":…}`, as in the tags of AWS and the pairs of .NET; nil for any other object.
+    private init?(capitalised object: JSONValue) throws(EntryError) {
+        guard let key = try object.member("Key", "a string", \.bytes),
+            let value = try object.member("Value", "a string", \.bytes)
+        else { return nil }
+        try object.requireNames(["Key", "Value"])
+        self.init(key: key, value: value)
     }
 
     /// Reads an element of `consul kv export`, or of `/v1/kv/?recurse`, which capitalises the names. Consul's

@@ -42,38 +42,26 @@ package struct KeyFolder {
 
     /// All files, named by their paths in the folder.
     ///
-    /// - Parameter hidden: whether to take hidden files and the backups of editors. Nil takes the hidden
-    ///   files that may be settings, with a warning.
+    /// - Parameter includesHidden: whether to take hidden files, such as `.env`, and the backups of editors.
     /// - Returns: the entries, and the names that were left out.
     /// - Throws: if a file cannot be read.
-    package func contents(hidden: Bool?) throws(EntryError) -> SourceContents {
+    package func contents(includesHidden: Bool) throws(EntryError) -> SourceContents {
         var contents = SourceContents([])
-        try read(below: [], ancestors: [try resolved([])], hidden: hidden, into: &contents)
+        try read(below: [], ancestors: [try resolved([])], includesHidden: includesHidden, into: &contents)
         func warn(_ names: [[UInt8]], _ text: String) {
             if !names.isEmpty { contents.warnings.append("\(text): \(keyNames(names))") }
         }
-        if hidden == nil {
-            warn(contents.skipped, "skipped editor and CI files, which --hidden yes includes")
-            let taken = contents.entries.map(\.key).filter {
-                $0.split(separator: Self.slash).contains(where: Self.isHidden)
-            }
-            warn(taken, "hidden files are imported too, unless you add --hidden no")
-        }
+        warn(contents.skipped, "skipped hidden files and editor backups, which --hidden yes includes")
         warn(
             contents.entries.filter(Self.isVariableWithLineFeed).map(\.key),
             "these values end with a line feed, which a variable would have too. printf writes none")
         return contents
     }
 
-    private static func isHidden(_ name: ArraySlice<UInt8>) -> Bool { name.first == UInt8(ascii: ".") }
-
-    /// The backups, swap files and locks of editors, and the settings of a checkout's tools.
-    private static func isLeftover(_ name: ArraySlice<UInt8>) -> Bool {
-        let text = String(decoding: name, as: UTF8.self)
-        return text.hasSuffix("~") || text.hasPrefix(".#") || text.hasPrefix("#") && text.hasSuffix("#")
-            || isHidden(name) && [".swp", ".swo", ".swn"].contains(where: text.hasSuffix)
-            || [".github", ".gitlab-ci.yml", ".gitmodules", ".editorconfig", ".idea", ".vscode"].contains(
-                text)
+    /// Also counts the backups and locks of editors as hidden.
+    private static func isHidden(_ name: ArraySlice<UInt8>) -> Bool {
+        name.first == UInt8(ascii: ".") || name.last == UInt8(ascii: "~")
+            || name.first == UInt8(ascii: "#") && name.last == UInt8(ascii: "#")
     }
 
     /// The result of `echo secret > PASSWORD`.
@@ -112,14 +100,14 @@ package struct KeyFolder {
     }
 
     private func read(
-        below folder: [UInt8], ancestors: [[UInt8]], hidden: Bool?, into contents: inout SourceContents
+        below folder: [UInt8], ancestors: [[UInt8]], includesHidden: Bool,
+        into contents: inout SourceContents
     ) throws(EntryError) {
         for name in try names(in: folder).map({ folder + $0 }) {
             guard name.starts(with: selection) || selection.starts(with: name + [Self.slash]) else {
                 continue
             }
-            let last = name.dropFirst(folder.count)
-            if hidden != true && Self.isLeftover(last) || hidden == false && Self.isHidden(last) {
+            if !includesHidden, Self.isHidden(name.dropFirst(folder.count)) {
                 let isFolder = access(Self.terminated(location(of: name) + [Self.slash]), F_OK) == 0
                 contents.skipped.append(isFolder ? name + [Self.slash] : name)
                 continue
@@ -135,8 +123,8 @@ package struct KeyFolder {
             guard stat(file, &status) == 0 else { throw failure(name, code: errno) }
             if status.st_mode & S_IFMT == S_IFDIR {
                 try read(
-                    below: name + [Self.slash], ancestors: ancestors + [real], hidden: hidden, into: &contents
-                )
+                    below: name + [Self.slash], ancestors: ancestors + [real], includesHidden: includesHidden,
+                    into: &contents)
                 continue
             }
             guard status.st_mode & S_IFMT == S_IFREG else {

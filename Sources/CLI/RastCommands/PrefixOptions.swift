@@ -1,0 +1,45 @@
+// Refuses prefixes that select more keys than the user means, or none (cli.md).
+internal import ArgumentParser
+internal import RastClientCore
+internal import RastJSON
+internal import RastProgramSupport
+
+/// The option of commands that destroy keys by prefix, or that add a prefix to names or strip it.
+///
+/// The check looks only at the text of the prefix. So a script with `tenants/1` fails on its first run, not
+/// on the day that `tenants/10` arrives.
+struct PartialPrefixOption: ParsableArguments {
+    @Flag(help: "Accept a prefix that ends within a name: tenants/1 also matches tenants/10.")
+    var yes = false
+
+    /// Refuses a prefix that ends within a name. Each command has its own rule for an empty prefix.
+    func check(_ prefix: [UInt8]) throws(UsageError) {
+        guard !yes, Self.isPartial(prefix) else { return }
+        throw UsageError(
+            "The prefix \(quoted(prefix)) ends within a name. For a folder, use "
+                + "\(quoted(prefix + "/".utf8)). To use the prefix as it is, add --yes.")
+    }
+
+    func check(_ keys: KeySelection) throws(UsageError) {
+        if case .prefix(let prefix) = keys { try check(prefix) }
+    }
+
+    /// Whether a node refuses to delete, revert or purge this prefix without `partial`.
+    static func isPartial(_ prefix: [UInt8]) -> Bool { !prefix.isEmpty && !Notation.endsInSeparator(prefix) }
+}
+
+/// The option of commands that turn a prefix into a configuration.
+///
+/// A prefix without keys usually means a typing error, the wrong cluster, or a volume that is not mounted.
+struct EmptyPrefixOption: ParsableArguments {
+    @Flag(inversion: .prefixedNo, help: "Whether a prefix without keys is an error. (default: it is)")
+    var failIfEmpty: Bool?
+
+    var acceptsEmpty: Bool { failIfEmpty == false }
+
+    /// The error for a prefix without keys.
+    static func problem(of prefix: [UInt8], lacking what: String = "keys") -> String {
+        "no \(what) found with the prefix \(quoted(prefix)). Check the prefix and the cluster. If it may be "
+            + "empty, add --no-fail-if-empty."
+    }
+}

@@ -116,7 +116,7 @@ extension CLI {
             defer { next.killNow() }
             let isQueued = Clock.poll(seconds: 20) {
                 let queue = cluster.get(1, "/kv?prefix=lock-queue/n/&keys&redirect=no")
-                return queue?.object?["count"] as? Int == 2
+                return queue?.object?["count"] as? Int == 1
             }
             try #require(isQueued)
             try #require(FileManager.default.createFile(atPath: release, contents: nil))

@@ -24,7 +24,7 @@ struct LogCommand: ParsableCommand {
               rast log data/1 | tail -n 1
             """)
 
-    @Argument(help: .value("data-dir", "A node's data directory."), transform: PathArgument.existing)
+    @Argument(help: .value("data-dir", "A node's data directory."))
     var folder: String
     @Option(help: "Only json is supported.")
     var output = LogOutput.json

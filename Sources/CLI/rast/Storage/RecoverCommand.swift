@@ -35,9 +35,7 @@ struct RecoverCommand: ParsableCommand {
             EXIT STATUS: 0 recovered, 1 not recovered, 2 invalid usage.
             """)
 
-    @Option(
-        help: .value("dir", "The surviving node's data directory."), completion: .directory,
-        transform: PathArgument.existing)
+    @Option(help: .value("dir", "The surviving node's data directory."), completion: .directory)
     var data: String
 
     @Flag(help: "Accept the possible data loss and perform the recovery.")

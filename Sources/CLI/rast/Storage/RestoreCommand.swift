@@ -36,12 +36,9 @@ struct RestoreCommand: ParsableCommand {
             EXIT STATUS: 0 success, 1 invalid backup or directory, 2 invalid usage.
             """)
 
-    @Argument(
-        help: .file("The backup, or - for standard input."), completion: .file(),
-        transform: PathArgument.existing)
+    @Argument(help: .file("The backup, or - for standard input."), completion: .file())
     var file: String
-    @Option(
-        help: .value("dir", "The new data directory."), completion: .directory, transform: PathArgument.new)
+    @Option(help: .value("dir", "The new data directory."), completion: .directory)
     var data: String
     @Option(
         help: .value(

@@ -90,6 +90,19 @@ struct StoreLimit: Sendable {
         replyBytes + max(0, bytesMax - store.dataMemoryBytes) / 2
     }
 
+    // The margins for replies. With 64 MiB for replies, they may exceed their pool by 16 MiB in all.
+
+    /// How far replies may exceed their pool when keys have taken memory that the pool had counted on.
+    private var marginBytes: Int { replyBytes / 4 }
+    /// How far growing slots may exceed the limit for new keys. It is half of the margin, so that slots leave
+    /// the other half to tokens with few replies.
+    private var slotMarginBytes: Int { marginBytes / 2 }
+    /// A token may use the margin while its replies take at most this much, so the margin serves 16 tokens.
+    private var tokenMarginBytes: Int { marginBytes / 16 }
+    /// A store counts as filled from this size on. It rarely reaches its limit exactly, because the write
+    /// that would exceed the limit is refused as a whole.
+    private var filledBytes: Int { bytesMax - bytesMax / 16 }
+
     /// Whether a reply of this size may be stored, if the store grows by `proposed` bytes before.
     ///
     /// A slot that has a reply must keep working while other keys fill the table. So only its growth counts,
@@ -104,7 +117,7 @@ struct StoreLimit: Sendable {
             return admits(reply, of: key.owner, within: key.owner == 0 ? pool : limit, in: store, proposed)
         }
         return reply <= max(held, slot.storedBytes(withReply: Self.smallReplyBytes))
-            || admits(reply - held, of: key.owner, within: limit + replyBytes / 8, in: store, proposed)
+            || admits(reply - held, of: key.owner, within: limit + slotMarginBytes, in: store, proposed)
     }
 
     /// Replies get their own memory, and half of what keys leave free. A token gets no more of that than it
@@ -116,11 +129,12 @@ struct StoreLimit: Sendable {
         let pool = replyPoolBytes(beside: store)
         let taken = store.storedReplyBytes + proposed + reply
         let own = owner == 0 ? 0 : shares.bytes(of: owner) + reply
+        // `taken` includes the token's own replies, so counting them again leaves as much to the others.
         if taken + own <= limit { return true }
         // Keys may have taken the free memory after replies got their share of it. The margin for this case
         // is for tokens with few replies, or without tokens for a store that keys have filled in this way.
-        let isFilled = store.storedReplyBytes > pool && countedBytes(of: store) >= bytesMax - bytesMax / 16
-        return (owner == 0 ? isFilled : own <= replyBytes / 64)
-            && store.storedReplyMemoryBytes + proposed + reply <= free + replyBytes / 4 * 5
+        let isFilled = store.storedReplyBytes > pool && countedBytes(of: store) >= filledBytes
+        return (owner == 0 ? isFilled : own <= tokenMarginBytes)
+            && store.storedReplyMemoryBytes + proposed + reply <= free + replyBytes + marginBytes
     }
 }

@@ -231,8 +231,8 @@ paths:
       operationId: addToKey
       summary: Add to a counter, or change only the expiry of a key
       description: |
-        With `add`, the key is a counter: a value in decimal digits. An absent key counts as 0, and only then gets `ttl`
-        or `lease`. Other values get `409` `not_a_number`, and sums beyond 64 bits `409` `counter_overflow`.
+        With `add`, the key is a counter: a value in decimal digits. An absent key counts as 0. A counter without an expiry
+        gets `ttl` or `lease`. Other values get `409` `not_a_number`, and sums beyond 64 bits `409` `counter_overflow`.
 
         Without `add`, the key keeps its value and type, and `ttl` or `lease` replaces its expiry. That is an ordinary
         write, with a new revision and a `put` event. An absent key gets `404`, and a request with a body `405`.
@@ -2205,8 +2205,8 @@ components:
       description: |
         The time until the key expires, from 1 s to ten years (`87600h`), with up to six decimals (`1.5s`). It begins
         when the write is applied. The key is deleted shortly after this time, and never earlier. A write without `ttl`
-        and `lease` removes an earlier expiry. With `keep`, the key keeps its TTL or lease. An absent
-        or permanent key is then permanent.
+        and `lease` removes an earlier expiry. With `keep`, the key keeps its TTL or lease, or stays permanent. An absent
+        key then gets `404`, unless the request has `If-None-Match: *`.
       schema: { $ref: '#/components/schemas/PutLifetime' }
       example: 30s
     Lease:
@@ -2222,7 +2222,8 @@ components:
       description: |
         A key that the client chooses for this write. If the client repeats the write on any node, it takes effect only
         once. For at least ten minutes, repetitions get the same response, with `Idempotency-Replayed: true`. The key
-        has 1 to 128 printable ASCII characters. Quotes around it are not part of it.
+        has 1 to 128 printable ASCII characters. Quotes around it are not part of it. A response above 64 KiB is not
+        stored, so a repetition gets `409` `already_applied`, with only the write's `revision` and `succeeded`.
 
         Keys of the form `rast-slot:SLOT:SEQUENCE:UNIQUE` share one stored response per `SLOT`. A write with a higher
         `SEQUENCE` replaces that response. A write with a lower `SEQUENCE`, or with the same one and another `UNIQUE`,
@@ -2324,7 +2325,7 @@ components:
     NoSuchLease:
       description: >-
         The lease of this write does not exist, or another write has used the slot of its idempotency key
-        (`idempotency_superseded`). The request had no effect.
+        (`idempotency_superseded`). The request had no effect. With `already_applied`, an earlier copy was applied.
       content:
         application/problem+json:
           schema: { $ref: '#/components/schemas/Problem' }
@@ -3278,6 +3279,7 @@ components:
             - wrong_cluster
             - changed_since
             - idempotency_superseded
+            - already_applied
             # 410, 411, 412, 413, 414 and 431, 415, 417, 422, 429
             - compacted
             - length_required

@@ -32,7 +32,7 @@ public struct RestoredNode {
             random: random)
         id = EntryID(term: Term(1), index: LogIndex(last + bump))
         var members = Membership(voters: [node])
-        if let format = store.requiredFormat { members.roster.format = FormatVersion(format) }
+        members.roster.format = .oldestServed
         let metadata = SnapshotMetadata(
             cluster: cluster, last: id, configuration: .init(index: .zero, membership: members))
         snapshot = SnapshotEncoder(metadata, of: store.forNewCluster(at: revision))

@@ -19,11 +19,10 @@ public struct BackupEncoder: ~Copyable, Sendable {
     ///   - store: a copy of the store.
     ///   - time: when the copy was made.
     public init(_ metadata: SnapshotMetadata, of store: Store, at time: Timestamp? = nil) {
-        // A restore ignores the members. Without their roster, 0.1.0 reads the backup too.
         var members = metadata.configuration.membership
         label = BackupLabel(protection: members.roster.protection, time: time)
-        members.roster = Roster()
-        if let format = store.requiredFormat { members.roster.format = FormatVersion(format) }
+        // A restore ignores the members. The format lets the previous release restore the backup too.
+        members.roster = Roster(format: .oldestServed)
         let metadata = SnapshotMetadata(
             cluster: metadata.cluster, last: metadata.last,
             configuration: ClusterConfiguration(index: metadata.configuration.index, membership: members))

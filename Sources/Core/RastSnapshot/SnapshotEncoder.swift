@@ -88,9 +88,7 @@ public struct SnapshotEncoder: Sendable {
     private mutating func appendTokens(from index: Int, to chunk: inout ChunkBuilder) {
         var rest = (store.tokens?.tokens ?? [])[index...]
         while !chunk.isFull, let token = rest.popFirst() {
-            // A new cluster has no writes with older rights. Without the count, older releases read a backup.
-            let stored = hasBlocks ? token : token.with(hash: token.hash, origin: token.origin)
-            chunk.append { $0 += "{\"token\":".utf8 + stored.encoded(as: .stored) + "}\n".utf8 }
+            chunk.append { $0 += "{\"token\":".utf8 + token.encoded(as: .stored) + "}\n".utf8 }
         }
         phase = chunk.isFull ? .tokens(from: rest.startIndex) : .writers(from: 0)
     }
@@ -105,10 +103,8 @@ public struct SnapshotEncoder: Sendable {
 
     private mutating func appendLeases(after id: UInt64, to chunk: inout ChunkBuilder) {
         var last: UInt64?
-        // Backups have an older format, because they are the way back to an older release.
-        let hasCreators = head.configuration.membership.roster.format.rawValue >= Lease.creatorFormat
         store.forEachLease(after: id) { lease in
-            chunk.append { SnapshotRow.append(lease, hasCreator: hasCreators, to: &$0) }
+            chunk.append { SnapshotRow.append(lease, to: &$0) }
             if chunk.isFull { last = lease.id }
             return last == nil
         }

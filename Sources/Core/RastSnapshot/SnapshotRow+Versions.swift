@@ -18,14 +18,14 @@ extension SnapshotRow {
     /// ```
     /// From format 6 on, the first row is `kept`, with the same numbers, and `{"condemned":true}` may follow.
     static func append(_ summary: Versions.Summary, of versions: Versions, to out: inout [UInt8]) {
-        let unit: UInt64 = versions.isPerFolder ? 1 : 1_000
+        let row = versions.rules.versionsRow
+        let unit: UInt64 = row.hasExactTimes ? 1 : 1_000
         var numbers = [UInt64(summary.bytesMax), summary.epoch, summary.timeFloor / unit]
         for moment in [summary.start, summary.floor] {
             numbers += [moment.revision.rawValue, moment.stamp.milliseconds / unit]
         }
         numbers += versions.repeatedTimes.flatMap { [$0.lowerBound, $0.upperBound] }
-        let name = versions.isIncremental ? "kept" : versions.isPerFolder ? "past" : "versions"
-        out += "{\"\(name)\":[".utf8
+        out += "{\"\(row.rawValue)\":[".utf8
         out.append(separated: numbers) { $1.append(decimal: $0) }
         out.append(literal: "]}\n")
     }
@@ -56,11 +56,11 @@ extension SnapshotRowReader {
         let start = offset
         let isAdded: Bool
         if accept("{\"versions\":[", bytes) {
-            isAdded = try summary(bytes, isPerFolder: false, into: &restoration)
+            isAdded = try summary(bytes, in: .versions, into: &restoration)
         } else if accept("{\"past\":[", bytes) {
-            isAdded = try summary(bytes, isPerFolder: true, into: &restoration)
+            isAdded = try summary(bytes, in: .past, into: &restoration)
         } else if accept("{\"kept\":[", bytes) {
-            isAdded = try summary(bytes, isPerFolder: true, isIncremental: true, into: &restoration)
+            isAdded = try summary(bytes, in: .kept, into: &restoration)
         } else if accept("{\"sizes\":[", bytes) {
             isAdded = try sizes(bytes, into: &restoration)
         } else if accept("{\"older\":true}\n", bytes) {
@@ -81,8 +81,7 @@ extension SnapshotRowReader {
     }
 
     private mutating func summary(
-        _ bytes: Span<UInt8>, isPerFolder: Bool, isIncremental: Bool = false,
-        into restoration: inout Restoration
+        _ bytes: Span<UInt8>, in row: ReplayRules.VersionsRow, into restoration: inout Restoration
     ) throws(WireError) -> Bool {
         var numbers: [UInt64] = []
         for index in 0..<7 {
@@ -90,7 +89,7 @@ extension SnapshotRowReader {
             numbers.append(try number(bytes))
         }
         var repeated: [Range<UInt64>] = []
-        while isPerFolder, accept(",", bytes) {
+        while row.hasExactTimes, accept(",", bytes) {
             let start = try number(bytes)
             try expect(",", bytes)
             let end = try number(bytes)
@@ -98,13 +97,12 @@ extension SnapshotRowReader {
             repeated.append(start..<end)
         }
         try expect("]}\n", bytes)
-        let times = numbers.map { WriteStamp(milliseconds: $0 * (isPerFolder ? 1 : 1_000)) }
+        let times = numbers.map { WriteStamp(milliseconds: $0 * (row.hasExactTimes ? 1 : 1_000)) }
         let summary = Versions.Summary(
             bytesMax: Int(numbers[0]), epoch: numbers[1], timeFloor: times[2].milliseconds,
             start: WriteMoment(Revision(numbers[3]), times[4]),
             floor: WriteMoment(Revision(numbers[5]), times[6]))
-        return restoration.add(
-            summary, repeatedTimes: isPerFolder ? repeated : nil, isIncremental: isIncremental)
+        return restoration.add(summary, repeatedTimes: repeated, in: row)
     }
 
     private mutating func sizes(

@@ -68,10 +68,10 @@ enum SnapshotRow {
     }
 
     /// Appends a lease and a newline.
-    static func append(_ lease: Lease, hasCreator: Bool, to out: inout [UInt8]) {
+    static func append(_ lease: Lease, to out: inout [UInt8]) {
         out.append("{\"lease\":\"", lease.id)
         out.append("\",\"ttl\":", lease.ttlMilliseconds)
-        if hasCreator, !lease.creator.isEmpty {
+        if !lease.creator.isEmpty {
             out.append(literal: ",\"by\":")
             out.append(jsonString: lease.creator.span)
         }

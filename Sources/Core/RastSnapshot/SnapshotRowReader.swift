@@ -22,7 +22,6 @@ struct SnapshotRowReader {
         let start = offset
         try expect("{\"key\":", bytes)
         let key = try key(bytes)
-        if key.decoded != nil { restoration.noteBinaryKey() }
         let isAdded = try rest(bytes, of: key) { key, value, type, numbers in
             restoration.add(
                 key: key, value: value, contentType: type, revision: numbers.revision,

@@ -37,11 +37,52 @@ struct ExpiryWriteTests {
         #expect(try read().status == 404)
     }
 
-    @Test("a kept lease still ends its key, and an absent or permanent key stays without an expiry")
+    @Test(
+        "keeping the expiry does not bring back an expired key, also in a retry",
+        arguments: [
+            ("PUT /kv/a?ttl=keep", "new"), ("PUT /kv/a?ttl=keep&previous", "new"),
+            ("POST /txn", #"{"then":[{"put":{"key":"a","value":"new","ttl":"keep"}}]}"#),
+            ("POST /txn", #"{"then":[{"put":{"key":"a","value":"new","ttl":"keep","previous":true}}]}"#),
+            ("POST /txn", #"{"then":[{"put":{"keyBase64":"/w==","value":"new","ttl":"keep"}}]}"#),
+            (
+                "POST /txn",
+                #"{"if":[{"key":"a","exists":true}],"else":[{"put":{"key":"b","value":""}},"#
+                    + #"{"put":{"key":"a","value":"new","ttl":"keep"}}]}"#
+            ),
+        ])
+    func keepAbsent(line: String, body: String) throws {
+        node.wait(for: .milliseconds(10_100))
+        for _ in 1...2 {
+            let response = try LocalClient(node).ask(line, body, fields: "Idempotency-Key: k\r\n")
+            #expect(response.status == 404)
+            #expect(response.text.contains(#""code":"key_not_found""#))
+        }
+        #expect(try LocalClient(node).ask("GET /kv?count").text.contains(#""count":0"#))
+    }
+
+    @Test("a write that keeps the expiry still reports the client's own conditions")
+    func keepWithCondition() throws {
+        #expect(try client.ask("PUT /kv/b?ttl=keep", "", fields: "If-Match: *\r\n").status == 412)
+        #expect(try client.ask("PUT /kv/a?ttl=keep", "", fields: "If-None-Match: \"2\"\r\n").status == 412)
+        #expect(try client.ask("PUT /kv/b?ttl=keep", "", fields: "If-None-Match: \"2\"\r\n").status == 404)
+    }
+
+    @Test(
+        "a transaction creates a key with a kept expiry only if it requires the key to be absent",
+        arguments: [(#""exists":false"#, 200), (#""revision":0"#, 200), (#""version":{"lt":5}"#, 404)])
+    func keepCreated(condition: String, status: Int) throws {
+        let put = #"{"put":{"key":"b","value":"new","ttl":"keep"}}"#
+        let body = #"{"if":[{"key":"b",\#(condition)}],"then":[\#(put)]}"#
+        #expect(try client.ask("POST /txn", body).status == status)
+        #expect(try read("b").status == status)
+    }
+
+    @Test("a kept lease still ends its key, and a permanent key stays without an expiry")
     func keepLease() throws {
         try client.ask("PUT /kv/a?lease=7", "old")
         try client.ask("PUT /kv/a?ttl=keep", "new")
-        for status in [201, 200] { #expect(try client.ask("PUT /kv/b?ttl=keep", "new").status == status) }
+        #expect(try client.ask("PUT /kv/b?ttl=keep", "new", fields: "If-None-Match: *\r\n").status == 201)
+        #expect(try client.ask("PUT /kv/b?ttl=keep", "new").status == 200)
         #expect(try read("b").field("rast-ttl") == nil)
         #expect(try client.ask("DELETE /leases/7").text.contains(#""deleted":1"#))
         #expect(try read().status == 404)

@@ -70,7 +70,7 @@ struct ForwardedWriteTests {
         "the follower's own log gives the result",
         arguments: [
             ("POST /kv/n?add=7&redirect=no", "", #""value":7"#),
-            ("PUT /kv/a?ttl=keep&redirect=no", "x", #""version":1"#),
+            ("PUT /kv/a?ttl=1h&redirect=no", "x", #""version":1"#),
             (
                 "POST /txn?redirect=no", #"{"then":[{"put":{"key":"a","value":"x"}},{"get":{"key":"a"}}]}"#,
                 #""x""#

@@ -20,13 +20,11 @@ struct KubernetesStoreTests {
         try node.ask("POST /v3/kv/compaction", #"{"revision":\#(revision)}"#).status
     }
 
-    @Test("a key of 4 KiB from etcd's API can be read, listed and deleted, and its backup needs format 4")
+    @Test("a key of 4 KiB from etcd's API can be read, listed and deleted")
     func longKey() throws {
         let key = String(repeating: "k", count: 4_096)
         #expect(try node.ask("POST /v3/kv/put", #"{"key":"\#(base64(key + "k"))"}"#).status == 400)
-        #expect(node.service.replica.store.requiredFormat == nil)
         #expect(try node.ask("POST /v3/kv/put", #"{"key":"\#(base64(key))","value":"eA=="}"#).status == 200)
-        #expect(node.service.replica.store.requiredFormat == 4)
         #expect(try node.ask("GET /kv/\(key)").text == "x")
         #expect(try node.ask("GET /kv").text.contains(key))
         #expect(try node.ask("PUT /kv/\(key)", "y").status == 400)

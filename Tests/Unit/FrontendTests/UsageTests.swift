@@ -238,7 +238,7 @@ struct UsageTests {
         #expect((stores[0].hash == stores[1].hash) == (format == 5))
     }
 
-    @Test("a snapshot keeps the creator, and a backup stays readable for older releases")
+    @Test("snapshots and backups keep the creator, and the previous release can read the backup")
     func files() throws {
         try ask("POST /leases", #"{"ttl":60,"id":"7"}"#, as: ci)
         let (metadata, store) = try #require(node.service.replica.frozen)
@@ -251,7 +251,7 @@ struct UsageTests {
         var reader = BackupDecoder()
         while let chunk = backup.next() { try reader.feed(chunk.span) }
         let restored = try reader.finish()
-        #expect(restored.head.configuration.membership.roster.format == FormatVersion(4))
-        #expect(restored.store.lease(7)?.creator == [])
+        #expect(restored.head.configuration.membership.roster.format == .oldestServed)
+        #expect(restored.store.lease(7)?.creator == Array("ci".utf8))
     }
 }

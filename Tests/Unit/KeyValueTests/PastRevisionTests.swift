@@ -91,7 +91,6 @@ struct PastRevisionTests {
     func replay() {
         var store = store()
         _ = apply(Transaction(then: [.update(key: [0xFF], value: [0xFE], lifetime: .unbounded)]), to: &store)
-        #expect(store.requiredFormat == 3)
         let write = Transaction(then: [
             .withPrevious(.deleteRange(KeyRange(start: [0x80]))), .add(key: [0x6E], amount: 2), .count(.all),
         ])

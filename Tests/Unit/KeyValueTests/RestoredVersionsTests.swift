@@ -12,7 +12,7 @@ struct RestoredVersionsTests {
         var restoration = Restoration(revision: Revision(100), clusterTime: .zero, appliedIndex: 9, hash: 1)
         let start = WriteMoment(.empty)
         let summary = Versions.Summary(bytesMax: 1 << 20, epoch: 0, timeFloor: 0, start: start, floor: start)
-        let hasBegun = restoration.add(summary, repeatedTimes: [], isIncremental: true)
+        let hasBegun = restoration.add(summary, repeatedTimes: [], in: .kept)
         #expect(hasBegun)
         for (offset, row) in rows.utf8.enumerated() {
             let key = [row]

@@ -175,7 +175,7 @@ struct EvictionTests {
             model.churn(start..<start + 200)
             try model.reload()
         }
-        #expect(model.store.versions.isIncremental)
+        #expect(model.store.rules.evictsIncrementally)
     }
 
     @Test(

@@ -31,7 +31,7 @@ struct Modelled {
         _ = twin.apply(command.span, index: store.appliedIndex + 1)
         let reply = store.apply(command.span, index: store.appliedIndex + 1)
         if store.count < 100 { states[store.revision] = Self.keys(of: store, in: .all) }
-        if hasUpkeep, store.versions.isIncremental, isOverBudget {
+        if hasUpkeep, store.rules.evictsIncrementally, isOverBudget {
             apply { [limits = store.historyLimits] in Command.append(limits, at: $0, to: &$1) }
         }
         return reply

@@ -52,6 +52,7 @@ public enum ErrorCode: String, Sendable, CaseIterable {
     case tooManyKeys = "too_many_keys"
     case idempotencyKeyReused = "idempotency_key_reused"
     case idempotencySuperseded = "idempotency_superseded"
+    case alreadyApplied = "already_applied"
     case overloaded
     case idempotencyFull = "idempotency_full"
     case noMethod = "no_method"

@@ -90,6 +90,7 @@ extension Request {
             step = .put(key: key, value: value, contentType: type, lifetime: lifetime)
         }
         if keyOptions?.hasPrevious == true { step = .withPrevious(step) }
+        let precondition = writePrecondition
         return Transaction(then: [precondition.isEmpty ? step : .conditional(key: key, precondition, step)])
     }
 }

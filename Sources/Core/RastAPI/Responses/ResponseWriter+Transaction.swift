@@ -18,7 +18,7 @@ extension ResponseWriter {
         return status
     }
 
-    /// The response of ``appendReply(_:key:route:storeRevision:isKeyed:lacksStrongTag:to:)``, in parts.
+    /// The response of `appendReply`, in parts.
     public func parts(of reply: Reply, key: Span<UInt8>, route: Route, storeRevision: Revision) -> HTTPParts {
         guard case .transacted(let transaction) = reply else {
             return HTTPParts {

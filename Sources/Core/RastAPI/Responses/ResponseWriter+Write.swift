@@ -13,12 +13,14 @@ extension ResponseWriter {
     ///   - revision: the revision of the store after the write.
     ///   - isKeyed: whether the request had an idempotency key.
     ///   - lacksStrongTag: see ``Request/lacksStrongTag``.
+    ///   - missesKeptKey: see ``Request/missesKeptKey(in:)``.
     ///   - out: receives the response.
     /// - Returns: the status.
     @discardableResult
     public func appendReply(
         _ reply: Reply, key: Span<UInt8>, route: Route = .key, storeRevision revision: Revision,
-        isKeyed: Bool = false, lacksStrongTag: Bool = false, to out: inout [UInt8]
+        isKeyed: Bool = false, lacksStrongTag: Bool = false, missesKeptKey: Bool = false,
+        to out: inout [UInt8]
     ) -> Int {
         let hasKey = !key.isEmpty
         var isTransaction: Bool { !hasKey && route != .list }
@@ -33,9 +35,13 @@ extension ResponseWriter {
             } else {
                 return appendDeleted(key: key, count: UInt64(count), revision: revision, to: &out)
             }
+        case .conditionFailed where missesKeptKey:
+            return append(.keptKeyAbsent(inTransaction: isTransaction), storeRevision: revision, to: &out)
         case .conditionFailed(let current):
             return appendConditionFailed(
                 current: current, storeRevision: revision, lacksStrongTag: lacksStrongTag, to: &out)
+        case .transacted(let transaction) where transaction.hasDroppedResults:
+            return appendAlreadyApplied(transaction, to: &out)
         case .transacted(let transaction) where isTransaction: return append(transaction, to: &out)
         case .transacted(let transaction): return append(single: transaction, key: key, to: &out)
         case .reverted(let reply): return append(reply, to: &out)
@@ -72,7 +78,7 @@ extension ResponseWriter {
             again.isReplay = true
             return again.appendReply(
                 reply, key: key, route: route, storeRevision: then, isKeyed: isKeyed,
-                lacksStrongTag: lacksStrongTag, to: &out)
+                lacksStrongTag: lacksStrongTag, missesKeptKey: missesKeptKey, to: &out)
         case .leaseForbidden: return append(.leaseForbidden, storeRevision: revision, to: &out)
         case .tokenRefused(let refusal): return append(Refusal(refusal), to: &out)
         case .keyReused: return append(.keyReused, storeRevision: revision, to: &out)
@@ -151,6 +157,17 @@ extension ResponseWriter {
         out.append(",\"revision\":", revision.rawValue)
         out.append(literal: "}\n")
         return status
+    }
+
+    /// `409`: a repeated write, whose first response was too large to store.
+    private func appendAlreadyApplied(_ reply: TransactionReply, to out: inout [UInt8]) -> Int {
+        let detail =
+            "An earlier copy of this request was applied. Its response exceeded "
+            + "\(readable(bytes: IdempotencyKey.answerBytesMax)), and was not stored. Do not send it again."
+        return appendProblem(Refusal(409, .alreadyApplied, detail), storeRevision: reply.revision, to: &out) {
+            $0.field("succeeded", reply.succeeded)
+            $0.field("revision", reply.revision.rawValue)
+        }
     }
 
     /// `412`: If-Match or If-None-Match failed.

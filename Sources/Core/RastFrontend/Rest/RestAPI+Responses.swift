@@ -98,11 +98,12 @@ extension RestAPI {
             return call.refuse(.keyTooLong(key.count))
         }
         let lacksStrongTag = if case .written = reply { false } else { call.request.lacksStrongTag }
+        let missesKeptKey = if case .written = reply { false } else { call.request.missesKeptKey(in: reply) }
         call.respond { writer, out in
             let bytes = key.bytes
             return writer.appendReply(
                 reply, key: bytes.span.extracting(key.range), route: route, storeRevision: revision,
-                isKeyed: isKeyed, lacksStrongTag: lacksStrongTag, to: &out)
+                isKeyed: isKeyed, lacksStrongTag: lacksStrongTag, missesKeptKey: missesKeptKey, to: &out)
         }
     }
 

@@ -132,7 +132,7 @@ enum RestAPI {
         case .transaction:
             let transaction = try transaction(call)
             if transaction.isReadOnly { return query(transaction, call) }
-            call.write(.transact(transaction, call.idempotencyKey(call.body)))
+            call.write(.transact(transaction.requiringKeptKeys(), call.idempotencyKey(call.body)))
         case .grant:
             let (body, bytes) = (call.body, call.body.bytes)
             let lease = try LeaseRequest(reading: bytes.span.extracting(body.range))
@@ -194,7 +194,7 @@ enum RestAPI {
                 contentType: contentType.copied)
             return call.write(.transact(transaction, call.idempotencyKey(body)))
         }
-        let precondition = call.request.precondition
+        let precondition = call.request.writePrecondition
         let isPut = if case .put = action { true } else { false }
         let idempotencyKey = call.idempotencyKey(isPut ? body : ByteSlice([]))
         if isPut {

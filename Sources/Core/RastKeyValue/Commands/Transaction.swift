@@ -42,7 +42,7 @@ public struct Transaction: Equatable, Sendable {
 
         // From format 3 on:
 
-        /// Adds to a counter. An absent key counts as 0, and only then gets the lifetime.
+        /// Adds to a counter. An absent key counts as 0. The lifetime applies if the counter has no expiry.
         case add(key: [UInt8], amount: Int64, lifetime: Lifetime = .unbounded)
         /// Puts a key of any bytes. Without a value or a lifetime, the key must exist, and keeps its own.
         case update(key: [UInt8], value: [UInt8]?, lifetime: Lifetime?)

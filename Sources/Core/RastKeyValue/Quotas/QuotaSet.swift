@@ -7,7 +7,6 @@ public struct Quota: Hashable, Sendable {
     public let bytes: Int
 
     public static let countMax = 1_000
-    static let format: UInt64 = 7
 
     public init(prefix: [UInt8], bytes: Int) { (self.prefix, self.bytes) = (prefix, bytes) }
 

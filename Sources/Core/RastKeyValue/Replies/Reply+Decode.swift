@@ -157,7 +157,7 @@ extension CommandReader {
                 throw MalformedCommand()
             }
         }
-        guard let succeeded, let revision, let results else { throw MalformedCommand() }
+        guard let succeeded, let revision else { throw MalformedCommand() }
         return TransactionReply(
             succeeded: succeeded, revision: Revision(revision), at: at, results: results)
     }

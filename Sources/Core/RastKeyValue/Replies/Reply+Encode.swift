@@ -9,6 +9,7 @@ extension Reply {
     /// {"deleted":{"count":1,"revision":8}}
     /// {"conditionFailed":{"current":5}}
     /// {"transacted":{"succeeded":true,"revision":9,"results":[{"put":{…}},{"got":{}},{"deleted":3}]}}
+    /// {"transacted":{"succeeded":true,"revision":9}}
     /// {"granted":{"lease":"7","ttl":30000}}
     /// {"leaseExists":true}
     /// {"leaseNotFound":true}
@@ -74,6 +75,7 @@ extension TransactionReply {
         out.append(literal: "{\"transacted\":{\"succeeded\":")
         out.append(literal: succeeded ? "true" : "false")
         out.append(",\"revision\":", revision.rawValue)
+        if hasDroppedResults { return out.append(literal: "}}") }
         out.append(literal: ",\"results\":[")
         out.append(separated: results) { $0.append(to: &$1) }
         out.append(literal: "]}}")

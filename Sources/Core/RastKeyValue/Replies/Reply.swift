@@ -15,8 +15,8 @@ public enum Reply: Equatable, Sendable {
     case tooManyKeys(count: Int, at: Transaction.OperationPosition?)
     /// The lease has the maximum number of keys, and nothing changed.
     case leaseFull(at: Transaction.OperationPosition?)
-    /// The results of a transaction exceed the maximum size of a response, or of a stored reply if it has an
-    /// idempotency key. Nothing changed.
+    /// The results of a transaction exceed the maximum size of a response, and nothing changed. Before format
+    /// 10, an idempotency key lowers that size to the maximum of a stored reply.
     case answerTooLarge(at: Transaction.OperationPosition)
     /// An operation of format 3 has failed, and nothing changed.
     case failed(OperationFailure, at: Transaction.OperationPosition?)
@@ -92,21 +92,26 @@ public final class TransactionReply: Sendable, Equatable {
     public let at: ClusterTime
     /// One for each operation of the branch; none if no client waits for them.
     public let results: [Result]
+    /// Whether this is a stored reply whose results were too large to store.
+    public let hasDroppedResults: Bool
     /// The maximum size of the response; 0 if the reply was not made by this transaction.
     public let answerBytes: Int
 
+    /// Creates a reply. `results` is nil if they were dropped.
     public init(
-        succeeded: Bool, revision: Revision, at: ClusterTime, results: [Result], answerBytes: Int = 0
+        succeeded: Bool, revision: Revision, at: ClusterTime, results: [Result]?, answerBytes: Int = 0
     ) {
         self.answerBytes = answerBytes
         self.succeeded = succeeded
         self.revision = revision
         self.at = at
-        self.results = results
+        self.results = results ?? []
+        hasDroppedResults = results == nil
     }
 
     public static func == (a: TransactionReply, b: TransactionReply) -> Bool {
         a.succeeded == b.succeeded && a.revision == b.revision && a.at == b.at && a.results == b.results
+            && a.hasDroppedResults == b.hasDroppedResults
     }
 }
 

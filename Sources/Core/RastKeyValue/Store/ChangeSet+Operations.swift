@@ -35,13 +35,15 @@ extension ChangeSet {
         let (sum, isOverflow) = number.addingReportingOverflow(amount)
         if isOverflow { throw .failed(.counterOverflow) }
         let (value, type) = (Array(String(sum).utf8), present.contentType)
+        if present.expiry == .none, rules.expiresPermanentCounters {
+            return try put(key.span, value.span, type.span, lifetime)
+        }
         return try put(key.span, value.span, type.span, expiry: present.expiry)
     }
 
     mutating func update(
         _ key: [UInt8], _ value: [UInt8]?, _ lifetime: Lifetime?
     ) throws(AbortReason) -> Record {
-        if !isUTF8(key.span) { hasBinaryKey = true }
         if let value, let lifetime { return try put(key.span, value.span, Span(), lifetime) }
         guard let present = tree.record(key.span) else { throw absence(ofKeyWith: lifetime) }
         if value == nil {

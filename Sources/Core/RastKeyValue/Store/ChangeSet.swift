@@ -36,6 +36,7 @@ struct ChangeSet {
     /// Cluster time.
     private let now: ClusterTime
     let stamp: WriteStamp
+    let rules: ReplayRules
     private let answerBytesMax: Int
     private(set) var changes: [AppliedChange] = []
     /// The difference in the bytes of all keys and values.
@@ -51,9 +52,11 @@ struct ChangeSet {
     var pastSelections: [RangeSelection] = []
     /// The first query of a revision outside the history. As in etcd, a failed write takes precedence.
     var unreadableRevision: OperationFailure?
-    var hasBinaryKey = false
 
-    init(revision: Revision, now: ClusterTime, stamp: WriteStamp, limits: TransactionLimits) {
+    init(
+        revision: Revision, now: ClusterTime, stamp: WriteStamp, rules: ReplayRules, limits: TransactionLimits
+    ) {
+        self.rules = rules
         self.stamp = stamp
         self.revision = revision
         self.now = now
@@ -158,7 +161,6 @@ struct ChangeSet {
     mutating func restore(_ past: Record) {
         changesMax = .max
         let (key, contentType) = (past.key, past.contentType)
-        hasBinaryKey = hasBinaryKey || !isUTF8(key.span)
         past.withValue { _ = try? put(key.span, $0, contentType.span, expiry: .none) }
     }
 
@@ -196,6 +198,12 @@ struct ChangeSet {
             record.withKey { _ = tree.remove($0) }
             add(.delete(record))
         }
+    }
+
+    /// Removes as many keys whose TTL is over as the revision has room for.
+    mutating func expireKeys(by time: ClusterTime) {
+        guard changes.count < changesMax else { return }
+        for key in leases.expired(by: time, limit: changesMax - changes.count) { expire(key) }
     }
 
     /// Removes an expired key, if it exists.

@@ -23,8 +23,6 @@ public struct Lease: Hashable, Sendable {
     public static let consecutiveIDsMax: UInt64 = 64
     /// The times to live that etcd's clients may request, from format 3 on.
     public static let longTTLMilliseconds: ClosedRange<UInt64> = 1_000...9_000_000_000_000
-    /// The first format in which a lease has a ``creator``.
-    public static let creatorFormat: UInt64 = 6
 
     /// Ids are 1 to ``idMax``. From format 3 on, the negative ids of etcd's clients are stored as their bits,
     /// except for the lowest 2^54, which ``KeyExpiry`` needs for times.

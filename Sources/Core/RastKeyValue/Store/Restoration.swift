@@ -55,9 +55,6 @@ public struct Restoration: ~Copyable {
         store.stateHash = StateHash(hash)
     }
 
-    /// A row has content that only format 3 can store.
-    public mutating func noteBinaryKey() { store.hasNewerRecords = true }
-
     /// Adds the next quota. Prefixes must increase. Returns false if it is invalid here.
     public mutating func add(_ quota: Quota) -> Bool {
         guard Quota.isValid(prefix: quota.prefix), quotas.count < Quota.countMax,
@@ -79,7 +76,6 @@ public struct Restoration: ~Copyable {
             creator.count <= (mayHaveCreators ? AccessToken.nameBytesMax : 0)
         else { return false }
         lastLease = id
-        if Lease.requiredFormat(id, ttlMilliseconds: ttlMilliseconds) != nil { store.hasNewerRecords = true }
         store.leases.grant(id, ttlMilliseconds: ttlMilliseconds, by: creator)
         return true
     }
@@ -137,7 +133,6 @@ public struct Restoration: ~Copyable {
             store.leases.count(expiry.lease, by: 1)
             if selection?.contains(key) == true { _ = tree.append(record) }
         }
-        if key.count > Command.shortKeyBytesMax { store.hasLongKeys = true }
         count += 1
         store.bytes += key.count + value.count
         return true
@@ -279,30 +274,24 @@ extension Restoration {
 
 extension Restoration {
     /// Begins the versions. This and the next functions return false if the row is invalid here.
-    ///
-    /// `repeatedTimes` is nil in format 4.
     public mutating func add(
-        _ summary: Versions.Summary, repeatedTimes: [Range<UInt64>]?, isIncremental: Bool
+        _ summary: Versions.Summary, repeatedTimes times: [Range<UInt64>], in row: ReplayRules.VersionsRow
     ) -> Bool {
-        let times = repeatedTimes ?? []
         guard store.versions.summary == nil, Versions.bytesRange.contains(summary.bytesMax),
             summary.start.revision <= summary.floor.revision, summary.floor.revision <= store.revision,
             times.count <= Versions.repeatedTimesMax,
             zip(times, times.dropFirst()).allSatisfy({ $0.upperBound < $1.lowerBound })
         else { return false }
-        store.versions.isIncremental = isIncremental
+        store.versions.rules = store.rules.matching(row)
         store.versions.summary = summary
-        (store.versions.isPerFolder, store.versions.repeatedTimes) = (repeatedTimes != nil, times)
+        store.versions.repeatedTimes = times
         return true
     }
 
     /// Sets the format of the snapshot's last entry.
     public mutating func setFormat(_ format: UInt64) {
-        store.format = format
-        store.versions.isPerFolder = format >= Versions.perFolderFormat
-        store.versions.isIncremental = format >= Versions.incrementalFormat
-        store.versions.skipsListsWithoutBudget = format >= Versions.skippedListsFormat
-        mayHaveCreators = format >= Lease.creatorFormat
+        store.versions.rules = ReplayRules(format: format)
+        mayHaveCreators = store.rules.recordsLeaseCreators
     }
 
     /// Adds the next name of a writer. They precede the records.
@@ -312,7 +301,7 @@ extension Restoration {
 
     public mutating func add(gap record: Record) -> Bool {
         let gap = VersionGap(stored: record)
-        guard store.versions.summary != nil, store.versions.isPerFolder, gap.isValid,
+        guard store.versions.summary != nil, store.rules.keepsVersionsPerFolder, gap.isValid,
             gap.moment.revision <= store.revision, let cause = gap.cause
         else { return false }
         return store.versions.gaps[Int(cause.rawValue)].restore(gap)
@@ -320,7 +309,7 @@ extension Restoration {
 
     /// Adds the next sizes, which follow the revision `after`. Returns false if the row is invalid here.
     public mutating func add(sizes: [RevisionSizes.Size], after: Revision) -> Bool {
-        guard store.versions.summary != nil, store.versions.isIncremental, after <= store.revision else {
+        guard store.versions.summary != nil, store.rules.evictsIncrementally, after <= store.revision else {
             return false
         }
         if store.versions.sizes.last == .empty { store.versions.sizes.floor = after }
@@ -336,7 +325,7 @@ extension Restoration {
 
     /// The versions that were added last have left the newer half of the budget.
     public mutating func markOlder() -> Bool {
-        guard store.versions.isPerFolder, lastVersion != nil else { return false }
+        guard store.rules.keepsVersionsPerFolder, lastVersion != nil else { return false }
         isLastListOlder = true
         return true
     }
@@ -351,7 +340,7 @@ extension Restoration {
 
     /// The versions that were added last are evicted before all others.
     public mutating func markCondemned() -> Bool {
-        guard store.versions.isIncremental, let lastVersion else { return false }
+        guard store.rules.evictsIncrementally, let lastVersion else { return false }
         if let slot = lastVersion.withKey({ store.versions.slots.record($0) }) {
             store.versions.condemn(Int(slot.version))
         }

@@ -76,7 +76,7 @@ extension Store {
         return apply(idempotencyKey, read.at) { store in
             // The reply is stored on every member.
             store.apply(
-                read.operation, command, read.at, hasResults: true, limits: .stored)
+                read.operation, command, read.at, hasResults: true, limits: .stored(by: store.rules))
         }
     }
 
@@ -89,16 +89,7 @@ extension Store {
             advance(to: at)
             return finish(.none, .none)
         case .members(let format):
-            self.format = format
-            if format >= Command.pastRevisionsFormat, history.previousFloor == nil {
-                history.previousFloor = revision
-            }
-            if format >= Versions.perFolderFormat, !versions.isPerFolder { beginFolderVersions(at: at) }
-            if format >= Versions.incrementalFormat, !versions.isIncremental {
-                versions.isIncremental = true
-                if versions.summary != nil { versions.sizes.floor = revision }
-            }
-            versions.skipsListsWithoutBudget = format >= Versions.skippedListsFormat
+            activate(ReplayRules(format: format), at: at)
             advance(to: at)
             return finish(.none, .none)
         case .compact(let first): return compact(before: first, at)

@@ -34,7 +34,7 @@ extension Store {
         advance(to: at)
         history.limits = settings
         history.trim()
-        if versions.isIncremental { effort += versions.evict(steps: Versions.upkeepSteps, beside: tree) }
+        if rules.evictsIncrementally { effort += versions.evict(steps: Versions.upkeepSteps, beside: tree) }
         stateHash.mix(.settings, index: appliedIndex, at: clusterTime)
         stateHash.mix(UInt64(settings.historyEvents))
         stateHash.mix(UInt64(settings.historyBytes))

@@ -29,7 +29,7 @@ extension Store {
         var json: [UInt8] = []
         // Enough for the reply to a put.
         json.reserveCapacity(128)
-        reply.append(to: &json)
+        reply.storable.append(to: &json)
         let slotWrite = idempotencyKey.slot.map {
             SlotWrite(
                 sequence: $0.sequence, keyHash: IdempotencyKey.hash(of: idempotencyKey.key),
@@ -126,6 +126,16 @@ extension Command {
 }
 
 extension Reply {
+    /// The reply for repeated writes. It lacks the results of a transaction if they are too large to store.
+    fileprivate var storable: Reply {
+        guard case .transacted(let reply) = self, reply.answerBytes > IdempotencyKey.answerBytesMax else {
+            return self
+        }
+        return .transacted(
+            TransactionReply(succeeded: reply.succeeded, revision: reply.revision, at: reply.at, results: nil)
+        )
+    }
+
     /// Whether the store's content decided the reply. A repeated write must then get the same one.
     fileprivate var isStored: Bool {
         switch self {

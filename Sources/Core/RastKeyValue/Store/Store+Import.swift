@@ -48,8 +48,6 @@ extension Store {
         tree.put(record)
         leases.updateIndexes(from: old, to: record)
         bytes += value.count - (old?.valueCount ?? -key.key.count)
-        if !isUTF8(key.key.span) { hasNewerRecords = true }
-        if key.key.count > Command.shortKeyBytesMax { hasLongKeys = true }
         stateHash.mix(record)
         return nil
     }
@@ -62,7 +60,7 @@ extension Store {
         self = withoutHistory(at: revision)
         history.lastCompaction = lastCompaction
         guard var summary = kept.summary else { return }
-        if kept.isPerFolder {
+        if kept.rules.keepsVersionsPerFolder {
             versions = kept
             for key in keys { versions.endPast(of: key.key.span, at: start) }
             // Only a gap records the import for watches.

@@ -11,18 +11,16 @@ extension Store {
         let last = first == nil ? Lease.idMax : Lease.generatedIDMax
         var id = requestedID ?? start
         if requestedID == nil {
-            // A client may have chosen this id for its lease. From format 6 on, the distance doubles within a
-            // long run of such ids.
+            // A client may have chosen this id for its lease. The distance doubles within a long run of them.
             while leases.lease(id) != nil, id < last {
                 let distance = id - start
-                let isFar = versions.isIncremental && distance >= Lease.consecutiveIDsMax
+                let isFar = rules.skipsRunsOfLeaseIDs && distance >= Lease.consecutiveIDsMax
                 id = min(id + (isFar ? distance : 1), last)
             }
         }
         guard leases.lease(id) == nil else { return finish(.refused, .leaseExists) }
-        let creator = versions.isIncremental ? writers.name(numbered: writer) ?? [] : []
+        let creator = rules.recordsLeaseCreators ? writers.name(numbered: writer) ?? [] : []
         leases.grant(id, ttlMilliseconds: ttlMilliseconds, by: creator)
-        if Lease.requiredFormat(id, ttlMilliseconds: ttlMilliseconds) != nil { hasNewerRecords = true }
         stateHash.mix(.grant, index: appliedIndex, at: clusterTime)
         stateHash.mix(id)
         stateHash.mix(ttlMilliseconds)
@@ -53,16 +51,14 @@ extension Store {
     /// Removes the keys whose TTL is over at this command's time, and the leases that have expired by the
     /// leader's clock, with their keys. All changes have one revision.
     ///
-    /// If the keys of a lease do not fit into this revision, the lease stays. The leader then proposes the
-    /// next command. The same applies to keys with a TTL.
+    /// Whatever does not fit into this revision stays, and the leader then proposes the next command. Leases
+    /// go first, because a lock must not wait until a million cache entries have expired.
     mutating func expire(_ ids: [UInt64], _ at: ClusterTime) -> Reply {
         guard revision < .largest else { return malformed() }
         advance(to: at)
         var changeSet = makeChangeSet(now: clusterTime)
         exchangeTrees(with: &changeSet)
-        for key in changeSet.leases.expired(by: clusterTime, limit: Transaction.changesMax) {
-            changeSet.expire(key)
-        }
+        if !rules.expiresLeasesFirst { changeSet.expireKeys(by: clusterTime) }
         var ended: [UInt64] = []
         for id in ids {
             guard let lease = changeSet.leases.lease(id),
@@ -73,6 +69,7 @@ extension Store {
             for key in keys { changeSet.expire(key) }
             ended.append(id)
         }
+        if rules.expiresLeasesFirst { changeSet.expireKeys(by: clusterTime) }
         exchangeTrees(with: &changeSet)
         commit(changeSet, .expire)
         // A key leaves two trees, and leases count too: a follower may apply many such entries at once.

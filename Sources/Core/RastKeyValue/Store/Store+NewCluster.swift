@@ -12,6 +12,7 @@ extension Store {
         store.revision = max(revision, self.revision)
         store.history = EventHistory(after: store.revision, limits: historyLimits)
         (store.versions, store.writers) = (Versions(), WriterNames())
+        store.versions.rules = rules
         store.storedReplies = IdempotencyTable()
         return store
     }

@@ -106,7 +106,7 @@ extension Store {
         let count = history.count
         if first > oldestReadable { history.compact(before: first) }
         if isRecorded { history.lastCompaction = first }
-        if !versions.isPerFolder { hideStates(before: first) }
+        if !rules.keepsVersionsPerFolder { hideStates(before: first) }
         effort += (count - history.count) / 8
         stateHash.mix(first.rawValue)
         return finish(.compact, .none)

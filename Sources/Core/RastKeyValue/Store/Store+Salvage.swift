@@ -10,9 +10,7 @@ extension Store {
         store.history = EventHistory(after: revision, limits: historyLimits)
         if history.previousFloor != nil { store.history.previousFloor = revision }
         store.versions = Versions()
-        store.versions.isPerFolder = versions.isPerFolder
-        store.versions.isIncremental = versions.isIncremental
-        store.versions.skipsListsWithoutBudget = versions.skipsListsWithoutBudget
+        store.versions.rules = rules
         return store
     }
 }

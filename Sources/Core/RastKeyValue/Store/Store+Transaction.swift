@@ -103,7 +103,7 @@ extension Store {
     }
 
     func makeChangeSet(now: ClusterTime, limits: TransactionLimits = .logged) -> ChangeSet {
-        ChangeSet(revision: revision.next, now: now, stamp: stamp(at: now), limits: limits)
+        ChangeSet(revision: revision.next, now: now, stamp: stamp(at: now), rules: rules, limits: limits)
     }
 
     /// Exchanges the trees of the store and of `changeSet`, so that nothing is copied. A second call returns
@@ -122,13 +122,11 @@ extension Store {
         revision = changeSet.revision
         stateHash.mix(revision.rawValue)
         bytes += changeSet.bytes
-        if changeSet.hasBinaryKey { hasNewerRecords = true }
         versions.noteSize(of: changeSet)
         let moment = WriteMoment(revision, changeSet.stamp)
         for change in changeSet.changes {
             switch change {
             case .put(let record, let replaced):
-                if record.keyCount > Command.shortKeyBytesMax { hasLongKeys = true }
                 stateHash.mix(StateHash.EntryEffect.put.rawValue)
                 stateHash.mix(record)
                 history.append(record, previous: replaced)
@@ -158,5 +156,9 @@ struct TransactionLimits {
     var isLogged = true
 
     static var logged: Self { Self() }
-    static var stored: Self { Self(answerBytesMax: IdempotencyKey.answerBytesMax, isReplyStored: true) }
+
+    static func stored(by rules: ReplayRules) -> Self {
+        let bytesMax = rules.dropsLargeResults ? Transaction.answerBytesMax : IdempotencyKey.answerBytesMax
+        return Self(answerBytesMax: bytesMax, isReplyStored: true)
+    }
 }

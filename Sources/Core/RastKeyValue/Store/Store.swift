@@ -16,21 +16,13 @@ public struct Store: Sendable {
     public internal(set) var bytes = 0
 
     /// The format of the last applied entry.
-    public internal(set) var format: UInt64 = 1
+    public var format: UInt64 { versions.rules.format }
+    /// The rules of that format. The versions store them, because most rules concern eviction.
+    public var rules: ReplayRules { versions.rules }
 
     /// The effort of all transactions, range deletes and expiries that this copy has applied, where a put has
     /// the effort 1. It does not belong to the state.
     public internal(set) var effort = 0
-
-    /// The first format that can store all keys, leases and tokens that this copy has had; nil if all can. It
-    /// does not belong to the state.
-    public var requiredFormat: UInt64? {
-        if !quotas.all.isEmpty { return Quota.format }
-        if hasLongKeys { return Command.longKeysFormat }
-        return tokens != nil ? Command.tokensFormat : hasNewerRecords ? Command.pastRevisionsFormat : nil
-    }
-    var hasNewerRecords = false
-    var hasLongKeys = false
 
     /// Nil until the first token is created. From then on, every write of a client needs one.
     public internal(set) var tokens: TokenSet?

@@ -37,7 +37,7 @@ public struct RevisionSizes: Sendable {
 
 extension Versions {
     mutating func noteSize(of changeSet: ChangeSet) {
-        guard isIncremental, summary != nil, changeSet.changes.count > 1 else { return }
+        guard rules.evictsIncrementally, summary != nil, changeSet.changes.count > 1 else { return }
         let count = changeSet.changes.count { change in
             if case .put(let record, _) = change, record.expiry != .none { return false }
             return change.previous.map { $0.expiry == .none } ?? true

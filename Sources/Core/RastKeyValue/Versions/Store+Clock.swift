@@ -83,7 +83,7 @@ extension Store {
         let start = WriteMoment(revision, WriteStamp(milliseconds: begin))
         let old = versions.summary
         var floor = WriteStamp(milliseconds: versions.milliseconds(at: clusterTime)).milliseconds
-        if old != nil, versions.isPerFolder {
+        if old != nil, rules.keepsVersionsPerFolder {
             let last = lastWriteMilliseconds
             advance(to: at)
             floor = versions.timeFloor(after: last, at: clusterTime.milliseconds + clock.epoch)
@@ -95,21 +95,8 @@ extension Store {
         stateHash.mix(UInt64(clock.versionBytesMax))
     }
 
-    /// Applies the rules of format 5 from now on.
-    ///
-    /// After a change of the leader, 0.3.0 could give writes a time that is days too late. If the last one is
-    /// still ahead of the clock, the first wrong one is not known. So no time up to it names a state.
-    mutating func beginFolderVersions(at: ClusterTime) {
-        let last = lastWriteMilliseconds
-        versions.isPerFolder = true
-        guard let summary = versions.summary else { return }
-        let floor = versions.timeFloor(after: last, at: max(clusterTime, at).milliseconds + summary.epoch)
-        if floor < last { versions.repeatTimes(from: 0, through: last) }
-        versions.summary?.timeFloor = floor
-    }
-
     /// The time of the last write, or a later one if its event is gone.
-    private var lastWriteMilliseconds: UInt64 {
+    var lastWriteMilliseconds: UInt64 {
         var last = WriteStamp(milliseconds: versions.milliseconds(at: clusterTime)).milliseconds
         history.forEach(after: .end(of: Revision(revision.rawValue - 1))) { event in
             last = max(event.record.stamp.milliseconds, versions.summary?.start.stamp.milliseconds ?? 0)
@@ -133,7 +120,7 @@ extension Versions {
 
     @inline(__always)
     fileprivate func rounded(_ milliseconds: UInt64) -> UInt64 {
-        isPerFolder ? milliseconds : milliseconds / 1_000 * 1_000
+        rules.keepsVersionsPerFolder ? milliseconds : milliseconds / 1_000 * 1_000
     }
 
     /// Whether a write up to this time may follow one after it, because a leader's clock was wrong.
@@ -151,14 +138,14 @@ extension Versions {
     }
 
     /// The earliest time for further writes, if the last one has the time `last` and the clock shows `now`.
-    fileprivate mutating func timeFloor(after last: UInt64, at now: UInt64) -> UInt64 {
+    mutating func timeFloor(after last: UInt64, at now: UInt64) -> UInt64 {
         guard last > now + Self.heldMillisecondsMax else { return last }
         repeatTimes(from: now, through: last)
         return now
     }
 
     /// The period includes the whole second of `last`, because a history lists that second.
-    fileprivate mutating func repeatTimes(from first: UInt64, through last: UInt64) {
+    mutating func repeatTimes(from first: UInt64, through last: UInt64) {
         let times = first..<(last / 1_000 + 1) * 1_000
         var all: [Range<UInt64>] = []
         for next in (repeatedTimes + [times]).sorted(by: { $0.lowerBound < $1.lowerBound }) {

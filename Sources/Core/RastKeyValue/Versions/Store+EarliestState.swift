@@ -60,7 +60,7 @@ extension Store {
         if let loss = losses.revert { revert.raise(to: loss.next.moment, loss.cause, key: loss.next) }
         read.raise(to: versions.latest(.vanished, in: range, or: summary.start), .expiring)
         for gap in versions.gaps(.ended, in: range) where gap.last.revision > revert.moment.revision {
-            var isBlocking = !versions.isPerFolder
+            var isBlocking = !rules.keepsVersionsPerFolder
             tree.forEach(in: gap.keys) { record in
                 isBlocking = isBlocking || record.expiry == .none && record.withKey { range.contains($0) }
                 return !isBlocking

@@ -108,7 +108,7 @@ extension Record {
 extension Store {
     /// Whether a revert leaves a key alone that is or was this record.
     func isLock(_ record: Record?) -> Bool {
-        record.map { $0.expiry != .none || versions.isPerFolder && $0.isTerraformLock } ?? false
+        record.map { $0.expiry != .none || rules.keepsVersionsPerFolder && $0.isTerraformLock } ?? false
     }
 
     /// Whether a revert writes or deletes this key.
@@ -127,7 +127,7 @@ extension Store {
     /// The store once its versions fit their budget. A dry run must not promise an undo from versions that
     /// the next entries evict.
     public var afterEviction: Store {
-        guard versions.isIncremental, versions.bytes > versions.bytesMax else { return self }
+        guard rules.evictsIncrementally, versions.bytes > versions.bytesMax else { return self }
         var store = self
         _ = store.versions.evict(steps: .max, beside: tree)
         return store

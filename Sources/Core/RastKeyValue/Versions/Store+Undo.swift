@@ -40,7 +40,7 @@ extension RevertPlan {
     /// The plan that an undo would have now, unless its leader refuses it.
     public init(dryRunOf undo: Undo, in store: Store) throws(UndoRefusal) {
         var check = UndoCheck(undo)
-        while !store.hasBoundedUndo, !check.isComplete { check.advance(in: store) }
+        while !store.rules.hasBoundedUndo, !check.isComplete { check.advance(in: store) }
         if let refusal = check.refusal { throw refusal }
         try self.init(undo, in: store.afterEviction)
     }
@@ -95,7 +95,7 @@ extension RevertPlan {
         for (revision, changes) in zip(undo.revisions, found) where !store.areAll(changes, of: revision) {
             throw .unknown(revision)
         }
-        if let lost, store.hasBoundedUndo { throw .unknown(lost) }
+        if let lost, store.rules.hasBoundedUndo { throw .unknown(lost) }
         guard count <= Transaction.rangeChangesMax else { throw .tooManyKeys }
         reply.undone = found.prefix(RevertReply.undoneMax).map {
             ChangeStamp($0[0].name.moment, store.writers)
@@ -130,14 +130,12 @@ extension Store {
         try forEachChange(at: revisions, in: range) { _, change throws(UndoRefusal) in try body(change.name) }
     }
 
-    fileprivate var hasBoundedUndo: Bool { format >= Undo.boundedFormat }
-
     /// The result of an undo must not depend on whether the events still reach its revisions.
-    fileprivate func ignores(_ change: KeyChange) -> Bool { hasBoundedUndo && change.leavesNoVersion }
+    fileprivate func ignores(_ change: KeyChange) -> Bool { rules.hasBoundedUndo && change.leavesNoVersion }
 
     /// Whether one of the revisions gave the key its present TTL or lease.
     fileprivate func expires(_ key: [UInt8], by undone: Set<Revision>) -> Bool {
-        guard hasBoundedUndo, let current = record(key.span) else { return false }
+        guard rules.hasBoundedUndo, let current = record(key.span) else { return false }
         return current.expiry != .none && undone.contains(current.revision)
     }
 
@@ -154,7 +152,7 @@ extension Store {
         var found = [[KeyChange]](repeating: [], count: undo.revisions.count)
         var limits = UndoGuard(undo)
         try forEachChange(at: undo.revisions, in: .all) { place, change throws(UndoRefusal) in
-            if hasBoundedUndo { try limits.check(change.name) }
+            if rules.hasBoundedUndo { try limits.check(change.name) }
             found[place].append(change)
         }
         return found
@@ -185,7 +183,7 @@ extension Store {
     ) throws(UndoRefusal) {
         let (first, last) = (revisions[0], revisions[revisions.count - 1])
         // Imported keys have the revisions of their source, which mean other changes here.
-        guard versions.isIncremental, let start = versions.summary?.start.revision,
+        guard rules.evictsIncrementally, let start = versions.summary?.start.revision,
             first > max(start, versions.sizes.floor, versions.lastImport)
         else { throw .unknown(first) }
         guard tree.count + versions.slots.count <= Self.undoScansMax else { throw .tooManyScans(first) }
@@ -244,7 +242,7 @@ extension Store {
             writes[key] = record.moment
         }
         // Without its previous record, the event of a deletion looks like a change that is ignored.
-        let eventsFloor = hasBoundedUndo ? oldestReadable : history.floor
+        let eventsFloor = rules.hasBoundedUndo ? oldestReadable : history.floor
         // A key loses its oldest versions first, so a list that has a revision has all later ones.
         for (key, revision) in since where revision < eventsFloor {
             var before = PastState.unknown

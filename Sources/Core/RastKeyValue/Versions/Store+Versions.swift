@@ -108,7 +108,7 @@ extension Store {
     private func listedVersion(
         of range: KeyRange, at past: Revision, _ budget: inout ScanBudget
     ) throws(OperationFailure) -> [ChangedKey] {
-        guard versions.isPerFolder, range == KeyRange(key: range.start) else { throw .compacted }
+        guard rules.keepsVersionsPerFolder, range == KeyRange(key: range.start) else { throw .compacted }
         try budget.spend(history.count)
         guard let (kind, record) = lastVersions(of: range.start).first(where: { $0.record.revision == past })
         else { throw .compacted }
@@ -122,7 +122,7 @@ extension Store {
         var budget = ScanBudget(limit: Self.revertScansMax)
         let changed = try keptChanges(in: range, since: point, writesMax: writesMax, &budget).changed
         // A key that seems absent at that point may have had a TTL or a lease.
-        guard versions.isPerFolder else {
+        guard rules.keepsVersionsPerFolder else {
             guard isKnownKey(range, changed) || !versions.ended.hasAny(in: range, after: point) else {
                 throw .compacted
             }

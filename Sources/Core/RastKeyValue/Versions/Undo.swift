@@ -9,8 +9,6 @@ public struct Undo: Sendable {
     let allowed: KeyCoverage?
 
     public static let revisionsMax = 1_000
-    /// From this format on, an undo checks grants and size first, and ignores changes without a kept version.
-    public static let boundedFormat: UInt64 = 7
 
     /// A dry run shows the names of keys, so its token must be able to read them too.
     public init(_ revisions: [Revision], by token: AccessToken? = nil, isDryRun: Bool = false) {

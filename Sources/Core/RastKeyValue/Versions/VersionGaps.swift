@@ -214,12 +214,12 @@ extension Versions {
         hasNewGaps = false
         var effort = 0
         for index in gaps.indices {
-            guard gaps[index].isMergeDue(keyCount: tree.count, isBounded: isIncremental),
+            guard gaps[index].isMergeDue(keyCount: tree.count, isBounded: rules.evictsIncrementally),
                 let cause = GapCause(rawValue: UInt64(index))
             else { continue }
             let (listed, share) = (slots, max(64 << 10, (summary?.bytesMax ?? 0) / 64))
-            let bytesMax = isIncremental ? min(share, VersionGaps.bytesMax) : share
-            let expiringMax = isIncremental ? VersionGaps.expiringKeysMax : .max
+            let bytesMax = rules.evictsIncrementally ? min(share, VersionGaps.bytesMax) : share
+            let expiringMax = rules.evictsIncrementally ? VersionGaps.expiringKeysMax : .max
             var visits = 0
             effort += gaps[index].merge(cause, bytesMax: bytesMax) { range in
                 var isFound = false

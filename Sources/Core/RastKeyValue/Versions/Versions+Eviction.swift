@@ -23,11 +23,11 @@ extension Versions {
     mutating func trim(beside tree: Tree, newerBytesBefore: Int) -> Int {
         let earned = max(0, newerBytes - newerBytesBefore) / Self.addedBytesPerStep
         // Only an entry that adds versions has made the newest revision.
-        let isChecked = isIncremental && newerBytes > max(bytesMax, newerBytesBefore)
+        let isChecked = rules.evictsIncrementally && newerBytes > max(bytesMax, newerBytesBefore)
         var (effort, isOversized) = isChecked ? limitOversizedChange() : (0, false)
         // Such an entry has taken long enough. The leader's next ones evict its versions.
         let steps = isOversized ? 0 : min(Self.entrySteps.lowerBound + earned, Self.entrySteps.upperBound)
-        effort += isIncremental ? evict(steps: steps, beside: tree) : evictAtOnce(beside: tree)
+        effort += rules.evictsIncrementally ? evict(steps: steps, beside: tree) : evictAtOnce(beside: tree)
         return effort + (hasNewGaps ? mergeGaps(beside: tree) : 0)
     }
 
@@ -94,7 +94,7 @@ extension Versions {
         if !self[slot].isOfOneLifetime,
             let removal = self[slot].lastRemoval(current: name.withKey { tree.record($0) })
         {
-            if isPerFolder {
+            if rules.keepsVersionsPerFolder {
                 name.withKey { addGap(.displaced, of: $0, at: removal) }
             } else if removal.revision > summary?.floor.revision ?? .largest {
                 summary?.floor = removal

@@ -32,7 +32,7 @@
 /// 64 MiB, `logs/` has 31 MiB of older lists and `app/` 1 MiB. From then on, each write evicts about one
 /// list of `logs/`, and `app/` keeps all its versions.
 ///
-/// Entries of formats 4 and 5 replay with their released rules, in `Versions+LegacyEviction.swift`.
+/// Entries of formats 4 and 5 replay with their released rules, in the folder `OldFormats`.
 public struct Versions: Sendable {
     /// The state besides the versions themselves.
     public struct Summary: Hashable, Sendable {
@@ -64,20 +64,15 @@ public struct Versions: Sendable {
     public internal(set) var summary: Summary? {
         didSet { if summary?.bytesMax != oldValue?.bytesMax { findLargeLists() } }
     }
-    /// Whether the rules of format 5 apply: gaps and displacement stay within folders, compactions hide no
-    /// states, and writes have their writers and exact times.
-    public internal(set) var isPerFolder = false
-    /// Whether the rules of format 6 apply too: an entry does a bounded part of the eviction.
-    public internal(set) var isIncremental = false {
+    /// See ``Store/rules``.
+    public internal(set) var rules = ReplayRules.first {
         didSet {
-            guard isIncremental else { return }
+            guard rules.evictsIncrementally else { return }
             olderSizes = FolderSizes()
             large = SlotOrder()
             largeBytes = .max
         }
     }
-    /// Whether the rule of format 8 applies too: with a budget of 0, a write creates no list.
-    var skipsListsWithoutBudget = false
     /// The times that a leader's clock went back over, in milliseconds since 1970, in order. A period from 0
     /// on has the times of format 4.
     public internal(set) var repeatedTimes: [Range<UInt64>] = []
@@ -118,9 +113,6 @@ public struct Versions: Sendable {
     private(set) var large = SlotOrder()
     private(set) var largeBytes = 0
 
-    public static let perFolderFormat: UInt64 = 5
-    static let incrementalFormat: UInt64 = 6
-    static let skippedListsFormat: UInt64 = 8
     /// A list is large if it has more than this fraction of the budget.
     static let largeListDivisor = 128
     private static let chunkLists = 256
@@ -140,7 +132,7 @@ public struct Versions: Sendable {
     }
 
     private mutating func findLargeLists() {
-        guard !isIncremental else { return }
+        guard !rules.evictsIncrementally else { return }
         largeBytes = (summary?.bytesMax ?? 0) / Self.largeListDivisor
         large = SlotOrder()
         for slot in 0..<slotCount where self[slot].bytes > largeBytes { large.append(slot) }
@@ -202,7 +194,7 @@ extension Versions {
     /// Whether writes create no lists. With a budget of 0, this begins only when all lists are evicted,
     /// because a remaining list would silently miss versions.
     @inline(__always)
-    private var keepsNothing: Bool { bytesMax == 0 && skipsListsWithoutBudget && slots.count == 0 }
+    private var keepsNothing: Bool { bytesMax == 0 && rules.skipsListsWithoutBudget && slots.count == 0 }
 
     /// Has the result of keeping a record, and evicting its list at once.
     private mutating func discard(_ old: Record, leavesGap: Bool, at moment: WriteMoment) {
@@ -212,7 +204,7 @@ extension Versions {
 
     /// Records that a key with a TTL or a lease has lost a version.
     private mutating func note(_ cause: GapCause, _ old: Record, at moment: WriteMoment) {
-        if isPerFolder {
+        if rules.keepsVersionsPerFolder {
             old.withKey { addGap(cause, of: $0, at: moment) }
         } else if cause == .ended {
             ended.add(old.key, at: moment)
@@ -311,7 +303,7 @@ extension Versions {
     }
 
     private mutating func addOlderBytes(_ bytes: Int, of slot: Int) {
-        guard !isIncremental else { return }
+        guard !rules.evictsIncrementally else { return }
         let name = self[slot].entries[0]
         name.withKey { olderSizes.add(bytes, of: $0) }
     }
@@ -364,14 +356,6 @@ extension Versions {
             next = olderOrder.slot(after: slot)
             addToIndex(slot, before: next ?? order.oldest)
         }
-    }
-
-    /// After a compaction in format 4, earlier states can be neither read nor restored.
-    mutating func hideStates(before moment: WriteMoment) {
-        guard var summary, moment.revision > summary.start.revision else { return }
-        summary.start = moment
-        if moment.revision > summary.floor.revision { summary.floor = moment }
-        self.summary = summary
     }
 
     /// Drops all values of a range, and returns their number. The marks still tell what is not known.

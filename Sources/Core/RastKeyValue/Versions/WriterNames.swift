@@ -37,7 +37,7 @@ public struct WriterNames: Sendable {
 extension Store {
     /// The number for the changes of an entry. `name` is in the entry if the token is that of a file.
     mutating func writerNumber(of author: Author, named name: Span<UInt8>) -> UInt64 {
-        guard versions.isPerFolder else { return 0 }
+        guard rules.keepsVersionsPerFolder else { return 0 }
         if !name.isEmpty { return writers.number(of: name) }
         if let last = writers.last, last.fingerprint == author.fingerprint { return last.number }
         guard let token = tokens?.token(of: author) else { return 0 }

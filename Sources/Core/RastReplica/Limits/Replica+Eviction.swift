@@ -19,7 +19,7 @@ extension Replica {
 
     /// The number of entries that the leader proposes together, so that a large excess needs few round trips.
     var evictionEntryCount: Int {
-        guard store.versions.isIncremental else { return 1 }
+        guard store.rules.evictsIncrementally else { return 1 }
         let further = excessVersionBytes * Self.evictionEntriesPerSlack / settings.evictionSlackBytes
         return min(1 + further, Self.evictionEntriesMax)
     }

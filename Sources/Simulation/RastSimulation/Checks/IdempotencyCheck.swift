@@ -33,6 +33,15 @@ struct IdempotencyCheck {
         {
             return "applies the write \(once.key) a second time"
         }
+        if after.revision > before.revision, after.lastStoredReplyBytes == 0 {
+            return "applies the write \(once.key), but does not remember it"
+        }
+        // A stored reply also has its key and some numbers.
+        if after.lastStoredReplyBytes > IdempotencyKey.answerBytesMax + 1_024 {
+            return "stores a reply of \(after.lastStoredReplyBytes) bytes"
+        }
+        // No client asks for the 16 MiB that any response may have.
+        if case .answerTooLarge = reply, after.format >= 10 { return "refuses \(once.key) for its response" }
         // A key without a token is in the log as the client has sent it.
         let isSlotKey = hasSlots && once.key.hasPrefix("rast-slot:")
         let slot = isSlotKey ? String(once.key.split(separator: ":")[1]) : once.slot?.name

@@ -53,16 +53,18 @@ struct VersionModel {
             if times.epoch == nil { keptSince = before.revision }
             epoch = clock.number("epoch")
         }
-        if store.versions.isPerFolder, !before.versions.isPerFolder { perFolderSince = before.revision }
-        if store.format >= Undo.boundedFormat { undoableSince = min(undoableSince, before.revision) }
-        if store.versions.isPerFolder { eventsAfter[store.revision] = store.oldestReadable }
+        if store.rules.keepsVersionsPerFolder, !before.rules.keepsVersionsPerFolder {
+            perFolderSince = before.revision
+        }
+        if store.rules.hasBoundedUndo { undoableSince = min(undoableSince, before.revision) }
+        if store.rules.keepsVersionsPerFolder { eventsAfter[store.revision] = store.oldestReadable }
         problem = times.follow(entry, newEpoch: epoch, from: before, to: store) ?? problem
         if store.versions.displacedCount > before.versions.displacedCount {
             followDisplacement(from: before, to: store, isImport: Self.isImport(command))
         }
-        if store.versions.isIncremental { checkEvictionWork(of: command, from: before, to: store) }
+        if store.rules.evictsIncrementally { checkEvictionWork(of: command, from: before, to: store) }
         // A dry run does not count on versions that wait for their eviction.
-        if store.versions.isIncremental, store.versions.bytes > store.versions.summary?.bytesMax ?? .max {
+        if store.rules.evictsIncrementally, store.versions.bytes > store.versions.summary?.bytesMax ?? .max {
             noteLosses(from: store, to: store.afterEviction)
         }
         guard store.revision > before.revision else {
@@ -73,11 +75,11 @@ struct VersionModel {
             return
         }
         if Self.isImport(command) { importedAt = store.revision }
-        if !store.versions.isPerFolder { keptSince = max(keptSince, importedAt) }
+        if !store.rules.keepsVersionsPerFolder { keptSince = max(keptSince, importedAt) }
         for (index, key) in Self.keyBytes.enumerated() {
             let record = store.record(key.span)
             guard record?.revision != changes[index].last?.record?.revision else { continue }
-            let writer = store.versions.isPerFolder ? writer(of: command, in: before) : nil
+            let writer = store.rules.keepsVersionsPerFolder ? writer(of: command, in: before) : nil
             changes[index].append((store.revision, record, writer))
             if case .failed = reply { problem = "revert: a refused command makes revision \(store.revision)" }
         }
@@ -95,7 +97,7 @@ struct VersionModel {
     /// Only its own loss excuses a key, and only if no larger folder had to lose first.
     private mutating func followDisplacement(from before: Store, to store: Store, isImport: Bool) {
         // In format 4, one floor stands for all keys.
-        guard before.versions.isPerFolder else {
+        guard before.rules.keepsVersionsPerFolder else {
             keptSince = max(keptSince, store.revision)
             return
         }
@@ -138,7 +140,7 @@ struct VersionModel {
         guard reply == .none else { return }
         if first <= lastCompaction { problem = "compaction: revision \(first) is compacted twice" }
         lastCompaction = first
-        guard !store.versions.isPerFolder else { return }
+        guard !store.rules.keepsVersionsPerFolder else { return }
         (keptSince, timesKeptSince) = (max(keptSince, Revision(first)), store.history.floor.next)
     }
 

@@ -27,15 +27,15 @@ struct WriteTimeModel {
     mutating func follow(_ entry: EntryID, newEpoch: UInt64?, from before: Store, to store: Store) -> String?
     {
         let leaderTime = ofProposals.removeValue(forKey: entry)
-        if let epoch, !store.versions.isPerFolder || before.history.count == 0 {
+        if let epoch, !store.rules.keepsVersionsPerFolder || before.history.count == 0 {
             latest = max(latest, before.clusterTime.milliseconds + epoch)
         }
         if epoch == nil, let newEpoch { latest = before.clusterTime.milliseconds + newEpoch }
         epoch = newEpoch ?? epoch
         let clock = epoch.map { store.clusterTime.milliseconds + $0 } ?? 0
-        let isExact = store.versions.isPerFolder
+        let isExact = store.rules.keepsVersionsPerFolder
         if !isExact, clock + 4_000 < latest { aheadOfClock = latest }
-        if isExact, !before.versions.isPerFolder, epoch != nil, clock + Self.heldMax < latest {
+        if isExact, !before.rules.keepsVersionsPerFolder, epoch != nil, clock + Self.heldMax < latest {
             repeated.append(0..<Self.end(ofSecond: latest))
             if clock + Self.heldMax < times[times.count - 1] {
                 lastOfFormat4 = times[times.count - 1]

@@ -3,7 +3,7 @@ internal import RaftCore
 internal import RastKeyValue
 internal import RastLocalNode
 
-/// A write of format 8, or the put that prepares one.
+/// A write that keeps or changes an expiry, or the put that prepares one.
 ///
 /// The checks compare the records before and after the write's revision. So a key has exactly the end that
 /// its clients asked for, and ``ReferenceModel`` checks that no key is removed before its end.
@@ -14,6 +14,8 @@ enum ExpiryWorkloadRequest {
     case expire(ttlMilliseconds: UInt64?, inTransaction: Bool)
     /// Takes this amount if the stock has it, and otherwise refills the stock.
     case take(Int64)
+    /// Adds 1, and gives the key this TTL if it has none.
+    case count(ttlMilliseconds: UInt64, hasLargeResponse: Bool)
 
     static let stockKey = "~stock"
     /// The stock alternates between one and two digits, which compare wrongly as text.
@@ -24,9 +26,10 @@ enum ExpiryWorkloadRequest {
         let inTransaction = random.happens(300_000)
         switch random.index(100) {
         case ..<20: self = .put(ttlMilliseconds: ttl)
-        case ..<45: self = .putKeepingExpiry(inTransaction: inTransaction)
-        case ..<65: self = .expire(ttlMilliseconds: ttl, inTransaction: inTransaction)
-        case ..<70: self = .expire(ttlMilliseconds: nil, inTransaction: inTransaction)
+        case ..<40: self = .putKeepingExpiry(inTransaction: inTransaction)
+        case ..<50: self = .expire(ttlMilliseconds: ttl, inTransaction: inTransaction)
+        case ..<62: self = .expire(ttlMilliseconds: nil, inTransaction: inTransaction)
+        case ..<78: self = .count(ttlMilliseconds: ttl, hasLargeResponse: inTransaction)
         case _: self = .take(Int64(1 + random.index(12)))
         }
     }
@@ -46,6 +49,16 @@ enum ExpiryWorkloadRequest {
             let ttl = milliseconds.map { "\($0)ms" } ?? "none"
             if inTransaction { return transaction(#"{"expire":{"key":"\#(key)","ttl":"\#(ttl)"}}"#) }
             return ("POST /kv/\(key)?ttl=\(ttl)&", nil)
+        case .count(let ttl, hasLargeResponse: false): return ("POST /kv/\(key)?add=1&ttl=\(ttl)ms&", nil)
+        case .count(let ttl, hasLargeResponse: true):
+            // The results have more than the 64 KiB that an idempotency key stores.
+            let filler = String(repeating: "x", count: 1_024)
+            let steps = [
+                #"{"add":{"key":"\#(key)","by":1,"ttl":"\#(ttl)ms"}}"#,
+                #"{"put":{"key":"~filler","value":"\#(filler)"}}"#,
+            ]
+            let reads = Array(repeating: #"{"get":{"key":"~filler"}}"#, count: 64)
+            return transaction((steps + reads).joined(separator: ","))
         case .take(let amount):
             let condition = #"[{"key":"\#(Self.stockKey)","value":{"ge":\#(amount)}}]"#
             let branches = #""then":\#(addition(-amount)),"else":\#(addition(Self.refill))"#
@@ -74,8 +87,28 @@ extension Workloads {
         }
     }
 
-    /// Checks a write that has taken effect at this revision.
+    /// Checks a final response. `code` is nil if it is successful.
     func check(
+        _ response: ReceivedResponse, code: String?, to request: ExpiryWorkloadRequest,
+        of client: WorkloadClient
+    ) throws(Violation) {
+        let isReplayed = response.field("idempotency-replayed") != nil
+        switch (request, code) {
+        case (_, nil), (.count(_, hasLargeResponse: true), "already_applied"):
+            if code != nil, !isReplayed { throw Violation("expiry: the first response lacks its results") }
+            let revision = JSONMembers(response.body).revision()
+            try checkOrder(of: revision, seenBy: client, isChange: true)
+            try check(request, of: client, at: revision)
+        case (.expire, "key_not_found"), (.putKeepingExpiry, "key_not_found"):
+            try check(absenceIn: response, of: client)
+        // `IdempotencyCheck` allows this only in format 9.
+        case (.count(_, hasLargeResponse: true), "answer_too_large"): break
+        default: throw Violation("expiry: \(request) is answered with \(response.status) \(response.text)")
+        }
+    }
+
+    /// Checks a write that has taken effect at this revision.
+    private func check(
         _ request: ExpiryWorkloadRequest, of client: WorkloadClient, at revision: Revision
     ) throws(Violation) {
         var key = client.changingKey
@@ -90,7 +123,12 @@ extension Workloads {
         let due: (value: [UInt8]?, expiry: KeyExpiry?)
         switch request {
         case .put(let ttl): due = (Array(client.changingValue.utf8), expiry(after: ttl))
-        case .putKeepingExpiry: due = (Array(client.changingValue.utf8), old?.expiry ?? KeyExpiry.none)
+        case .putKeepingExpiry: due = (Array(client.changingValue.utf8), old?.expiry)
+        case .count(let ttl, _):
+            let count = old.flatMap { Int64(String(decoding: $0.value, as: UTF8.self)) } ?? 0
+            let isNewFormat = oracle.model.revisionFormats[revision] ?? 0 >= 10
+            let getsTTL = old == nil || isNewFormat && old?.expiry == KeyExpiry.none
+            due = (Array("\(count + 1)".utf8), getsTTL ? expiry(after: ttl) : old?.expiry)
         case .expire(let ttl, _): due = (old?.value, expiry(after: ttl))
         case .take(let amount):
             let stock = old.flatMap { Int64(String(decoding: $0.value, as: UTF8.self)) } ?? 0
@@ -103,7 +141,7 @@ extension Workloads {
     }
 
     /// Checks a change of an expiry that has found no key.
-    func check(absenceIn response: ReceivedResponse, of client: WorkloadClient) throws(Violation) {
+    private func check(absenceIn response: ReceivedResponse, of client: WorkloadClient) throws(Violation) {
         let revision = Revision(response.number("rast-revision") ?? 0)
         try checkOrder(of: revision, seenBy: client, isChange: false)
         guard case .some(nil) = oracle.model.record(of: client.changingKey, at: revision) else {

@@ -307,10 +307,7 @@ final class Workloads: RequestOwner {
             try check(addition: body, of: money, between: [from, to])
         case (.history(let request), _): try check(response, to: request, of: client)
         case (.quota(let request), let code): try request.check(code: code)
-        case (.expiry(let request), nil):
-            try checkOrder(of: revision, seenBy: client, isChange: true)
-            try check(request, of: client, at: revision)
-        case (.expiry(.expire), "key_not_found"): try check(absenceIn: response, of: client)
+        case (.expiry(let request), let code): try check(response, code: code, to: request, of: client)
         case (.importKey(let sent), nil):
             try checkOrder(of: revision, seenBy: client, isChange: true)
             try check(sent, at: revision)

@@ -6,11 +6,19 @@ extension Versions {
     /// Each step frees a little more than necessary, so that few writes need one.
     private var slackBytes: Int { min(bytesMax / 16, 64 << 10) }
 
+    /// After a compaction in format 4, earlier states can be neither read nor restored.
+    mutating func hideStates(before moment: WriteMoment) {
+        guard var summary, moment.revision > summary.start.revision else { return }
+        summary.start = moment
+        if moment.revision > summary.floor.revision { summary.floor = moment }
+        self.summary = summary
+    }
+
     /// Returns its effort, which has no bound.
     mutating func evictAtOnce(beside tree: Tree) -> Int {
         let count = slots.count
         var effort = 0
-        if isPerFolder {
+        if rules.keepsVersionsPerFolder {
             let isOver = bytes > bytesMax
             if isOver {
                 evictNewestIfTooLarge(beside: tree)
@@ -32,7 +40,7 @@ extension Versions {
         let newest: [Int] = order.newestFirst.prefix { self[$0].lastChange == revision }
         guard exceedsBudget(newest) else { return }
         var dropped = newest
-        if isPerFolder {
+        if rules.keepsVersionsPerFolder {
             dropped = withoutSmallFolders(newest)
             // A key with large values keeps its last ones, if they fit.
             let share = bytesMax / 2 / dropped.count
@@ -46,7 +54,7 @@ extension Versions {
     /// Format 4 does not count the records that find the lists.
     private func exceedsBudget(_ change: [Int]) -> Bool {
         var sum = 0
-        for slot in change { sum += isPerFolder ? self[slot].storedBytes : self[slot].bytes }
+        for slot in change { sum += rules.keepsVersionsPerFolder ? self[slot].storedBytes : self[slot].bytes }
         return sum > bytesMax - slackBytes
     }
 
@@ -81,7 +89,7 @@ extension Versions {
         let share = bytesMax / 2
         func bytes(of slots: [Int]) -> Int { slots.reduce(0) { $0 + self[$1].bytes } }
         var cut = Array(large.newestFirst)
-        if isPerFolder, bytes(of: cut) > share {
+        if rules.keepsVersionsPerFolder, bytes(of: cut) > share {
             let folders = Dictionary(grouping: cut) { folder(of: self[$0].entries[0].key) }.mapValues {
                 bytes(of: $0)
             }

@@ -1,0 +1,76 @@
+// The rules by which the entries of each format are applied (docs/internals/older-formats.md).
+
+/// How the store applies entries while a format is active.
+///
+/// Members replay the log from different snapshots, and must reach the same state. An entry must therefore
+/// keep the result that it had when it was written, even if that result was a mistake. For example, a logged
+/// revert succeeds only if the eviction before it kept the versions that it needs.
+///
+/// Each property names a rule, and is true from the format that introduced the rule. No code outside this
+/// folder knows the number of a format that the node no longer serves.
+public struct ReplayRules: Hashable, Sendable {
+    /// The number of the format.
+    public let format: UInt64
+
+    /// The rules of a format.
+    public init(format: UInt64) { self.format = format }
+
+    /// The rules of an empty log.
+    static var first: Self { Self(format: 1) }
+
+    /// Events keep the records that they replace.
+    var recordsPreviousValues: Bool { format >= 3 }
+
+    /// Gaps and eviction stay within folders, compactions hide no states, reverts skip Terraform's locks, and
+    /// writes have their writers and exact times.
+    public var keepsVersionsPerFolder: Bool { format >= 5 }
+
+    /// An entry does a bounded part of the eviction.
+    public var evictsIncrementally: Bool { format >= 6 }
+
+    /// A lease has a ``Lease/creator``.
+    var recordsLeaseCreators: Bool { format >= 6 }
+
+    /// The search for a free lease id takes growing steps within a long run of used ids.
+    var skipsRunsOfLeaseIDs: Bool { format >= 6 }
+
+    /// An undo checks grants and size first, and ignores changes without a kept version.
+    public var hasBoundedUndo: Bool { format >= 7 }
+
+    /// With a budget of 0, a write creates no list of versions.
+    var skipsListsWithoutBudget: Bool { format >= 8 }
+
+    /// An addition gives its TTL or lease to an existing counter that has neither.
+    var expiresPermanentCounters: Bool { format >= 10 }
+
+    /// A write with an idempotency key is applied even if its results are too large to store.
+    var dropsLargeResults: Bool { format >= 10 }
+
+    /// Expired leases are removed before the keys whose TTL is over.
+    var expiresLeasesFirst: Bool { format >= 10 }
+}
+
+extension ReplayRules {
+    /// The name of the snapshot row that begins the versions. It identifies their eviction algorithm.
+    public enum VersionsRow: String, Sendable {
+        case versions, past, kept
+
+        /// Whether its times are in milliseconds and not in seconds, and repeated periods follow them.
+        public var hasExactTimes: Bool { self != .versions }
+    }
+
+    /// The row with which a snapshot of this format begins its versions.
+    public var versionsRow: VersionsRow {
+        evictsIncrementally ? .kept : keepsVersionsPerFolder ? .past : .versions
+    }
+
+    /// The rules for versions that begin with this row. They differ if a salvage has lost the header.
+    func matching(_ row: VersionsRow) -> Self {
+        guard row != versionsRow else { return self }
+        switch row {
+        case .versions: return Self(format: 4)
+        case .past: return Self(format: 5)
+        case .kept: return Self(format: 6)
+        }
+    }
+}

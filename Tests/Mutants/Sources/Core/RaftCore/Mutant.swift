@@ -139,8 +139,6 @@ public enum Mutant: String, CaseIterable, Sendable {
     case delayedWriteApplied
     /// A write with the slot's sequence counts as a retry, whatever the rest of its key.
     case cloneTakenForRetry
-    /// A write with a slot misses the reply that it got as an ordinary key, before the format was activated.
-    case activationForgetsKeys
     /// The leader writes slots into a log whose format lacks them.
     case slotBeforeActivation
     /// Each write in a slot stores a reply of its own.
@@ -355,8 +353,6 @@ public enum Mutant: String, CaseIterable, Sendable {
     case changeEvictedInPart
     /// A change that exceeds the budget evicts the versions of other keys (rule 40).
     case oversizedChangeKept
-    /// Times of format 4 name states, although its last write is ahead of the clock (rule 40).
-    case upgradeTrustsOldTimes
     /// A listed time is refused as a future one after a clock went back (rule 40).
     case repeatedTimeInFuture
     /// The leader's own budget of versions applies to all members (rule 40).
@@ -377,6 +373,14 @@ public enum Mutant: String, CaseIterable, Sendable {
     case importKeepsRevision
     /// A write with `ttl=keep` makes its key permanent.
     case keptExpiryLost
+    /// A transaction with `"ttl":"keep"` creates its key, without an expiry.
+    case keptExpiryCreatesKey
+    /// The results of a write are stored however large they are.
+    case largeReplyStored
+    /// A write whose results are too large to store is applied, but not remembered.
+    case largeReplyForgotten
+    /// An addition with a TTL leaves a permanent counter permanent in format 10.
+    case counterStaysPermanent
     /// A compaction fails because the limits have dropped its events already (rule 24).
     case compactionRefusedBelowHistory
     /// A request for progress is answered while a watch of the stream is behind (rule 42).

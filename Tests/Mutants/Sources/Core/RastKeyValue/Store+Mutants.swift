@@ -6,7 +6,6 @@ public enum StoreMutants {
     nonisolated(unsafe) public static var idempotencyKeysIgnored = false
     nonisolated(unsafe) public static var delayedWriteApplied = false
     nonisolated(unsafe) public static var cloneTakenForRetry = false
-    nonisolated(unsafe) public static var activationForgetsKeys = false
     nonisolated(unsafe) public static var leaseGrantedTwice = false
     nonisolated(unsafe) public static var revokedWriteApplied = false
     nonisolated(unsafe) public static var versionsLostInSnapshot = false
@@ -21,11 +20,14 @@ public enum StoreMutants {
     nonisolated(unsafe) public static var evictionUnbounded = false
     nonisolated(unsafe) public static var changeEvictedInPart = false
     nonisolated(unsafe) public static var oversizedChangeKept = false
-    nonisolated(unsafe) public static var upgradeTrustsOldTimes = false
     nonisolated(unsafe) public static var repeatedTimeInFuture = false
     nonisolated(unsafe) public static var endedKeyTakenForAbsent = false
     nonisolated(unsafe) public static var importKeepsRevision = false
     nonisolated(unsafe) public static var keptExpiryLost = false
+    nonisolated(unsafe) public static var keptExpiryCreatesKey = false
+    nonisolated(unsafe) public static var largeReplyStored = false
+    nonisolated(unsafe) public static var largeReplyForgotten = false
+    nonisolated(unsafe) public static var counterStaysPermanent = false
     nonisolated(unsafe) public static var compactionRefusedBelowHistory = false
 }
 
@@ -47,7 +49,7 @@ extension Store {
             return apply(half, command, entry.at, hasResults: true, limits: .logged)
         }
         return apply(idempotencyKey, entry.at) {
-            $0.apply(half, command, entry.at, hasResults: true, limits: .stored)
+            $0.apply(half, command, entry.at, hasResults: true, limits: .stored(by: $0.rules))
         }
     }
 }

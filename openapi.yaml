@@ -426,7 +426,8 @@ paths:
       description: |
         The request needs a non-empty `prefix`, or a non-empty `start` and `end`. Otherwise, the response is `400`.
         Other ranges, which may cover all keys, need `all=true`. Then `prefix` and `start` may be empty, but `end` may
-        not. A request that would delete more than 10,000 keys is refused with `422`.
+        not. A `prefix` must end in a separator (`400` `partial_prefix`). A request that would delete more than 10,000
+        keys is refused with `422`.
       parameters:
         - $ref: '#/components/parameters/Purge'
         - $ref: '#/components/parameters/Previous'
@@ -434,6 +435,7 @@ paths:
         - $ref: '#/components/parameters/Start'
         - $ref: '#/components/parameters/End'
         - { name: all, in: query, description: Allows ranges that may cover all keys. It must not be empty., schema: { type: boolean, default: false } }
+        - { name: partial, in: query, description: Allows a prefix that ends within a name. It must not be empty., schema: { type: boolean, default: false } }
         - $ref: '#/components/parameters/IdempotencyKey'
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
@@ -2689,6 +2691,11 @@ components:
               keys: { type: array, maxItems: 10, items: { type: string } }
         earliest: { $ref: '#/components/schemas/Earliest' }
         repeatedTimes: { $ref: '#/components/schemas/RepeatedTimes' }
+    Partial:
+      type: boolean
+      description: >-
+        Allows a prefix that does not end in a separator, which is any ASCII character except a letter or digit. Without
+        it, such a prefix fails with `400` `partial_prefix`.
     Revert:
       type: object
       description: Requires either `key` or `prefix`, and either `to` or `afterDelete`.
@@ -2697,6 +2704,7 @@ components:
         key: { type: string, minLength: 1, maxLength: 4096 }
         prefix: { type: string }
         all: { type: boolean, default: false, description: Allows an empty prefix. }
+        partial: { $ref: '#/components/schemas/Partial' }
         to: { $ref: '#/components/schemas/Moment' }
         dryRun: { type: boolean, default: false, description: 'Lists the keys that would change, and changes nothing.' }
         afterDelete: { type: boolean, default: false, description: 'With `dryRun`: plans the revert that would undo a deletion of the keys.' }
@@ -2949,6 +2957,7 @@ components:
               additionalProperties: false
               properties:
                 previous: { type: boolean }
+                partial: { $ref: '#/components/schemas/Partial' }
                 prefix:
                   description: Must not be empty. `DELETE /kv?all=true` deletes all keys.
                   oneOf:
@@ -3245,6 +3254,7 @@ components:
             - bad_key
             - bad_json
             - unknown_parameter
+            - partial_prefix
             - duplicate_key
             - answer_too_large
             - future_revision

@@ -48,7 +48,7 @@ async function save(revision) {
   }
   if (open !== entry) return;
   if (!may('read', key)) { await saveUnseen(key, bytes, contentType); return; }
-  const { answer, stored, present } = await store(key, bytes, contentType, savedExpiry(), revision);
+  const { answer, stored, present } = await store(key, bytes, contentType, savedExpiry(revision > 0), revision);
   if (open !== entry) return;
   if (present) { showConflict(present); return; }
   if (!stored) { showError(answer); return; }
@@ -70,8 +70,9 @@ async function save(revision) {
 async function saveUnseen(key, bytes, contentType) {
   const entry = open, text = `Your token may not read “${key}”. If this key exists, saving replaces its value.`;
   if (!await confirmed(text, 'Save', true)) return;
-  const put = { key, base64: toBase64(bytes), contentType, ...savedExpiry() };
-  const answer = await transact({ then: [{ put }] });
+  const puts = [true, false].map(exists => ({ key, base64: toBase64(bytes), contentType, ...savedExpiry(exists) }));
+  let answer = await transact({ then: [{ put: puts[0] }] });
+  if (answer.body?.code === 'key_not_found') answer = await transact({ then: [{ put: puts[1] }] });
   if (open !== entry) return;
   if (answer.status !== 200) { showError(answer); return; }
   drafts.delete('');

@@ -9,10 +9,13 @@ function expiryOf(entry) {
   if (entry.lease !== undefined) return { lease: entry.lease };
   return entry.ttl === undefined ? {} : { ttl: `${Math.max(1, secondsLeft(entry) ?? 0)}s` };
 }
-/** The fields of the put that saves the open key. */
-function savedExpiry() {
-  const ttl = typedTTL();
-  return ttl === 'none' ? {} : { ttl: ttl || 'keep' };
+/**
+ * The fields of the put that saves the open key. Only a key that exists has an expiry to keep.
+ * @param {boolean} exists
+ */
+function savedExpiry(exists) {
+  const ttl = typedTTL() || (exists ? 'keep' : 'none');
+  return ttl === 'none' ? {} : { ttl };
 }
 /**
  * Asks before a typed TTL takes a key from its lease, whose owner expects the key to end with it.

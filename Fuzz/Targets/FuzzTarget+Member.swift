@@ -277,7 +277,8 @@ private struct FuzzedMember {
                 sentRequests.append((peerRequest.to, peerRequest.route))
                 if sentRequests.count > 16 { sentRequests.removeFirst() }
             case .replied, .readable, .failed, .answer, .refuse, .learnURL, .load, .report, .snapshotted,
-                .compact, .release, .rejoined, .storeDataLoss, .setDataAside, .storeFormat, .changedMembers:
+                .compact, .release, .rejoined, .storeDataLoss, .setDataAside, .refuseToOpen, .storeFormat,
+                .changedMembers:
                 continue
             }
         }

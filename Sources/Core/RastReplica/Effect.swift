@@ -161,6 +161,8 @@ public enum Effect: Sendable {
     /// This node's data contradicts the cluster's. The shell renames the data directory, and the node starts
     /// without data.
     case setDataAside
+    /// This member prevents the activation of a served format. The node exits, and tells its operator.
+    case refuseToOpen(FormatHolder)
     /// Logs an event for the operator.
     case report(OperatorEvent)
 }

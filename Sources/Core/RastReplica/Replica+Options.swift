@@ -32,8 +32,10 @@ extension Replica {
         public var joinURLs: [String] = []
         /// The members in the response to this node's `join`.
         public var joinedMembers: ReportedMembers?
-        /// The newest format that this node reads. The simulator lowers it for nodes of older versions.
+        /// The newest format that this node reads. The simulator lowers it for the previous release.
         public var newestFormat = FormatVersion.newest
+        /// The format of a new cluster's first entry, for tests that need data of an old release.
+        public var foundingFormat: FormatVersion?
         /// No newer format is activated while this node is a member.
         public var heldFormat: FormatVersion?
         public var heartbeat = Raft.Settings.defaultHeartbeat

@@ -69,6 +69,7 @@ extension Service {
             replica.ownWarnings.first { codes.contains($0.code) }?.text
         }
         add("leader", isOK: found.leader == nil, found.leader?.row.reason.rawValue ?? "")
+        if replica.isOpening { add("format", isOK: false, Refusal.opening.detail) }
         var behind = found.backlog.map { "\($0) committed entries are not applied yet" } ?? problem(.behind)
         // Until then, this node may lack writes that the former leader has acknowledged long ago.
         if obstacle == nil, replica.appliedTerm < view.term,

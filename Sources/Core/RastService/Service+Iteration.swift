@@ -106,6 +106,7 @@ extension Service {
             journal.store(hardState, into: &operations)
         case .learnURL(let node, let url): tasks.append(.learnURL(node, url))
         case .setDataAside: end = .withoutData
+        case .refuseToOpen(let holder): end = .unservedFormat(holder)
         case .report(let event): take(event)
         }
     }

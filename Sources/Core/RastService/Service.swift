@@ -113,6 +113,7 @@ public struct Service: ~Copyable {
         state.otherLeader = state.isLeader || state.isRemoved ? nil : recentLeader
         state.lacksDiskSpace = replica.lacksDiskSpace
         state.format = replica.usableFormat
+        state.isOpening = replica.isOpening
         state.followsFirstRelease = state.format == .first && followsFirstRelease
         state.term = replica.raft.term.rawValue
         state.commit = replica.raft.commit
@@ -154,11 +155,22 @@ public struct Service: ~Copyable {
 }
 
 /// Why a node is to end.
-public enum ServiceEnd: Sendable {
+public enum ServiceEnd: Equatable, Sendable {
     /// The journal has written everything.
     case stopped
     /// The data contradict the cluster's. They are kept, and the node starts again without data.
     case withoutData
+    /// The data have a format that this release does not serve, and this member prevents a newer one.
+    case unservedFormat(FormatHolder)
+
+    /// The cause and the remedy, if the node ends with an error.
+    public var failure: String? {
+        guard case .unservedFormat(let holder) = self else { return nil }
+        return "This release needs format \(FormatVersion.oldestServed) or later, which cannot be activated "
+            + "because \(holder). The data directory is still usable by the release that wrote it. Either "
+            + "start that release again, or stop all nodes, and start this release on them without "
+            + "--hold-format."
+    }
 }
 
 /// The settings of a service besides those of its replica and its journal.

@@ -1,4 +1,5 @@
 // The parameters of a run.
+internal import RaftCore
 
 /// The parameters of one run. Equal plans give equal runs.
 public struct SimulationPlan: Hashable, Sendable {
@@ -80,7 +81,12 @@ extension SimulationPlan {
     var checksCore: Bool {
         faults.contains(.minorityFailed) && nodes >= 3 && milliseconds >= 6_000 && bug == nil
     }
-    /// Whether all nodes begin with 0.1.0.
+    /// The old format in which the cluster begins, so that it has to open under faults.
+    var foundingFormat: FormatVersion? {
+        guard !isOperated, seed % 7 == 2 else { return nil }
+        return FormatVersion(1 + seed / 7 % (FormatVersion.oldestServed.rawValue - 1))
+    }
+    /// Whether all nodes begin with the previous release.
     var mixesVersions: Bool {
         !isOperated && faults.contains(.versionChanged) && (seed % 8 == 4 || seed % 32 == 3)
     }

@@ -77,7 +77,8 @@ struct Member {
             case .installSnapshot(_, _, let write): replica.persisted(write)
             case .replied, .readable, .failed, .send, .answer, .refuse, .learnURL, .load, .report,
                 .takeSnapshot, .snapshotted, .compact, .loadChunk, .receiveChunk, .openSnapshot, .release,
-                .rejoined, .storeDataLoss, .setDataAside, .storeFormat, .changedMembers, .clearCorruption:
+                .rejoined, .storeDataLoss, .setDataAside, .storeFormat, .changedMembers, .clearCorruption,
+                .refuseToOpen:
                 continue
             }
             isMore = true

@@ -46,7 +46,11 @@ struct ServeMemberOptions: ParsableArguments {
         if let advertisePeer {
             configuration.advertisePeer = try BaseURL(advertisePeer, for: "--advertise-peer")
         }
-        if holdFormat == 0 { throw UsageError("--hold-format expects a format number of at least 1.") }
+        if let holdFormat, FormatVersion(holdFormat) < .oldestServed {
+            throw UsageError(
+                "--hold-format must be at least \(FormatVersion.oldestServed), because this release serves no "
+                    + "older format. Raise or remove it, or keep running the release that wrote the data.")
+        }
         configuration.heldFormat = holdFormat.map { FormatVersion($0) }
         if !LeadershipReport.priorities.contains(leaderPriority) {
             throw UsageError("--leader-priority expects a number from 0 to 100, not \(leaderPriority).")

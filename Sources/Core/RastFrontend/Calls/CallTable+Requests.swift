@@ -29,6 +29,7 @@ extension CallTable {
             try calls[id].readRequest(limits, at: now, scratch: &scratch)
             (isParsed, calls[id].hasRequest) = (true, true)
             if isChecked, unknownToken == nil { try authorize(id) }
+            if service.isOpening, !calls[id].request.action.isServedWhileOpening { throw .opening }
             if isChecked, calls[id].message.head.framing == .chunked { limitChunks(id) }
             if calls[id].sender.needsShare || calls[id].stream?.needsShare == true { try checkShares(id) }
             if unknownToken != nil { return askForTokens(id) }
@@ -95,5 +96,15 @@ extension CallTable {
         key.key = Hexadecimal.digits(of: host.sha256(Array(name.utf8) + [0] + key.key))
         key.setOwner(Array(name.utf8))
         return key
+    }
+}
+
+extension RequestAction {
+    /// Whether a node answers the request before a served format is active (rule 29).
+    fileprivate var isServedWhileOpening: Bool {
+        switch self {
+        case .live, .ready, .status, .metrics, .openapi, .dashboard, .token, .backup, .options, .peer: true
+        default: false
+        }
     }
 }

@@ -54,7 +54,7 @@ struct PendingMemberRequest: Sendable {
     /// The membership that the request leads to, if the members' health allows it.
     func plan(in replica: Replica) throws(MemberRefusal) -> (Membership, MemberOutcome) {
         let (raft, survey) = (replica.raft, replica.survey)
-        var members = raft.membership
+        let members = raft.membership
         let unhealthy = members.all.filter { !replica.isHealthy($0, after: round, holding: commit) }
         guard raft.acceptsMembershipChange else {
             throw .inProgress(blockers: unhealthy.filter(members.isVoter))
@@ -63,13 +63,6 @@ struct PendingMemberRequest: Sendable {
         guard isForced || members.isQuorum(where: { !unhealthy.contains($0) }) else {
             throw .quorumAtRisk(
                 voters: members.voters, blockers: unhealthy.filter(members.isVoter), isReversible: false)
-        }
-        if members.roster.format < .memberRecords {
-            // Otherwise a dead member would hold back the very format that its removal needs.
-            members.roster = survey.roster(without: members.all.filter { !awaitsFormat(of: $0, survey) })
-            guard members.roster.format >= .memberRecords else {
-                throw .formatNotActive(.memberRecords, survey.holders(of: .memberRecords))
-            }
         }
         var planner = MemberPlanner(
             members: members, freeID: replica.nextMemberID, readmits: replica.settings.joinsByItself)
@@ -89,14 +82,6 @@ struct PendingMemberRequest: Sendable {
                 voters: target.voters, blockers: unhealthy.filter(target.isVoter), isReversible: true)
         }
         return (target, outcome)
-    }
-
-    /// The format of a silent member does not count for its removal or replacement, or for a forced one.
-    private func awaitsFormat(of id: NodeID, _ survey: MemberSurvey) -> Bool {
-        guard let leaving = request.leaving, !survey.isAnswering(id) else { return true }
-        // A member that is being replaced stays a voter for now, and may return with its older version.
-        let isKnownHolder = (survey.contacts[leaving]?.allows ?? .newest) < .memberRecords
-        return !isForced && (id != leaving || request != .remove(leaving) && isKnownHolder)
     }
 }
 

@@ -74,15 +74,14 @@ public struct MemberSurvey {
         return peer.incarnation == report.incarnation ? report : nil
     }
 
-    /// The roster by the members' reports, without waiting for the `ignored` ones.
-    func roster(without ignored: [NodeID] = []) -> Roster {
-        let members = formatVoters.filter { !ignored.contains($0) }
+    /// The roster by the members' reports. A member without a report holds back every format but the oldest
+    /// served one.
+    func roster() -> Roster {
+        let members = formatVoters
         let reports = members.compactMap(currentReport)
         var roster = raft.membership.roster
-        if reports.count == members.count, let common = reports.map(\.allows).min() {
-            roster.format = max(roster.format, common)
-        }
-        guard roster.format >= .memberRecords else { return roster }
+        let common = reports.count == members.count ? reports.map(\.allows).min() : nil
+        roster.format = max(roster.format, common ?? .oldestServed, .oldestServed)
         for report in reports where raft.membership.contains(report.node) {
             let urls = reachableURLs(in: report)
             var record = roster[report.node] ?? MemberRecord(id: report.node, urls: urls)
@@ -92,9 +91,7 @@ public struct MemberSurvey {
             record.hasStarted = true
             roster[report.node] = record
         }
-        if roster.format >= .tokens {
-            recordProtection(reports, isComplete: reports.count == members.count, in: &roster)
-        }
+        recordProtection(reports, isComplete: reports.count == members.count, in: &roster)
         return roster
     }
 

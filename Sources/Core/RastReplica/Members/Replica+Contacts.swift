@@ -270,6 +270,7 @@ extension Replica {
             contacts.reported = ReportedMembers(cluster: cluster, configuration: configuration)
             updateContacts()
         }
+        if !peer.isProbe { stopIfOpeningIsRefused(by: report) }
         updateIdentity()
         proposeRosterIfDue()
     }

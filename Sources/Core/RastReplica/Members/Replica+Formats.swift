@@ -52,8 +52,10 @@ extension Replica {
     ///
     /// A new cluster gets both in its first entry, so that its first requests can use the newest format.
     mutating func proposeRosterIfDue() {
-        if raft.configuration.index == .zero { raft.initialRoster = survey.roster() }
-        guard raft.leadership != nil, mayChangeMembers else { return }
+        if raft.configuration.index == .zero {
+            raft.initialRoster = settings.foundingFormat.map { Roster(format: $0) } ?? survey.roster()
+        }
+        guard raft.leadership != nil, isOpening ? mayActivateServedFormat : mayChangeMembers else { return }
         var next = raft.membership
         next.roster = survey.roster()
         // RaftCore refuses this while another change is in progress. The next round repeats it.

@@ -53,7 +53,7 @@ struct ReplicationHealth: Sendable {
 extension Replica {
     /// Whether this node is ready, has got an answer from its leader, and has applied an entry of its term.
     public var hasJoined: Bool {
-        guard appliedTerm == raft.term, isReady, let leader = raft.leader else { return false }
+        guard appliedTerm == raft.term, isReady, !isOpening, let leader = raft.leader else { return false }
         return leader == settings.node || contacts[leader]?.reads != nil
     }
 

@@ -265,7 +265,10 @@ extension Replica {
         return EntryID(term: term, index: index)
     }
 
-    var isServing: Bool { isRunning && !isClosing && !disk.hasFailed && stateIntegrity == .trusted }
+    var isServing: Bool { isFit && !isOpening }
+
+    /// Whether this node takes part in consensus with a state that it trusts, and is not shutting down.
+    var isFit: Bool { isRunning && !isClosing && !disk.hasFailed && stateIntegrity == .trusted }
 
     /// The leader, if it is this node or was active within the election timeout.
     var knownLeader: NodeID? {

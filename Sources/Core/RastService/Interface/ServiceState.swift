@@ -19,6 +19,8 @@ public struct ServiceState: Sendable {
     public internal(set) var lacksDiskSpace = false
     /// The newest format that requests may use.
     public internal(set) var format = FormatVersion.first
+    /// The data have an older format than any that this node serves (rule 29).
+    public internal(set) var isOpening = false
     /// A part of the cluster's id, or 0 while it has none, and the current term.
     public internal(set) var cluster: UInt64 = 0
     public internal(set) var term: UInt64 = 0

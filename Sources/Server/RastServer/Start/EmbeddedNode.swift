@@ -4,6 +4,7 @@ package import Logging
 internal import RastFrontend
 internal import RastJournal
 internal import RastLoop
+internal import RastProgramSupport
 internal import RastService
 internal import RastStorage
 internal import RastSystem
@@ -96,6 +97,7 @@ package final class EmbeddedNode: Sendable {
             configuration.advertise = url
         }
         try node.run { onReady(url) }
+        if let failure = node.core.service.end?.failure { throw StartFailure(failure) }
         return node.core.service.end == .withoutData
     }
 }

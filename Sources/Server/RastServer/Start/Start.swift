@@ -55,6 +55,7 @@ public func serve(
         node.close()
         security.audit?.close()
         if node.core.service.end == .withoutData { try startWithoutData(directory, log, writer) }
+        if let failure = node.core.service.end?.failure { throw StartFailure(failure) }
         if node.core.service.hasLostFiles {
             throw StartFailure(
                 "Files in \(directory.path) were moved or deleted while the node was running. If the "

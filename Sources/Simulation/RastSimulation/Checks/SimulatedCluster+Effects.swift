@@ -34,7 +34,10 @@ extension SimulatedCluster {
     /// Records a decision of the replica before it is carried out: checks of messages compare with it.
     private func observe(_ effect: Effect, _ node: Machine) throws(Violation) {
         switch effect {
-        case .persist(_, let slices, let first, _): try recordNewEntries(node, slices, first)
+        case .persist(_, let slices, let first, _):
+            try faults.checkServedFormat(on: node)
+            try recordNewEntries(node, slices, first)
+        case .refuseToOpen(let holder): throw Violation("format: node \(node.id) exits, because \(holder)")
         case .report(.membership(let members, _)):
             try faults.checkFormat(of: members, on: node)
             try faults.checkMembers(committedBy: node)

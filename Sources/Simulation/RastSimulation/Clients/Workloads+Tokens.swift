@@ -123,7 +123,6 @@ extension Workloads {
         // The leader lacks the file, and the follower reports that its token stays valid.
         case (.revoke, 409) where revokesWithoutImport && body.text("code") == "token_exists": return
         case (_, 401) where lacksFile, (_, 409) where lacksFile: return
-        case _ where body.text("code") == "format_not_active": return
         default: throw Violation("access: the admin gets \(response.text)")
         }
     }

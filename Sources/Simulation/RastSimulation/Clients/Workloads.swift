@@ -218,7 +218,7 @@ final class Workloads: RequestOwner {
                 return retry(client, at: redirect(in: response))
             }
             if response.field("idempotency-replayed") != nil { world.counts.count(.writeReplayed) }
-            if body.text("code") != "format_not_active" { try complete(client, request, response, body) }
+            try complete(client, request, response, body)
             scheduleNextRequest(client)
         }
     }

@@ -1,6 +1,7 @@
 // Clusters of mixed versions: nodes are upgraded and downgraded, and none may meet a newer format (rule 29).
 internal import RaftCore
 internal import RastJournal
+internal import RastKeyValue
 internal import RastReplica
 internal import RastWire
 
@@ -28,22 +29,13 @@ extension FaultInjector {
             let isOld = node.installation.format < .newest
             // Restarts all the time would leave no time for a leader of mixed versions.
             if world.hasFaults, world.random.happens(600_000) { continue }
-            guard isOld || world.hasFaults && world.random.happens(200_000) && node.disk.format == .first
-            else {
-                continue
-            }
+            let mayDowngrade = node.disk.format < .newest
+            guard isOld || world.hasFaults && world.random.happens(200_000) && mayDowngrade else { continue }
             world.counts.count(.versionChanged)
             processes.crash(node, isPower: false)
-            node.installation.format = isOld ? upgradedFormat(of: node) : .first
+            node.installation.format = isOld ? .newest : .oldestServed
             world.line(node, isOld ? "is upgraded" : "is downgraded")
         }
-    }
-
-    /// Some upgrades stop at a release in between, until that is active.
-    private func upgradedFormat(of node: Machine) -> FormatVersion {
-        guard world.hasFaults, plan.seed % 8 == 4, node.disk.format == .first else { return .newest }
-        let stops: [FormatVersion] = [.memberRecords, .versions, .folderVersions, .quotas, .expiryWrites]
-        return stops[Int(plan.seed / 8 % UInt64(stops.count))]
     }
 
     /// The newest format of the version that starts. An older one would refuse a marked directory.
@@ -67,21 +59,27 @@ extension FaultInjector {
         }
     }
 
-    /// The log's files get the bytes of format 2 only when a crash would leave the directory marked.
+    /// The log's files get the newest format only when a crash would leave the directory marked.
     func checkMark(before action: DiskAction, on node: Machine) throws(Violation) {
         guard plan.mixesVersions, node.health == .healthy, case .write(.segment, _, let slices, _) = action
         else {
             return
         }
         let bytes = DurableState.bytes(of: slices)
-        let isNewer = bytes.indices.contains { at in
-            bytes[at] == 0x22 && Self.newerNames.contains { bytes[at...].starts(with: $0) }
-        }
-        guard isNewer, node.disk.afterWorstLoss.markedFormat == .first else { return }
-        throw Violation("format: node \(node.id) writes format 2 to a directory that older versions accept")
+        let isNewest = bytes.indices.contains { bytes[$0] == 0x22 && bytes[$0...].starts(with: Self.activation) }
+        guard isNewest, node.disk.afterWorstLoss.markedFormat < .newest else { return }
+        throw Violation("format: node \(node.id) activates a format in a directory that older versions accept")
     }
 
-    private static let newerNames = ["\"records\":", "\"revokeWithin\":"].map { Array($0.utf8) }
+    private static let activation = Array("\"format\":\(FormatVersion.newest),\"records\":".utf8)
+
+    /// No client's write may be logged in a format that the release does not serve.
+    func checkServedFormat(on node: Machine) throws(Violation) {
+        guard let replica = node.process?.replica, replica.logFormat < .oldestServed,
+            replica.store.revision > .empty || replica.backlog.writes > 0
+        else { return }
+        throw Violation("format: node \(node.id) serves a write in format \(replica.logFormat)")
+    }
 }
 
 extension SimulatedDisk {

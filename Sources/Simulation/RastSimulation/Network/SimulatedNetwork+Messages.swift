@@ -38,7 +38,7 @@ struct PeerExchange {
 extension SimulatedNetwork {
     /// Whether the replicas' messages travel on connections too, and not only forwarded requests. In the
     /// other runs, single messages are also duplicated, reordered and corrupted.
-    var hasPeerConnections: Bool { plan.isOperated || plan.seed % 6 == 0 && !plan.mixesVersions }
+    var hasPeerConnections: Bool { plan.isOperated || plan.seed % 6 == 0 }
 
     func send(_ peerRequest: PeerRequest, from node: Machine) throws(Violation) {
         if hasPeerConnections { node.process?.exchanges.send(peerRequest) }
@@ -148,10 +148,6 @@ extension SimulatedNetwork {
         let node = nodes[row.to]
         guard node.isListening else { return reportLoss(of: row) }
         let input = ProcessInput(isMessage: true) { [self] process in
-            // An empty body stands for the `404` of 0.1.0.
-            if row.route == .announce, node.installation.format == .first {
-                return try answer(exchange, [], from: node)
-            }
             exchanges[exchange].noteArrival(at: process)
             process.heardAt[nodes[row.from].id] = process.replica.time
             let request = ServiceOperation.peer(PeerCall(row.route), body: ByteSlice(body), number: 0, nil)
@@ -227,11 +223,7 @@ extension SimulatedNetwork {
     private func take(answer body: [UInt8], to row: PeerExchange, _ process: NodeProcess) throws(Violation) {
         let node = nodes[row.from]
         process.heardAt[nodes[row.to].id] = process.replica.time
-        if body.isEmpty {
-            process.replica.announcementNotUnderstood(by: nodes[row.to].id)
-        } else {
-            process.service.receivedResponse(from: nodes[row.to].id, route: row.route, body: body.span)
-        }
+        process.service.receivedResponse(from: nodes[row.to].id, route: row.route, body: body.span)
         // A changed bit in the cluster's id makes the message one of another cluster.
         if row.route != .hello, let envelope = try? Envelope.answer(row.route, body.span),
             envelope.cluster == oracle.clusterID,

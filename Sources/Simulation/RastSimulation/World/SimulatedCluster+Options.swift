@@ -57,6 +57,7 @@ extension SimulatedCluster {
         )
         settings.leaderPriority = flags.leaderPriority
         settings.newestFormat = faults.startingFormat(of: node)
+        settings.foundingFormat = plan.foundingFormat
         settings.checkpointInterval = Self.checkpointInterval
         if plan.isOperated { setScenarioLimits(&settings, node) } else { drawLimits(&settings, node) }
         node.memory?.limit(&settings)

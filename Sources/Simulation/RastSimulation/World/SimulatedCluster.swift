@@ -101,7 +101,7 @@ final class SimulatedCluster: NodeProcesses {
 
     private func beginRandomPhase() {
         if availability.lastingFault == nil { faults.drawFlags(of: nodes) }
-        if plan.mixesVersions { for node in nodes { node.installation.format = .first } }
+        if plan.mixesVersions { for node in nodes { node.installation.format = .oldestServed } }
         if plan.mixesVersions || plan.hasMemberChanges {
             world.queue.add(.operatorStep, at: 1_000 * millisecond)
         }

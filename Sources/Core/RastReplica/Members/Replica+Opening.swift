@@ -1,0 +1,40 @@
+// A cluster whose data has an older format activates a served one before it serves clients (rule 29).
+internal import RaftCore
+internal import RastWire
+
+extension Replica {
+    /// Whether this node has data, but knows no format for them that it serves.
+    ///
+    /// A node serves only ``FormatVersion/oldestServed`` and later formats. With older data it is *opening*:
+    /// it votes and replicates, but refuses clients, and proposes no command. The previous release can
+    /// therefore still open the directory until the leader activates a served format.
+    public var isOpening: Bool { !hasServedFormat && raft.log.lastIndex > .zero }
+
+    private var hasServedFormat: Bool { logFormat >= .oldestServed || formats.ofLeader >= .oldestServed }
+
+    /// Whether this leader may end the opening.
+    ///
+    /// It does not wait for silent members, because a majority must suffice to serve. A member that answers
+    /// may be about to object. A full disk does not prevent the activation, since deletes need it too.
+    var mayActivateServedFormat: Bool {
+        isFit && hasSpaceForDeletes && identity.state == .consistent
+            && survey.holders(of: .oldestServed).allSatisfy { !survey.isAnswering($0.id) }
+    }
+
+    /// Stops this node if a member runs a release or an option that needs an older format.
+    mutating func stopIfOpeningIsRefused(by report: NodeReport) {
+        guard report.allows < .oldestServed, !hasServedFormat, activeFormat < .oldestServed else { return }
+        let cause: FormatHolder.Obstacle = report.reads < .oldestServed ? .oldVersion : .holdFormat
+        effects.append(.refuseToOpen(FormatHolder(id: report.node, cause: cause)))
+    }
+
+    /// Asks for a snapshot that covers the activation, so that no later start replays the older formats.
+    mutating func replaceOldLog(before committed: ClusterConfiguration) {
+        guard committed.index > nextSnapshot.mustCover, committed.membership.roster.format >= .oldestServed
+        else { return }
+        let earlier = raft.configuration(at: LogIndex(committed.index.rawValue - 1))
+        if earlier.index > .zero, earlier.membership.roster.format < .oldestServed {
+            nextSnapshot.replaceLog(through: committed.index)
+        }
+    }
+}

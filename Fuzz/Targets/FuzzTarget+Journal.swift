@@ -215,7 +215,7 @@ private struct Layout {
             cluster: cluster(&input), node: node(&input), incarnation: Incarnation(number(&input)),
             segment: input.below(32) == 31 ? number(&input) : segment, after: after, durable: durable,
             base: base(&input))
-        if segment % 2 == 0 { (head.format, head.isReused) = (.reusedSegments, true) }
+        if segment % 2 == 0 { (head.format, head.isReused) = (FormatVersion(3), true) }
         head.encode(into: &page)
         disk.files[.segment(segment)] = page
         sequence = after

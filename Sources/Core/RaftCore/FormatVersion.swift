@@ -2,15 +2,15 @@
 
 /// The version of everything that members store and exchange. A released version never changes.
 ///
-/// A feature names the version that introduces it, as ``memberRecords`` does.
+/// The membership records the format in which a cluster writes. A member that reads only older formats
+/// refuses it, so a cluster moves to a newer one only after its members were upgraded.
 ///
 /// ```swift
 /// let active = raft.membership.roster.format
-/// let features: [FormatVersion] = [
-///     .memberRecords, .restrictedRevoke, .pastRevisions, .reusedSegments, .recordedLogEnd, .replyExpiry,
-/// ]
-/// for needed in features where active < needed { print("a feature waits for format", needed.description) }
-/// let known = (FormatVersion.first.rawValue...FormatVersion.newest.rawValue).map { FormatVersion($0) }
+/// if active < .newest { print("format", FormatVersion.newest.description, "is not active yet") }
+/// let needsActivation = (FormatVersion.first.rawValue..<FormatVersion.oldestServed.rawValue).map {
+///     FormatVersion($0)
+/// }
 /// ```
 public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvertible {
     /// The number, for storage and messages.
@@ -23,20 +23,8 @@ public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvert
     /// The text in logs and transcripts.
     public var description: String { "\(rawValue)" }
 
-    /// The format of 0.1.0.
+    /// The format of a membership without a roster. It also stands for a format that is not known yet.
     @inlinable public static var first: Self { Self(1) }
-    /// The log holds the addresses of members, and the ids of removed ones.
-    @inlinable public static var memberRecords: Self { Self(2) }
-    /// The command that revokes a lease only if its keys have certain prefixes.
-    @inlinable public static var restrictedRevoke: Self { Self(2) }
-    /// Past revisions, previous values, counters, and the commands of etcd's API.
-    @inlinable public static var pastRevisions: Self { Self(3) }
-    /// A log segment may contain batches from an earlier use of its file.
-    @inlinable public static var reusedSegments: Self { Self(3) }
-    /// A clean stop records where the log ends.
-    @inlinable public static var recordedLogEnd: Self { Self(4) }
-    /// The command that removes the expired responses of idempotency keys.
-    @inlinable public static var replyExpiry: Self { Self(4) }
     /// The newest format of the previous release. Older formats are only replayed.
     @inlinable public static var oldestServed: Self { Self(9) }
     /// The newest format that this program reads and writes.

@@ -188,7 +188,7 @@ extension Raft {
         for id in membership.rising where isCaughtUp(id) && isDiskFull(of: id) != true {
             // A request may have made a learner rise that ended a moment before, and still looks caught up.
             let match = leadership?.peers.first { $0.id == id }?.match ?? .zero
-            if membership.roster.format >= .memberRecords, match < configurationIndex { continue }
+            if membership.roster.format > .first, match < configurationIndex { continue }
             guard let next = try? changed(by: .promote(id)) else { continue }
             appendConfiguration(next, into: &out)
             return

@@ -12,7 +12,7 @@
 ///     settings: .init(id: NodeID(1)), configurations: [.init(index: .zero, membership: members)],
 ///     incarnation: Incarnation(1), hardState: HardState(term: .zero, vote: nil, count: 0),
 ///     log: LogShape(), commit: .zero, votingStatus: .healthy, seed: .random(in: 0 ... .max))
-/// raft.initialRoster = Roster(format: .memberRecords)
+/// raft.initialRoster = Roster(format: .newest)
 /// // The body of the event loop, with the time and a message that has arrived:
 /// let inputs: [RaftInput] = [
 ///     .tick(now: raft.now + .milliseconds(10)), .received(message, exchange: Exchange(0)), .iterationEnded,

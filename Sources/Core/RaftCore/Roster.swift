@@ -43,7 +43,7 @@ public struct MemberRecord: Hashable, Sendable {
     public var replaces: NodeID?
     /// An incarnation of the disk with which the member was last admitted; nil if it has its first one.
     public var admitted: Incarnation?
-    /// From format 4 on: the security options with which it last ran, as bits.
+    /// The security options with which it last ran, as bits.
     package var protectionBits: UInt64 = 0
     package static let tokensFileBit: UInt64 = 1
     package static let requiresTokensBit: UInt64 = 2
@@ -77,7 +77,7 @@ public struct MemberRecord: Hashable, Sendable {
 /// The format of a cluster, and its records of present and former members. In format 1, there are none.
 ///
 /// ```swift
-/// var roster = Roster(format: .memberRecords, removed: [NodeID(3)])
+/// var roster = Roster(format: FormatVersion(2), removed: [NodeID(3)])
 /// roster[NodeID(1)] = MemberRecord(id: NodeID(1), urls: .init(client: "http://a", peer: "http://a"))
 /// print(roster.format, roster.records.map(\.id), roster.removed.count < Roster.removedMax)  // 2 [1] true
 /// ```
@@ -121,7 +121,7 @@ public struct Roster: Hashable, Sendable {
 
     /// The roster after the members have changed from `before` to `after`.
     func following(from before: Membership, to after: Membership) -> Roster {
-        guard format >= .memberRecords else { return self }
+        guard format > .first else { return self }
         var kept = records.filter { after.contains($0.id) }
         for at in kept.indices {
             guard let old = kept[at].replaces else { continue }

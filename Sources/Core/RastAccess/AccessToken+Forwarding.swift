@@ -10,11 +10,9 @@ extension AccessToken {
     public static let node = AccessToken(name: "rast", hash: [], isAdmin: true)
 
     /// Appends the fields `Rast-Token` and `Rast-Author`. The leader needs the grants only for requests with
-    /// a lease, because the first node cannot know its keys. Older leaders ignore the second field, and do
-    /// not know exact grants.
-    public func appendForwardedFields(withGrants: Bool, in format: UInt64 = .max, to out: inout [UInt8]) {
-        let prefixes = (withGrants ? grants : []).filter { !$0.isExact || format >= Command.tokensFormat }
-        let rights = AccessToken(name: name, hash: [], grants: prefixes, isAdmin: isAdmin)
+    /// a lease, because the first node cannot know its keys.
+    public func appendForwardedFields(withGrants: Bool, to out: inout [UInt8]) {
+        let rights = AccessToken(name: name, hash: [], grants: withGrants ? grants : [], isAdmin: isAdmin)
         let object = rights.encoded(as: .visible)
         out.append(literal: "Rast-Token: ")
         out.append(base64: object.span)

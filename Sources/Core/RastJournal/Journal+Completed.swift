@@ -59,7 +59,7 @@ extension Journal {
             }
         }
         guard queue.operations.isEmpty else { return }
-        if shutdown == .requested, format >= .recordedLogEnd, let active = files.active {
+        if shutdown == .requested, StorageRules(format).recordsLogEnd, let active = files.active {
             shutdown = .recordingEnd
             var page: [UInt8] = []
             LogEnd(segment: active.number, batch: batches.sequence, last: end).encode(into: &page)

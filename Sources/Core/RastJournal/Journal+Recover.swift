@@ -135,8 +135,7 @@ extension Journal {
     private static func nextIncarnation(after highest: Incarnation, _ random: Incarnation) -> Incarnation {
         Incarnation(min(maxSafeInteger, highest.rawValue + 1 + (random.rawValue - 1) % incarnationStepMax))
     }
-    /// Leaders of 0.1.0 recognize later starts of a readmitted node only within 2^20
-    /// incarnations.
+    /// Small, so that the incarnations of one disk stay far closer together than those of different disks.
     private static let incarnationStepMax: UInt64 = 1 << 14
 
     private static func journal(

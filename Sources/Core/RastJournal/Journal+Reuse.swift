@@ -28,7 +28,7 @@ extension Journal {
 
     private var wantsSpares: Bool {
         if case .none = files.pool.demand { return false }
-        return format >= .reusedSegments && !isFull
+        return StorageRules(format).reusesSegments && !isFull
     }
 
     /// The highest number that a segment or a spare has.

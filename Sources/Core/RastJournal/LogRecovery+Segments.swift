@@ -94,7 +94,9 @@ extension LogRecovery {
     private mutating func findInvalidatedBatches(
         _ directory: DirectoryContents, from storage: some Storage
     ) throws(RecoveryError) {
-        guard let newest = directory.segments.last?.head, newest.format < .recordedLogEnd else { return }
+        guard let newest = directory.segments.last?.head, !StorageRules(newest.format).recordsLogEnd else {
+            return
+        }
         for (position, segment) in directory.segments.enumerated()
         where segment.number >= lastSegmentWithEntries {
             guard let limit = directory.lastValidBatch(at: position) else { continue }

@@ -167,9 +167,6 @@ public struct Shutdown {
         case .leaderless:
             log(.notice, "stopping without waiting for permission, because there is no leader")
             return true
-        case .unsupported:
-            log(.warning, "--wait-for-quorum needs format 6: upgrade all members, and remove --hold-format")
-            return true
         case .undecided: reason = "the leader has not permitted the shutdown yet"
         case .needed(let others):
             let ids = others.map(\.description).joined(separator: ", ")

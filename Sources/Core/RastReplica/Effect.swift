@@ -17,8 +17,7 @@ public enum PeerChannel: UInt8, Hashable, Sendable, CaseIterable {
     case appends, votes, quick
     /// Chunks of snapshots, which are large and not urgent.
     case snapshots
-    /// `announce`. 0.1.0 sends its `404` before the responses to earlier requests, so it must never
-    /// follow another request.
+    /// `announce`, whose round trip is measured, so it must not wait behind other requests.
     case announcements
 }
 
@@ -93,8 +92,6 @@ public enum RequestFailure: Error, Hashable, Sendable {
     case idempotencyFull
     /// The snapshot could not be written.
     case snapshotFailed
-    /// The request needs a format that is not active yet (rule 29).
-    case formatNotActive(FormatVersion)
 }
 
 /// The reason why a peer's request gets an HTTP error instead of a protocol response.

@@ -58,7 +58,7 @@ extension Replica {
         public var storeBytesMax = Int.max
         /// The memory for stored replies that does not count toward that limit (rule 34).
         public var replyBytes = defaultReplyBytes
-        /// The memory for the last versions of keys. From format 5 on, a majority's applies (rule 40).
+        /// The memory for the last versions of keys. A majority's applies (rule 40).
         public var versionBytesMax = Versions.defaultBytesMax
         /// The versions may exceed their budget by this much before writes wait for their eviction (rule 50).
         public var evictionSlackBytes = 8 << 20

@@ -18,7 +18,6 @@ public enum JoinResult {
         case (200, .redirected(ownURL)): self = .notYet("it has not elected a new leader yet")
         case (200, .redirected(let url)): self = .redirected(url)
         case (200, nil): self = .notYet("its response is not valid")
-        case (404, _): self = .notYet("it runs an older version: upgrade all members")
         default: self = [400, 403, 409].contains(status) ? .refused : .notYet(nil)
         }
     }

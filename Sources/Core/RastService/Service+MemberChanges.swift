@@ -6,11 +6,6 @@ internal import RastReplica
 internal import RastWire
 
 extension Service {
-    /// Whether the leader runs 0.1.0, which would not say why it cannot change the members.
-    var followsFirstRelease: Bool {
-        replica.usableFormat == .first && recentLeader.flatMap { replica.contacts[$0]?.reads } == .first
-    }
-
     mutating func changeMembers(
         _ request: MemberRequest, isForced: Bool, for ticket: Ticket, until deadline: Instant
     ) {
@@ -20,13 +15,7 @@ extension Service {
             return reply(.failed(.refused(refusal)), to: SlotToken(rawValue: ticket.rawValue))
         case .promote, .demote, .remove, .join: break
         }
-        if followsFirstRelease {
-            changedMembers(
-                ticket, .failure(.formatNotActive(.memberRecords, replica.survey.holders(of: .memberRecords)))
-            )
-        } else {
-            replica.changeMembers(request, isForced: isForced, for: ticket, until: deadline)
-        }
+        replica.changeMembers(request, isForced: isForced, for: ticket, until: deadline)
     }
 
     mutating func changedMembers(_ ticket: Ticket, _ result: Result<MemberOutcome, MemberRefusal>) {
@@ -52,7 +41,7 @@ extension Service {
                 case .notCaughtUp: .notCaughtUp
                 case .inProgress, .beingReplaced: .changeInProgress
                 case .lastVoter, .quorumAtRisk: .quorumAtRisk
-                case .formatNotActive, .outdated: .formatNotActive
+                case .outdated: .formatNotActive
                 }
             return .refused(
                 Refusal(code == .memberNotFound ? 404 : 409, code, refusal.description),

@@ -72,10 +72,7 @@ extension Service {
             return .wrongCluster("node \(forwarding.from) is not a peer of node \(node)")
         }
         // Only the process that leads the term knows which of its numbers have come before.
-        if forwarding.number != nil,
-            replica.raft.leadership == nil || replica.raft.term != forwarding.term
-                || replica.logFormat < .writeOrigins
-        {
+        if forwarding.number != nil, replica.raft.leadership == nil || replica.raft.term != forwarding.term {
             return .notReady("this node does not lead term \(forwarding.term)")
         }
         return nil

@@ -196,8 +196,7 @@ extension Service {
                 atLeast: id.revision, for: ticket,
                 until: min(deadline, now + replica.settings.electionTimeout))
         case .timedOut: replica.read(for: ticket, until: deadline, onFollower: true)
-        case .noLeader, .overloaded, .diskFull, .storeFull, .idempotencyFull, .snapshotFailed,
-            .formatNotActive, .quotaExceeded:
+        case .noLeader, .overloaded, .diskFull, .storeFull, .idempotencyFull, .snapshotFailed, .quotaExceeded:
             return false
         }
         return true

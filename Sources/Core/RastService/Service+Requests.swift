@@ -24,7 +24,7 @@ extension Service {
     }
 
     mutating func execute(admitted request: consuming ServiceRequest) {
-        guard let token = request.token, replica.logFormat >= .tokens else { return perform(consume request) }
+        guard let token = request.token else { return perform(consume request) }
         let leases: [UInt64] =
             switch request.operation {
             case .put(let put): put.lifetime.leases
@@ -33,7 +33,7 @@ extension Service {
             default: []
             }
         var author = Author(token, attachingTo: leases)
-        if token.origin == .file, replica.logFormat >= .folderVersions { author.name = token.name }
+        if token.origin == .file { author.name = token.name }
         replica.author = author
         perform(consume request)
         replica.author = nil
@@ -48,21 +48,21 @@ extension Service {
             let bytes = key.bytes
             replica.delete(
                 key: bytes.span.extracting(key.range), precondition: precondition,
-                idempotencyKey: usable(idempotencyKey), for: ticket, until: deadline)
+                idempotencyKey: idempotencyKey, for: ticket, until: deadline)
         case .deleteRange(let range, let idempotencyKey):
-            replica.delete(range, idempotencyKey: usable(idempotencyKey), for: ticket, until: deadline)
+            replica.delete(range, idempotencyKey: idempotencyKey, for: ticket, until: deadline)
         case .transact(let transaction, let idempotencyKey):
             replica.transact(
-                transaction, idempotencyKey: usable(idempotencyKey), for: ticket, until: deadline)
+                transaction, idempotencyKey: idempotencyKey, for: ticket, until: deadline)
         case .grant(let lease, let idempotencyKey):
             replica.grant(
-                lease.id, ttlMilliseconds: lease.ttlMilliseconds, idempotencyKey: usable(idempotencyKey),
+                lease.id, ttlMilliseconds: lease.ttlMilliseconds, idempotencyKey: idempotencyKey,
                 for: ticket, until: deadline)
         case .revoke(let lease, let prefixes, let idempotencyKey):
             replica.revoke(
-                lease, within: prefixes, idempotencyKey: usable(idempotencyKey), for: ticket, until: deadline)
+                lease, within: prefixes, idempotencyKey: idempotencyKey, for: ticket, until: deadline)
         case .administer(let command): administer(command, for: ticket, until: deadline)
-        case .requireFormat(let format): require(format, for: call)
+        case .requireLeader: fail(call, unavailability ?? .noLeader(.election))
         case .offer(let key, let valueBytes): offer(valueBytes, for: key, call)
         case .read(let query, let guarantee):
             read(query, guarantee, of: request.client, for: call, until: deadline)
@@ -104,23 +104,17 @@ extension Service {
     }
 
     private mutating func administer(_ command: AdminCommand, for ticket: Ticket, until deadline: Instant) {
-        func revert(_ command: AdminCommand, in format: FormatVersion, _ key: IdempotencyKey?) {
-            replica.administer(
-                in: format, growth: StoreGrowth(revertIn: replica.store, idempotencyKey: key),
-                idempotencyKey: key, for: ticket, until: deadline, command.append)
-        }
         switch command {
-        case .revert(let range, let point, let key):
-            let named = replica.logFormat >= .folderVersions ? point : point.withoutFraction
-            revert(.revert(range, to: named, usable(key)), in: .versions, usable(key))
-        case .undo(let undo, let key): revert(.undo(undo, usable(key)), in: .undo, usable(key))
+        case .revert(_, _, let key), .undo(_, let key):
+            replica.administer(
+                growth: StoreGrowth(revertIn: replica.store, idempotencyKey: key), idempotencyKey: key,
+                for: ticket, until: deadline, command.append)
         case .setQuota(let prefix, let bytes):
             replica.setQuota(prefix, bytes: bytes, for: ticket, until: deadline)
         case .compact, .createToken, .updateToken, .revokeToken, .revokeFileToken, .forget, .importKeys:
             let growth: StoreGrowth? =
                 if case .importKeys(let keys) = command { StoreGrowth(keys) } else { nil }
-            replica.administer(
-                in: command.format, growth: growth, for: ticket, until: deadline, command.append)
+            replica.administer(growth: growth, for: ticket, until: deadline, command.append)
         }
     }
 
@@ -129,18 +123,7 @@ extension Service {
         replica.put(
             key: key.span.extracting(put.key.range), value: value.span.extracting(put.value.range),
             contentType: contentType.span.extracting(put.contentType.range), precondition: put.precondition,
-            lifetime: put.lifetime, idempotencyKey: usable(put.idempotencyKey), for: ticket, until: deadline)
-    }
-
-    /// A key with a slot is an ordinary key until the log has the format for slots.
-    ///
-    /// This is decided when the write is proposed, and not when it arrives. Otherwise a delayed attempt could
-    /// follow its own retry as an ordinary key, and miss the reply in the slot.
-    @inline(__always)
-    private func usable(_ idempotencyKey: IdempotencyKey?) -> IdempotencyKey? {
-        guard var key = idempotencyKey else { return nil }
-        if replica.logFormat < FormatVersion(IdempotencySlot.format) { key.slot = nil }
-        return key
+            lifetime: put.lifetime, idempotencyKey: put.idempotencyKey, for: ticket, until: deadline)
     }
 
     /// A write is applied.
@@ -150,12 +133,6 @@ extension Service {
             return reply(pinning: .written(result, revision: revision), to: ticket)
         }
         reply(.written(result, revision: revision), to: ticket)
-    }
-
-    private mutating func require(_ format: FormatVersion, for ticket: SlotToken) {
-        if replica.refuses(format, Ticket(ticket)) { return }
-        // There is no leader, or a new one. The frontend repeats the request.
-        fail(ticket, unavailability ?? .noLeader(.election))
     }
 
     private mutating func offer(_ valueBytes: Int, for key: ByteSlice, _ ticket: SlotToken) {
@@ -205,8 +182,6 @@ extension Service {
         case .storeFull(let bytes, let bytesMax): return .storeFull(bytes: bytes, bytesMax: bytesMax)
         case .quotaExceeded(let use): return .refused(.quotaExceeded(use))
         case .idempotencyFull: return .refused(.keysFull)
-        case .formatNotActive(let format):
-            return .refused(Refusal(409, .formatNotActive, replica.survey.explanation(ofInactive: format)))
         case .snapshotFailed:
             let detail = "The snapshot could not be written; see this node's log."
             return .refused(Refusal(507, .diskFull, detail))

@@ -87,7 +87,7 @@ extension Service {
         row.format = (row.isSelf ? FormatVersion.newest : replica.contacts[member.id]?.reads)?.rawValue
         if row.isSelf {
             row.etcdAddress = replica.settings.etcdAddress ?? ""
-        } else if let report = replica.contacts[member.id]?.report, report.reads >= .etcdAddresses {
+        } else if let report = replica.contacts[member.id]?.report {
             row.etcdAddress = report.etcdAddress ?? ""
         }
         let priority = replica.leaderPriority(of: member.id)

@@ -114,7 +114,6 @@ public struct Service: ~Copyable {
         state.lacksDiskSpace = replica.lacksDiskSpace
         state.format = replica.usableFormat
         state.isOpening = replica.isOpening
-        state.followsFirstRelease = state.format == .first && followsFirstRelease
         state.term = replica.raft.term.rawValue
         state.commit = replica.raft.commit
         if state.cluster == 0 { state.cluster = replica.cluster?.high ?? 0 }
@@ -140,6 +139,7 @@ public struct Service: ~Copyable {
         // A store that is being replaced must not open the node.
         if let tokens = replica.store.tokens, tokens !== state.tokens { state.tokens = tokens }
         state.requiresTokens = state.tokens != nil || replica.protection.requiresTokens
+        state.isOnlyMember = replica.isOnlyMember
         state.logBatches = meters.logBatches
         state.storeBytesMax = replica.storeBytesMax
         if !state.hasJoined { state.hasJoined = replica.hasJoined }

@@ -38,10 +38,10 @@ extension Envelope {
         }
         var envelope = head.envelope(body, hashExchange)
         envelope.format = try reader.optionalFormat(in: bytes)
-        if envelope.format > .first, route == .heartbeat, reader.accept(",\"leaderCommit\":", in: bytes) {
-            envelope.leaderCommit = LogIndex(try reader.number(in: bytes))
-        }
-        if envelope.format >= .healthReports, route == .heartbeat {
+        if envelope.format > .first, route == .heartbeat {
+            if reader.accept(",\"leaderCommit\":", in: bytes) {
+                envelope.leaderCommit = LogIndex(try reader.number(in: bytes))
+            }
             envelope.isStalled = reader.accept(",\"stalled\":true", in: bytes)
         }
         try reader.expect("}", in: bytes)

@@ -11,12 +11,11 @@ public struct Envelope: Hashable, Sendable {
     /// In a request: the format of the sender's log. Older versions refuse the request, and so never receive
     /// entries that they would skip (rule 29).
     public var format = FormatVersion.first
-    /// In a heartbeat from format 2 on: the leader's own commit index, once it knows that (rule 31).
+    /// In a heartbeat: the leader's own commit index, once it knows that (rule 31).
     public var leaderCommit: LogIndex?
-    /// In a heartbeat from format 4 on: the leader's writes do not commit (rule 37).
+    /// In a heartbeat: the leader's writes do not commit (rule 37).
     public var isStalled = false
-    /// In an acknowledgement of entries from format 5 on: no client watches or reads the sender's state
-    /// (rule 32).
+    /// In an acknowledgement of entries: no client watches or reads the sender's state (rule 32).
     public var lacksReaders = false
 
     /// The maximum number of entries in an append.

@@ -13,7 +13,7 @@ public struct ForwardingHeader: Hashable, Sendable {
     public let incarnation: Incarnation
     public let to: NodeID
     public let term: Term
-    /// From format 6 on. The request is executed only by the leader of ``term``, and only once.
+    /// The request is executed only by the leader of ``term``, and only once.
     public var number: UInt64?
 
     public init(cluster: ClusterID, from: NodeID, incarnation: Incarnation, to: NodeID, term: Term) {
@@ -32,9 +32,6 @@ public struct ForwardingHeader: Hashable, Sendable {
         var forwarding = try ForwardingHeader(&reader, in: bytes)
         if reader.accept(",\"number\":", in: bytes) {
             forwarding.number = try reader.number(from: 1, in: bytes)
-        } else {
-            // With this member, 0.4.0 asks for the commit index in the response. It also works without one.
-            _ = reader.accept(",\"format\":5", in: bytes)
         }
         try reader.expect("}\n", in: bytes)
         return (forwarding, reader.position)

@@ -9,7 +9,7 @@ public struct PastReport: Hashable, Sendable {
     public var historyBytes: Int
     /// The most that its volume can hold of both, beside the keys.
     public var diskBytes: Int
-    /// The most that its memory can hold of both, once format 7 is active.
+    /// The most that its memory can hold of both.
     public var memoryBytes: Int?
 
     public init(versionBytes: Int, historyEvents: Int, historyBytes: Int, diskBytes: Int) {
@@ -69,20 +69,20 @@ public struct NodeReport: Hashable, Sendable {
     public var configuration: LogIndex
     /// That configuration, in a response to a node that has only an older one, and reads its format.
     public var members: Membership?
-    /// In a response, once format 4 is active.
+    /// In a response.
     public var protection: ProtectionReport?
-    /// In a response, once format 5 is active.
+    /// In a response.
     public var past: PastReport?
-    /// In a response, once format 5 is active.
+    /// In a response.
     public var alarms: MemberAlarms = []
-    /// In a response, once format 6 is active.
+    /// In a response.
     public var leadership: LeadershipReport?
-    /// In a response, once format 6 is active.
+    /// In a response.
     public var vitals: Vitals?
     public var presence: Presence?
-    /// The end of a restored cluster's log, in a response to a node of another cluster that reads format 5.
+    /// The end of a restored cluster's log, in a response to a node of another cluster.
     public var restoredLogEnd: LogIndex?
-    /// The host and port of `--etcd-listen`, in a response to a node that reads format 9.
+    /// The host and port of `--etcd-listen`, in a response.
     public var etcdAddress: String?
 
     public init(

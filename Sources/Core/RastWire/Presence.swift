@@ -2,7 +2,7 @@
 public import RaftCore
 internal import RastJSON
 
-/// A part of ``NodeReport``, from format 6 on. A request omits it if the intent is `stay`.
+/// A part of ``NodeReport``. A request omits it if the intent is `stay`.
 /// ```
 /// ,"intent":0,"term":7,"needs":[2]
 /// ```

@@ -10,7 +10,7 @@ extension [UInt8] {
     /// ```
     /// From format 4 on, a record may end with `"protection":21`.
     mutating func append(roster: Roster) {
-        guard roster.format >= .memberRecords else { return }
+        guard roster.format > .first else { return }
         append(",\"format\":", roster.format.rawValue)
         append(literal: ",\"records\":[")
         append(separated: roster.records) { record, out in
@@ -46,7 +46,7 @@ extension CanonicalReader {
 
     mutating func roster(of members: Membership, in bytes: Span<UInt8>) throws(WireError) -> Roster {
         let format = try optionalFormat(in: bytes)
-        guard format >= .memberRecords else { return Roster() }
+        guard format > .first else { return Roster() }
         try expect(",\"records\":[", in: bytes)
         var records: [MemberRecord] = []
         while !accept("]", in: bytes) {

@@ -77,7 +77,7 @@ public struct SegmentHead: Hashable, Sendable {
         guard durable >= after, (base.term == .zero) == (base.index == .zero) else {
             throw reader.error(.order)
         }
-        if format >= .reusedSegments { isReused = reader.accept(",\"reused\":true", in: bytes) }
+        if StorageRules(format).reusesSegments { isReused = reader.accept(",\"reused\":true", in: bytes) }
         try reader.expectEnd("}}", in: bytes)
     }
 }

@@ -2,7 +2,7 @@
 public import RaftCore
 internal import RastJSON
 
-/// A part of ``NodeReport``, from format 6 on. A number is 0 if it is not known.
+/// A part of ``NodeReport``. A number is 0 if it is not known.
 /// ```
 /// ,"vitals":[420,310,1800000000000,52428800,12,10000,3,0],"silent":[3],"refused":[]
 /// ```

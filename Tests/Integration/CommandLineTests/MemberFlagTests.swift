@@ -5,19 +5,17 @@ import Testing
 extension CLI {
     @Suite("Flags for members", .serialized)
     struct MemberFlags {
-        @Test("--hold-format keeps all directories in format 1 until it is removed")
+        @Test("--hold-format keeps all directories in format 9 until it is removed")
         func holdFormat() throws {
             try withCluster(isStarted: false) { cluster in
                 func isMarked(_ id: Int) -> Bool {
                     let text = try? String(contentsOfFile: cluster[id].data + "/rast.json", encoding: .utf8)
                     return text?.contains("\"format\":10") == true
                 }
-                try cluster.start(3, ["--hold-format", "1"])
+                try cluster.start(3, ["--hold-format", "9"])
                 try cluster.start()
                 try cluster.store(1, "a")
-                let refused = cluster.changeMembers(at: 1, "POST", "/2/demote")
-                #expect(refused?.member("code") == "format_not_active")
-                #expect(refused?.text.contains("node 3 runs with --hold-format") == true)
+                try #require(cluster.logs(1, "format 9 is active"))
                 #expect(!cluster.ids.contains(where: isMarked))
                 cluster.kill(3)
                 try cluster.start(3)
@@ -49,7 +47,7 @@ extension CLI {
             "flags that cannot work together are refused",
             arguments: [
                 ("--role learner", "needs --join"), ("--role boss", "learner or voter"),
-                ("--hold-format 0", "at least 1"), ("--join nowhere", "expects a URL"),
+                ("--hold-format 8", "at least 9"), ("--join nowhere", "expects a URL"),
                 ("--auto-join --join http://127.0.0.1:1", "omit --join"),
                 ("--auto-join --peers 2=http://127.0.0.1:1", "needs --id"),
                 ("--id 4 --peers 1=http://127.0.0.1:1", "--auto-join"),

@@ -71,18 +71,6 @@ extension Failures {
             }
         }
 
-        @Test("before format 6, a node stops at once and says so")
-        func olderFormat() throws {
-            try withCluster(isStarted: false) { cluster in
-                for id in 1...3 { try start(id, in: cluster, with: ["--hold-format", "5"]) }
-                try cluster.store(1, "a")
-                cluster.kill(1)
-                cluster.signal(2, SIGTERM)
-                #expect(cluster.waitForExit(2, seconds: 20) == 0)
-                #expect(cluster.log(2).contains("--wait-for-quorum needs format 6"))
-            }
-        }
-
         @Test("a leader without --auto-join removes no node, because it would not take it back")
         func staysMember() throws {
             try withCluster(of: 4, isStarted: false) { cluster in

@@ -58,11 +58,9 @@ extension TestClient {
         #expect(try readers[0].ask("GET", "/livez").status == 200)
     }
 
-    @Test(
-        "a follower writes a large response in parts. Before format 6, it may lack memory for the leader's",
-        arguments: [([], [200]), (["--hold-format", "5"], [200, 504])] as [([String], Set<Int?>)])
-    func forwarded(flags: [String], statuses: Set<Int?>) throws {
-        let cluster = try TestCluster(Self.flags + flags, electionTimeout: 3_000)
+    @Test("a follower writes a large response in parts")
+    func forwarded() throws {
+        let cluster = try TestCluster(Self.flags, electionTimeout: 3_000)
         let (leader, follower) = try cluster.leaderAndFollower()
         try TestClient(leader.port).fill(with: "a")
         let body = #"{"then":[{"add":{"key":"n","by":1}},\#(Self.list)]}"#
@@ -70,10 +68,7 @@ extension TestClient {
             try TestClient(follower, posting: body, to: "/txn?redirect=no&timeout=60s")
         }
         try until { callers.allSatisfy { $0.statusSoFar() != nil } }
-        #expect(Set(callers.map { $0.statusSoFar() }) == statuses)
-        for caller in callers where caller.statusSoFar() == 504 {
-            #expect(try caller.response().text.contains(#""outcome":"unknown""#))
-        }
+        #expect(callers.allSatisfy { $0.statusSoFar() == 200 })
         let other = try TestClient(follower.port)
         #expect(try other.ask("GET", "/kv/n?redirect=no").text == "6")
         #expect(try other.metric(Self.held) < 2 * Self.limit)

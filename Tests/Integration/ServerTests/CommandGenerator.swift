@@ -46,7 +46,7 @@ struct CommandGenerator: RandomNumberGenerator {
         case .members:
             let voters = (1...UInt64(1 + below(5))).map { NodeID($0) }
             var members = Membership(voters: voters)
-            if happens(50) { members.roster.format = .pastRevisions }
+            if happens(50) { members.roster.format = FormatVersion(3) }
             MembershipCommand.append(members, atMilliseconds: at.milliseconds, to: &out)
         case .put:
             let (key, value, type) = (key(), value(), contentType())

@@ -160,12 +160,11 @@ extension TestClient {
         #expect(try watcher.line()?.contains("denied") == true)
     }
 
-    @Test("--etcd-api no leaves the API to --etcd-listen, and writes wait for format 3")
+    @Test("--etcd-api no leaves the API to --etcd-listen")
     func flags() throws {
         let port = try Ports.free(1)[0]
         let node = try TestNode([
-            "--etcd-api", "no", "--etcd-listen", "127.0.0.1:\(port)", "--hold-format", "2",
-            "--etcd-version", "3.6.7",
+            "--etcd-api", "no", "--etcd-listen", "127.0.0.1:\(port)", "--etcd-version", "3.6.7",
         ])
         let (normal, etcd) = (try TestClient(node.port), try TestClient(port))
         #expect(try normal.ask("GET", "/version").status == 404)
@@ -174,10 +173,6 @@ extension TestClient {
         #expect(try etcd.ask("GET", "/health").text == #"{"health":"true"}"#)
         #expect(try etcd.ask("POST", "/v3alpha/cluster/member/list", []).text.contains(#":\#(port)"]"#))
         #expect(try etcd.ask("GET", "/v3/kv/range").status == 405)
-        #expect(try etcd.call("kv/put", #"{"key":"YQ=="}"#).text.contains("--hold-format"))
-        #expect(try normal.ask("POST", "/kv/a?add=1").text.contains("format_not_active"))
-        try node.ask("PUT /kv/a x", as: nil)
-        #expect(try normal.ask("GET", "/kv/a?at=1").text.contains("once format 3 is active"))
         #expect(try etcd.ask("OPTIONS", "/v3/kv/range").status == 200)
     }
 
@@ -227,14 +222,6 @@ extension TestClient {
             #expect(try client.transact(success: limit + 1) == 400)
             #expect(try client.transact(failure: limit + 1) == 400)
         }
-    }
-
-    @Test("before format 9, both branches together have at most 1,000 operations")
-    func transactionLimitInOlderFormat() throws {
-        let node = try TestNode(["--etcd-max-txn-ops", "1000", "--hold-format", "8"])
-        let client = try TestClient(node.port)
-        #expect(try client.transact(conditions: 1_000, success: 1_000) == 200)
-        #expect(try client.transact(success: 1_000, failure: 1) != 200)
     }
 
     @Test("a node that starts again without data does not renew the leases of its predecessor")

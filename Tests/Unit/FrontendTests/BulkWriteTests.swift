@@ -18,17 +18,15 @@ struct BulkWriteTests {
     private let leader: LocalNode
     private let follower: LocalNode
 
-    init() throws { try self.init(budget: 10_000, format: .newest) }
+    init() throws { try self.init(budget: 10_000) }
 
-    private init(budget: Int, format: FormatVersion, hasLeases: Bool = false) throws {
-        cluster = try ThreeNodes(waits: format == .newest) {
+    private init(budget: Int, hasLeases: Bool = false) throws {
+        cluster = try ThreeNodes {
             ($0.versionBytesMax, $0.evictionSlackBytes, $0.bulkKeysMax) = (budget, 4_000, Self.keysPerFolder)
-            $0.heldFormat = format
         }
         cluster.run(milliseconds: 3_000)
         leader = try #require(cluster.leader)
         follower = try #require(cluster.follower)
-        try #require(leader.service.state.format == format)
         for (number, folder) in zip(1..., Self.folders) {
             if hasLeases { send("POST /leases", #"{"ttl":"2s","id":"\#(number)"}"#) }
             let lease = hasLeases ? #","lease":"\#(number)""# : ""
@@ -96,7 +94,7 @@ struct BulkWriteTests {
 
     @Test("the versions exceed their budget by one bulk write at most", arguments: Way.allCases)
     func oneAtATime(way: Way) throws {
-        let test = try Self(budget: 10_000, format: .newest, hasLeases: way == .revocation)
+        let test = try Self(budget: 10_000, hasLeases: way == .revocation)
         let before = test.lastIndex
         let clients = test.removeAll(way)
         #expect(test.lastIndex == before.next)
@@ -119,11 +117,9 @@ struct BulkWriteTests {
         withExtendedLifetime(clients) {}
     }
 
-    @Test(
-        "the versions are limited in older formats, and without a budget", arguments: [4, 5, 6, 7, 8],
-        [0, 10_000])
-    func formats(format: UInt64, budget: Int) throws {
-        let test = try Self(budget: budget, format: FormatVersion(format))
+    @Test("the versions are limited with a small budget, and without one", arguments: [0, 10_000])
+    func budgets(budget: Int) throws {
+        let test = try Self(budget: budget)
         let clients = test.removeAll(.deleteRange)
         #expect(test.peakVersionBytes() < 60_000)
         for client in clients { #expect(try client.response()?.status == 200) }
@@ -131,7 +127,7 @@ struct BulkWriteTests {
 
     @Test("a follower forwards one bulk write at a time, and small writes past them", arguments: Way.allCases)
     func forwarded(way: Way) throws {
-        let test = try Self(budget: 10_000, format: .newest, hasLeases: way == .revocation)
+        let test = try Self(budget: 10_000, hasLeases: way == .revocation)
         test.cluster.run(milliseconds: 200)
         let clients = test.removeAll(way, at: test.follower)
         #expect(test.follower.forwardedRequests.count == 1)
@@ -142,7 +138,7 @@ struct BulkWriteTests {
 
     @Test("expired leases create no versions, so their expiry need not wait")
     func expiry() throws {
-        let test = try Self(budget: 10_000, format: .newest, hasLeases: true)
+        let test = try Self(budget: 10_000, hasLeases: true)
         #expect((0..<3).map { _ in test.peakVersionBytes() }.max() == 0)
         #expect(test.store.count == 0)
     }

@@ -38,11 +38,9 @@ struct SlotTests {
         #expect(node.service.replica.store.storedReplyCount == 2)
     }
 
-    @Test(
-        "every kind of write uses its slot from format 9 on, and is an ordinary key before",
-        arguments: [(8, 9), (9, 1)])
-    func kindsOfWrites(format: UInt64, replies: Int) throws {
-        let node = try leader { $0.heldFormat = FormatVersion(format) }
+    @Test("every kind of write uses its slot")
+    func kindsOfWrites() throws {
+        let node = try leader { _ in }
         let writes = [
             ("PUT /kv/a", "1"), ("POST /kv/n?add=1", ""), ("DELETE /kv/a", nil),
             ("POST /undo", #"{"revisions":[4]}"#),
@@ -55,8 +53,8 @@ struct SlotTests {
                 line, body, fields: "Idempotency-Key: rast-slot:s:\(sequence):u\r\n")
             #expect(response.status < 300, "\(line): \(response.text)")
         }
-        #expect(node.service.replica.store.storedReplyCount == replies)
-        #expect((node.service.replica.store.slotsHash == 0) == (format == 8))
+        #expect(node.service.replica.store.storedReplyCount == 1)
+        #expect(node.service.replica.store.slotsHash != 0)
     }
 
     @Test("a full table refuses only new keys and new slots")

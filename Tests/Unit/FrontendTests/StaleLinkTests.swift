@@ -69,11 +69,17 @@ private final class PeerPipes {
         return try #require(link)
     }
 
-    /// To an announcement, this is the response of 0.1.0.
-    func respond(on link: Link, as node: Int? = 2, status: Int = 404) {
+    /// With status 200, this is the response to an announcement. Only node 2 is of the same cluster.
+    func respond(on link: Link, as node: Int? = 2, status: Int = 200) {
         let field = node.map { "Rast-Node: \($0)\r\n" } ?? ""
+        let report = NodeReport(
+            node: NodeID(2), incarnation: Incarnation(1),
+            cluster: node == 2 ? self.node.service.replica.cluster : ClusterID(high: 1, low: 1),
+            reads: .newest, allows: .newest, urls: MemberURLs(client: "http://2", peer: "http://2"),
+            configuration: .zero)
+        let body = status == 200 ? report.encoded : []
         link.pipe.written.removeAll()
-        link.pipe.unread += "HTTP/1.1 \(status) -\r\n\(field)Content-Length: 0\r\n\r\n".utf8
+        link.pipe.unread += "HTTP/1.1 \(status) -\r\n\(field)Content-Length: \(body.count)\r\n\r\n".utf8 + body
         exchanges.take(link.pipe.event, of: link.number, for: &self.node.service)
     }
 
@@ -157,7 +163,7 @@ private final class PeerPipes {
         peer.respond(on: votes)
         #expect(peer.knownFormat == nil)
         peer.respond(on: announcements)
-        #expect(peer.knownFormat == .first)
+        #expect(peer.knownFormat == .newest)
     }
 
     @Test("a vote may wait for its syncs, unless the next request does not arrive", arguments: [true, false])
@@ -176,7 +182,7 @@ private final class PeerPipes {
     func idle() throws {
         let peer = try PeerPipes()
         let link = try peer.connect(.appends, .append)
-        peer.respond(on: link)
+        peer.respond(on: link, status: 404)
         try #require(!link.pipe.hasNodeEnded)
         try peer.loseAnnouncement()
         #expect(link.pipe.hasNodeEnded)
@@ -201,7 +207,7 @@ private final class PeerPipes {
         let link = try peer.connect(.appends, .append)
         peer.wait(tenths: 1)
         peer.announce()
-        peer.respond(on: link)
+        peer.respond(on: link, status: 404)
         peer.respond(on: try peer.accept())
         #expect(link.pipe.hasNodeEnded)
     }

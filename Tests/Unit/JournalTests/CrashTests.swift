@@ -78,7 +78,7 @@ struct CrashTests {
         var start = 1
         for step in 0..<260 {
             if member.completions.contains(.started), !member.hasJoined { member.join() }
-            if step == 40, seed % 3 != 0 { member.store(format: .reusedSegments) }
+            if step == 40, seed % 3 != 0 { member.store(format: FormatVersion(3)) }
             if member.hasJoined { act(&member, &random) }
             for _ in 0..<random.below(6) {
                 let workerFirst = random.happens(1, in: 2)

@@ -83,7 +83,7 @@ private final class OvertakenStorage: Storage {
 struct ReuseTests {
     /// A node that has filled a small segment and three large ones.
     private func filled(
-        format: FormatVersion = .reusedSegments, settings: JournalSettings = smallSettings()
+        format: FormatVersion = FormatVersion(3), settings: JournalSettings = smallSettings()
     ) throws -> Member {
         var member = try Member.started(settings: settings)
         member.store(format: format)
@@ -318,7 +318,7 @@ struct ReuseTests {
         var settings = smallSettings()
         settings.segmentBytes = 20 << 10
         var member = try Member.started(settings: settings)
-        member.store(format: .reusedSegments)
+        member.store(format: FormatVersion(3))
         member.write(batches: 12)
         var acts: [CrashEnumeration.Act] = [("snapshot", { $0.writeSnapshot($0.commit) })]
         for bytes in [9_000, 9_000, 100, 100, 5_000, 5_000, 100] {

@@ -98,7 +98,7 @@ struct SnapshotCrashTests {
         settings.segmentBytes = 32 << 10
         settings.batchesInFlightMax = inFlight
         var member = try Member.started(settings: settings)
-        if reuses { member.store(format: .reusedSegments) }
+        if reuses { member.store(format: FormatVersion(3)) }
         var removed = 0
         var hasReused = false
         try CrashEnumeration.run(&member, Act.acts, workerFirst: workerFirst) { member, act in

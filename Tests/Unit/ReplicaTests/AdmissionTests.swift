@@ -68,7 +68,7 @@ struct AdmissionTests {
         record.protection = .tokensFile
         let members = Membership(
             voters: [NodeID(1)], learners: [NodeID(2)], rising: rises ? [NodeID(2)] : [],
-            roster: Roster(format: .tokens, records: [record]))
+            roster: Roster(format: .newest, records: [record]))
         let configuration = ClusterConfiguration(index: Restored.id.index, membership: members)
         var member = Member(
             2, of: [1, 2], store: Restored.store,

@@ -56,7 +56,7 @@ struct ApplyTests {
         member.advance(10)
         member.replica.progress.keepsEvents = true
         for key in ["a", "b"] { member.transact([.put(key: Array(key.utf8), value: [], contentType: [])]) }
-        member.replica.administer(in: .pastRevisions, for: Ticket(2), until: member.later(10_000)) {
+        member.replica.administer(for: Ticket(2), until: member.later(10_000)) {
             Command.appendCompact(before: Revision(3), at: $0, to: &$1)
         }
         member.endIteration()

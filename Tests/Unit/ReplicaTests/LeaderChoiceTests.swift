@@ -19,11 +19,9 @@ import Testing
         try #require(network.leader == member)
     }
 
-    @Test(
-        "a leader whose disk hangs commits without it, and hands over",
-        arguments: [FormatVersion(5), .newest])
-    func hangingDisk(format: FormatVersion) throws {
-        var network = try TestNetwork.led(3) { $0.heldFormat = format }
+    @Test("a leader whose disk hangs commits without it, and hands over")
+    func hangingDisk() throws {
+        var network = try TestNetwork.led(3)
         network.advance(2_000)
         network.hangDisk(of: 0)
         try network.put("a")

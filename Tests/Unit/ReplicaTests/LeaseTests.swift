@@ -87,22 +87,18 @@ extension Member {
 
 @Suite("Leases")
 struct LeaseTests {
-    private func leader(in low: UInt64, heldAt format: UInt64?) -> Member {
-        var member = Member(1, of: [1], in: ClusterID(high: 7, low: low)) {
-            $0.heldFormat = format.map { FormatVersion($0) }
-        }
+    private func leader(in low: UInt64) -> Member {
+        var member = Member(1, of: [1], in: ClusterID(high: 7, low: low))
         member.elect()
         member.advance(10)
         return member
     }
 
-    @Test(
-        "generated ids increase, differ between clusters, and stay below 2^53",
-        arguments: [nil, 1, 8] as [UInt64?])
-    func generatedIDs(format: UInt64?) {
+    @Test("generated ids increase, differ between clusters, and stay below 2^53")
+    func generatedIDs() {
         var all: [UInt64] = []
         for low in [0, 0x9E37_79B9_7F4A_7C15, UInt64.max - 100_000] {
-            var member = leader(in: low, heldAt: format)
+            var member = leader(in: low)
             let ids = member.grantTogether(Array(repeating: nil, count: 50))
             #expect(ids == ids.sorted())
             all += ids
@@ -111,17 +107,13 @@ struct LeaseTests {
         #expect(all.allSatisfy { $0 >= 1 << 52 && $0 < 1 << 53 })
     }
 
-    @Test("a generated id avoids an id that a client has chosen", arguments: [nil, 8] as [UInt64?])
-    func chosenID(format: UInt64?) throws {
-        var member = leader(in: 9, heldAt: format)
+    @Test("a generated id avoids an id that a client has chosen")
+    func chosenID() throws {
+        var member = leader(in: 9)
         let first = try #require(member.grantTogether([nil]).first)
         // The id that the entry after the next one would generate.
         let chosen = first + 2 * Lease.consecutiveIDsMax
-        // Only format 9 also avoids an id whose entry is not applied yet.
-        let ids =
-            format == nil
-            ? member.grantTogether([chosen, nil, nil])
-            : member.grantTogether([chosen]) + member.grantTogether([nil, nil])
+        let ids = member.grantTogether([chosen, nil, nil])
         #expect(ids.first == chosen)
         #expect(Set(ids).count == 3)
     }

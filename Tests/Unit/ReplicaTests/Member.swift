@@ -99,7 +99,7 @@ struct Member {
     @discardableResult
     mutating func request(
         by peer: UInt64, term: UInt64, _ body: Message.Body, lines: [UInt8] = [],
-        format: FormatVersion = .first
+        format: FormatVersion = .newest
     ) -> Exchange {
         exchanges += 1
         var envelope = Envelope(

@@ -276,15 +276,7 @@ struct MemberRequestTests {
             report.cluster = cluster
             network.members[0].replica.receivedRequest(
                 .announce, body: report.encoded.span, exchange: Exchange(0))
-            for _ in 0..<9 {
-                // Another web server has taken the old address.
-                if network.isDown.contains(2),
-                    network.members[0].replica.contacts[three]?.peerURL == "http://3"
-                {
-                    network.members[0].replica.announcementNotUnderstood(by: three)
-                }
-                network.advance(100)
-            }
+            network.advance(900)
             return network.members[0].replica.contacts[three]?.peerURL
         }
         #expect(claim(in: report.cluster) == "http://3")

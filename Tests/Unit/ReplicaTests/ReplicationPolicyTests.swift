@@ -172,11 +172,11 @@ import Testing
         #expect(member.effects.contains { if case .persist = $0 { true } else { false } })
     }
 
-    /// Whether a follower acknowledges an empty append of this format as one without readers.
-    private func lacksReaders(_ member: inout Member, format: UInt64 = 5) throws -> Bool? {
+    /// Whether a follower acknowledges an empty append as one without readers.
+    private func lacksReaders(_ member: inout Member) throws -> Bool? {
         for _ in 0..<2 {
             _ = member.takeEffects()
-            member.request(by: 1, term: 1, append(after: 0, of: 0), format: FormatVersion(format))
+            member.request(by: 1, term: 1, append(after: 0, of: 0))
         }
         for case .answer(_, let bytes) in member.effects {
             return try Envelope.answer(.append, bytes.span).lacksReaders
@@ -196,12 +196,6 @@ import Testing
         #expect(try lacksReaders(&member) == false)
         member.advance(10)
         #expect(try lacksReaders(&member) == true)
-    }
-
-    @Test("a leader of format 4 is told nothing about readers, because it would refuse that")
-    func readersBeforeFormat5() throws {
-        var member = Member(2, of: [1, 2, 3])
-        #expect(try lacksReaders(&member, format: 4) == false)
     }
 
     @Test("a follower applies committed entries before its sync, also if their commit index came first")

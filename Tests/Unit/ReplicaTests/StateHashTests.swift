@@ -13,7 +13,6 @@ struct StateHashTests {
             if let cacheBytes { settings.cacheBytesMax = cacheBytes }
             settings.checkpointInterval = 4
             settings.snapshotEntries = 6
-            settings.heldFormat = .pastRevisions
         }
         net.advance(5_000)
         for key in 0..<9 {

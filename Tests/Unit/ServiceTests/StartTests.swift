@@ -81,7 +81,7 @@ struct CorruptedStartTests {
 
     @Test("the end of the log is recorded only from format 4 on, and only until the next start")
     func recordedEnd() throws {
-        #expect(try stopped(format: .reusedSegments).disk.files[.logEnd] == nil)
+        #expect(try stopped(format: FormatVersion(3)).disk.files[.logEnd] == nil)
         let disk = try stopped().disk
         let page = try #require(disk.files[.logEnd])
         let end = try LogEnd(page.span)
@@ -94,13 +94,13 @@ struct CorruptedStartTests {
 
     @Test("entries that a corrupted start of an earlier release has made invalid are not given up")
     func invalidatedByEarlierRelease() throws {
-        var disk = try stopped(format: .reusedSegments).disk
+        var disk = try stopped(format: FormatVersion(3)).disk
         let page = try #require(disk.files[.segment(2)])
         let old = try SegmentHead(page.span, at: 0)
         var head = SegmentHead(
             cluster: old.cluster, node: old.node, incarnation: old.incarnation, segment: 50, after: old.after,
             durable: old.after, base: try #require(Journal.snapshots(in: disk).first))
-        head.format = .reusedSegments
+        head.format = FormatVersion(3)
         head.encode(into: &disk.files[.segment(50), default: []])
         #expect(throws: RecoveryError.self) { try WritingNode(disk) }
         #expect(try Survivor(node: WritingNode.id, from: disk).intact?.store.count == 27)

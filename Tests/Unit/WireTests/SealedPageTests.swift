@@ -40,12 +40,12 @@ struct SealedPageTests {
     @Test("a header names a reused file, but not before format 3")
     func reusedSegment() throws {
         var head = head
-        (head.isReused, head.format) = (true, .reusedSegments)
+        (head.isReused, head.format) = (true, FormatVersion(3))
         var page: [UInt8] = []
         head.encode(into: &page)
         #expect(String(decoding: page.prefix { $0 != 0x0A }, as: UTF8.self).hasSuffix("],\"reused\":true}}"))
         #expect(try SegmentHead(page.span, at: 0) == head)
-        (page, head.format) = ([], .memberRecords)
+        (page, head.format) = ([], FormatVersion(2))
         head.encode(into: &page)
         #expect(throws: WireError.self) { try SegmentHead(page.span, at: 0) }
     }

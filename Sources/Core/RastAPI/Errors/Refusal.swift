@@ -56,8 +56,6 @@ public enum ErrorCode: String, Sendable, CaseIterable {
     case overloaded
     case idempotencyFull = "idempotency_full"
     case noMethod = "no_method"
-    /// Only nodes of 0.1.0 send it.
-    case notImplemented = "not_implemented"
     case noLeader = "no_leader"
     case notReady = "not_ready"
     case shuttingDown = "shutting_down"

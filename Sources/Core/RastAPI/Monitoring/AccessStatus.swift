@@ -30,7 +30,6 @@ public struct AccessStatus: Sendable, Equatable {
         json.field("requiresTokens", requiresTokens)
         json.field("tokens", tokens)
         json.array("serveOptions", serveOptions.split(separator: " ")) { $0.field(nil, String($1)) }
-        // Clients that were generated from the openapi.yaml of 0.5.0 refuse a field that they do not know.
         if !otherFileHolders.isEmpty {
             json.array("otherTokensFiles", otherFileHolders) { $0.field(nil, $1) }
         }

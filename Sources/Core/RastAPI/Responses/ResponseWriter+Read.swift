@@ -155,12 +155,7 @@ extension ResponseWriter {
     public func appendUnreadable(
         _ failure: OperationFailure, of store: borrowing Store, to out: inout [UInt8]
     ) -> Int {
-        var refusal = Refusal(failure)
-        if failure == .compacted, store.history.previousFloor == nil {
-            refusal = Refusal(
-                410, .compacted, "Past revisions are kept once format 3 is active: see /status.")
-        }
-        return append(refusal, oldest: store.oldestReadable, storeRevision: store.revision, to: &out)
+        append(Refusal(failure), oldest: store.oldestReadable, storeRevision: store.revision, to: &out)
     }
 
     /// `404`: the key is absent.

@@ -153,7 +153,7 @@ extension CallTable {
     /// A client may use a new token at once, on any node.
     func mayAskForTokens(after refusal: Refusal, _ id: CallID) -> Bool {
         guard calls[id].tokenCheck.confirmation == .none,
-            service.format >= .tokens || access.isClosedByCluster
+            service.hasLeader || access.isClosedByCluster
         else { return false }
         return refusal == .unknownToken || refusal == .noTokensHere
             || refusal == .missingToken && calls[id].caller?.certificateName != nil

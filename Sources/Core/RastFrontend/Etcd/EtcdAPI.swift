@@ -19,7 +19,7 @@ enum EtcdAPI {
         }
         if call.needsLeader, !call.isDuplex, !call.service.hasLeader {
             // The service explains why, and the call waits if a leader is about to be elected.
-            return call.ask(.requireFormat(.first))
+            return call.ask(.requireLeader)
         }
         do throws(EtcdError) {
             guard let request = try parse(procedure, call) else { return }
@@ -120,16 +120,8 @@ extension CallContext {
         _ body: ByteSlice, _ kind: Forwarding.Kind, itemCount: Int = 1,
         scope: @autoclosure () -> WriteScope? = nil
     ) -> Bool {
-        // A leader of an older format may not know this API.
-        let format: FormatVersion = message.isGRPC ? .tokens : .pastRevisions
-        if service.format < format {
-            // Without a leader, no format is known. The failure then counts as that of the write.
-            if kind == .repeatable { ask(.requireFormat(format)) } else { write(.requireFormat(format)) }
-        } else if let leader = otherLeader {
-            forward(to: leader, body, kind, itemCount: itemCount, scope: scope())
-        } else {
-            return true
-        }
+        guard let leader = otherLeader else { return true }
+        forward(to: leader, body, kind, itemCount: itemCount, scope: scope())
         return false
     }
 

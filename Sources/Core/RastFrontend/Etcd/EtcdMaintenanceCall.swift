@@ -19,10 +19,8 @@ final class EtcdMaintenanceCall: CallHandler {
         let guarantee: ReadGuarantee = call.service.hasLeader ? .current : .afterOwnWrites
         switch task {
         case .alarms:
-            // Only the leader knows at once that it has refused a write. An older one lists only its own.
-            guard call.service.format >= .alarmReports, let leader = call.otherLeader else {
-                return call.ask(.status)
-            }
+            // Only the leader knows at once that it has refused a write.
+            guard let leader = call.otherLeader else { return call.ask(.status) }
             call.forward(to: leader, call.body, .repeatable)
         case .defragment: call.respond(Response(message: call.header(at: call.service.revision).done))
         case .transfer(let member):

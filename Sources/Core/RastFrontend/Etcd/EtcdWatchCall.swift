@@ -228,8 +228,7 @@ private final class EtcdWatcher: EventReceiver {
             receiver: self,
             coding: EtcdEventCoding(call.coding, request.hasPrevious ? .eventWithPrevious : .event),
             grouping: grouping, omitsPuts: request.omitsPuts, omitsDeletes: request.omitsDeletes,
-            // Before format 3, no event has its previous record.
-            needsPrevious: request.hasPrevious && (call.isDuplex || call.service.previousFloor != nil),
+            needsPrevious: request.hasPrevious,
             // As in etcd, no watch begins at a revision that a client has compacted.
             endsBehindHistory: omitted.next < call.service.lastCompaction)
         subscription = call.changes.subscribe(to: request.keys, after: .end(of: omitted), delivery)

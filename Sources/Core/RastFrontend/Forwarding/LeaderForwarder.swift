@@ -42,8 +42,7 @@ final class LeaderForwarder {
         let client = ForwardedClient(calls[id].sender.host, source, frontend: calls.identity.number)
         var start = Self.head(
             calls[id].message, substitute, bodyBytes: body.count, calls[id].request, calls[id].caller?.token,
-            client, calls.service.format,
-            timeout: sendsTimeout && calls.service.format >= .forwardedDeadlines ? milliseconds : nil)
+            client, timeout: sendsTimeout ? milliseconds : nil)
         // A reference to a small body would have its connection copy the whole buffer.
         if !isLarge { body.withSpan { start.append(bytes: $0) } }
         calls[id].phase.forward(at: calls.now, isWrite: kind != .repeatable)
@@ -61,7 +60,7 @@ final class LeaderForwarder {
     /// The head as the leader gets it: without the fields that concern the client's connection only.
     private static func head(
         _ message: RequestMessage, _ substitute: SubstituteRequest?, bodyBytes: Int, _ request: Request,
-        _ token: AccessToken?, _ client: ForwardedClient, _ format: FormatVersion, timeout: UInt64?
+        _ token: AccessToken?, _ client: ForwardedClient, timeout: UInt64?
     ) -> [UInt8] {
         let (head, bytes) = (message.head, message.bytes)
         var out: [UInt8] = []
@@ -93,11 +92,9 @@ final class LeaderForwarder {
         if let token {
             let isPlainWrite =
                 [.put, .delete, .deleteRange].contains(request.action) && request.lifetime.leases.isEmpty
-            token.appendForwardedFields(withGrants: !isPlainWrite, in: format.rawValue, to: &out)
+            token.appendForwardedFields(withGrants: !isPlainWrite, to: &out)
         }
-        if format >= .forwardedClients {
-            MessageWriter.appendField("Rast-Client", client.number, to: &out)
-        }
+        MessageWriter.appendField("Rast-Client", client.number, to: &out)
         if let timeout { MessageWriter.appendField("Rast-Timeout", Int(timeout), to: &out) }
         if head.framing != .none || substitute != nil {
             MessageWriter.appendField("Content-Length", bodyBytes, to: &out)
@@ -198,9 +195,4 @@ final class LeaderForwarder {
             }
         }
     }
-}
-
-extension FormatVersion {
-    /// A forwarded request may have the field `Rast-Timeout`.
-    fileprivate static var forwardedDeadlines: Self { Self(5) }
 }

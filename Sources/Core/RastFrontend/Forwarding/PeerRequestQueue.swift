@@ -9,7 +9,7 @@ struct PeerRequestID {
     let number: UInt16
     /// Of a forwarded request: see ``ForwardedClient/connection``.
     var clientConnection: UInt16 = 0
-    /// Of a forwarded request, from format 6 on.
+    /// Of a forwarded request.
     var source: RequestOrigin?
 }
 

@@ -44,7 +44,7 @@ extension RestAPI {
         call.write(.administer(.createToken(token)))
     }
 
-    static func isTokenUpdate(_ call: borrowing CallContext) -> Bool {
+    private static func isTokenUpdate(_ call: borrowing CallContext) -> Bool {
         call.request.route == .namedToken && call.message.head.method == .patch
     }
 
@@ -69,9 +69,9 @@ extension RestAPI {
     /// A name may belong to a token of the cluster and to one of the file. Both end in one entry.
     private static func revokeToken(_ call: borrowing CallContext) {
         let name = call.key.copied
-        guard call.service.format >= .fileTokenRevocations,
-            let fileToken = call.access.credentials.tokens?.token(named: name)
-        else { return call.write(.administer(.revokeToken(name: name))) }
+        guard let fileToken = call.access.credentials.tokens?.token(named: name) else {
+            return call.write(.administer(.revokeToken(name: name)))
+        }
         call.write(.administer(.revokeFileToken(fileToken)))
     }
 
@@ -80,7 +80,7 @@ extension RestAPI {
         guard call.access.hasValidFileToken(named: call.key.copied) else {
             return call.refuse(Refusal(TokenRefusal.notFound))
         }
-        guard isTokenUpdate(call) else { return call.refuse(refusalOfFileToken(call)) }
+        guard isTokenUpdate(call) else { return call.refuse(fileTokenStays) }
         call.refuse(
             Refusal(
                 404, .tokenNotFound,
@@ -88,23 +88,16 @@ extension RestAPI {
     }
 
     /// For a revocation that has not ended the token of this node's file.
-    private static func refusalOfFileToken(_ call: borrowing CallContext) -> Refusal {
-        let result = "A token of this name stays valid, because it is in a tokens file."
-        let step = "run `rast token import FILE` with that file, and revoke it again."
-        guard call.service.format < .fileTokenRevocations else {
-            return Refusal(409, .tokenExists, "\(result) The leader has another file: \(step)")
-        }
-        return Refusal(
-            409, .formatNotActive,
-            "\(result) Revoking it needs format \(FormatVersion.fileTokenRevocations): upgrade all nodes, "
-                + "or \(step)")
-    }
+    private static let fileTokenStays = Refusal(
+        409, .tokenExists,
+        "A token of this name stays valid, because it is in a tokens file. The leader has another file: "
+            + "run `rast token import FILE` with that file, and revoke it again.")
 
     /// Answers an update or a revocation that is applied.
     static func respondTokenChange(_ call: borrowing CallContext) {
         let name = call.key.copied
         guard isTokenUpdate(call) else {
-            if call.access.hasValidFileToken(named: name) { return call.refuse(refusalOfFileToken(call)) }
+            if call.access.hasValidFileToken(named: name) { return call.refuse(fileTokenStays) }
             return call.respond { $0.append(revokedToken: name, to: &$1) }
         }
         guard let token = call.service.tokens?.token(named: name) else {

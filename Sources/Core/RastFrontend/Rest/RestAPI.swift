@@ -32,49 +32,14 @@ enum RestAPI {
     /// Begins a complete request, or repeats it after a change of the leader.
     static func begin(_ call: borrowing CallContext) {
         let action = call.request.action
-        if call.service.format < .expiryWrites, let format = requiredFormat(call),
-            call.service.format < format
-        {
-            return call.ask(.requireFormat(format))
-        }
-        if call.service.format < .undo, call.request.route == .undo { return call.ask(.requireFormat(.undo)) }
-        if call.service.format < .quotas, action == .changeQuota { return call.ask(.requireFormat(.quotas)) }
-        if call.service.format < .tokenUpdates, isTokenUpdate(call) {
-            return call.ask(.requireFormat(.tokenUpdates))
-        }
-        if call.service.format < .tokens,
-            action == .changeTokens || action == .revert || action == .importKeys || action == .terraform
-                || call.request.isHistory && action.traits.contains(.forLeader)
-        {
-            return call.ask(.requireFormat(.tokens))
-        }
         do throws(Refusal) {
-            if !call.request.mayRedirect, action.traits.contains(.forLeader), let leader = call.otherLeader,
-                isUnderstoodByLeader(call)
-            {
+            if !call.request.mayRedirect, action.traits.contains(.forLeader), let leader = call.otherLeader {
                 return try forward(to: leader, call)
             }
             try execute(action, call)
         } catch {
             call.refuse(error)
         }
-    }
-
-    /// Otherwise the service explains why the request cannot be executed.
-    private static func isUnderstoodByLeader(_ call: borrowing CallContext) -> Bool {
-        if call.request.action == .changeMembers { return !call.service.followsFirstRelease }
-        // A leader of an older format would ignore the grants of a revocation.
-        return call.request.action != .revoke || call.service.format >= .restrictedRevoke
-            || call.caller?.token?.writablePrefixes == nil
-    }
-
-    /// An older leader would not understand such a request, and could not say what it lacks.
-    private static func requiredFormat(_ call: borrowing CallContext) -> FormatVersion? {
-        if call.request.action == .transaction, !call.service.isLeader {
-            return (try? transaction(call))?.requiredFormat.map { FormatVersion($0) }
-        }
-        if call.request.isExpiryChange || call.request.lifetime == .kept { return .expiryWrites }
-        return call.request.isReadingWrite ? .pastRevisions : nil
     }
 
     private static func forward(to leader: NodeID, _ call: borrowing CallContext) throws(Refusal) {

@@ -99,12 +99,8 @@ extension PeerExchanges {
                 number: number)
         case .replica(.announce) where links[link].purpose == .replica(.votes):
             // The replica must not get the copy's response, which says nothing about the other links.
-            guard status == 200 else {
-                return status == 404 && links[link].respondingNode(head) == links[link].peer
-            }
+            guard status == 200 else { return false }
             return (try? NodeReport(bytes.span.extracting(range)))?.cluster == service.replica.cluster
-        case .replica(.announce) where status == 404:
-            service.replica.announcementNotUnderstood(by: links[link].peer)
         case .replica(let route):
             guard status == 200 else {
                 log(.debug, "node \(links[link].peer) answered \(status) to \(route.rawValue)")

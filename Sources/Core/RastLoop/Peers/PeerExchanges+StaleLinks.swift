@@ -40,7 +40,7 @@ extension PeerExchanges {
 
     /// The link for votes connects without a request, so it may have followed an outdated name to another
     /// node, whose failure no announcement would notice. A copy of the announcement shows who is there.
-    /// The link must be idle, because 0.1.0 answers that route out of order.
+    /// It waits for an idle link, so that it delays no vote.
     mutating func identifyVotesLink(with announcement: PeerRequest) {
         guard let link = link(to: announcement.to, .replica(.votes)),
             links[link].isOpen, links[link].isIdle, !links[link].isIdentified

@@ -170,10 +170,9 @@ extension Replica {
     mutating func reviewPastLimits() {
         past.nextReview = now + ReplicaTimes.pastReview
         past.seats.record(raft.membership.voters.count, at: now)
-        let hasReports = logFormat >= .folderVersions
-        let versions = hasReports ? majorityVersionBytes : settings.versionBytesMax
+        let versions = majorityVersionBytes
         let space = majorityDiskBytes
-        let history = hasReports ? majorityHistory : settings.store
+        let history = majorityHistory
         past.fit(versions, history, into: space)
         let count = store.versions.displacedCount
         past.displaced = (count, count > past.displaced.count ? now : past.displaced.at)

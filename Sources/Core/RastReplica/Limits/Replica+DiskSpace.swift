@@ -100,14 +100,12 @@ extension Replica {
         }
         guard now - deleted.at >= ReplicaTimes.historyGrace, nextSnapshot.inProgress == nil else { return }
         let hasVersions = store.versions.bytes >= Self.snapshotWorthBytes
-        guard hasVersions || store.history.memoryBytes >= Self.snapshotWorthBytes,
-            usableFormat >= .pastRevisions
-        else {
+        guard hasVersions || store.history.memoryBytes >= Self.snapshotWorthBytes else {
             disk.deleted = nil
             return
         }
         guard mayProposeUpkeep, let place = proposeEntry() else { return }
-        append(at: place, by: logFormat >= .tokens ? .leader : nil) {
+        append(at: place, by: .leader) {
             guard hasVersions else { return Command.appendCompact(before: deleted.through, at: $0, to: &$1) }
             Command.appendForget(.all, through: deleted.through, at: $0, to: &$1)
         }

@@ -120,11 +120,7 @@ extension Replica {
             return storeFullFailure
         }
         let reply = after.lastStoredReplyBytes
-        // Before format 4, only writes remove expired replies.
-        let removesReplies = logFormat < .replyExpiry && after.storedReplyCount <= before.storedReplyCount
-        if let idempotencyKey, reply > 0, !removesReplies,
-            !storeLimit.admits(reply: reply, for: idempotencyKey, in: before)
-        {
+        if let idempotencyKey, reply > 0, !storeLimit.admits(reply: reply, for: idempotencyKey, in: before) {
             return .idempotencyFull
         }
         storeLimit.quotas.record(charges, at: index)
@@ -148,7 +144,7 @@ extension Replica {
             return
         }
         guard let expiry = store.nextReplyExpiry, applied >= storeLimit.lastReplyExpiry,
-            clusterTime.milliseconds > expiry.milliseconds + Self.replyExpiryDelay, logFormat >= .replyExpiry,
+            clusterTime.milliseconds > expiry.milliseconds + Self.replyExpiryDelay,
             mayProposeUpkeep, let place = proposeEntry()
         else { return }
         storeLimit.lastReplyExpiry = place.index

@@ -11,7 +11,7 @@ extension Replica {
     /// Sets a quota, or removes it if `bytes` is nil. Answered by `.replied` or `.failed`.
     public mutating func setQuota(_ prefix: [UInt8], bytes: Int?, for ticket: Ticket, until deadline: Instant)
     {
-        administer(in: .quotas, for: ticket, until: deadline) {
+        administer(for: ticket, until: deadline) {
             Command.appendQuota(prefix, bytes: bytes, at: $0, to: &$1)
         }
         storeLimit.quotas = QuotaLedger()

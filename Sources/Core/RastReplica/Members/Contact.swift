@@ -20,8 +20,6 @@ public struct Contact: Sendable {
     /// When the oldest open `announce` was sent, and when the peer last sent its own.
     private var askedAt: Instant?
     private var lastCallAt: Instant?
-    /// The peer has no route `announce`, so it reads only format 1.
-    private(set) var isFirstRelease = false
     /// The last request of the peer that named this cluster, until the peer answers.
     private(set) var claim: NodeReport?
     var incarnations = PeerIncarnations()
@@ -46,12 +44,12 @@ public struct Contact: Sendable {
     }
 
     /// The URL for clients, if the peer or the log has one.
-    public var clientURL: String? { isFirstRelease ? nil : report?.urls.client ?? record?.urls.client }
+    public var clientURL: String? { report?.urls.client ?? record?.urls.client }
 
     /// The newest format that the peer reads; nil until it has answered.
-    public var reads: FormatVersion? { isFirstRelease ? .first : report?.reads }
+    public var reads: FormatVersion? { report?.reads }
 
-    var allows: FormatVersion? { isFirstRelease ? .first : report?.allows }
+    var allows: FormatVersion? { report?.allows }
 
     func isSilent(at now: Instant, for time: Interval) -> Bool {
         unansweredSince.map { now - $0 >= time } ?? false
@@ -81,7 +79,7 @@ public struct Contact: Sendable {
     /// Sends this node's report if that is due.
     mutating func ask(_ own: NodeReport, at now: Instant, _ out: inout [Effect]) {
         guard nextAskAt <= now else { return }
-        let isKnown = unansweredSince == nil && (isFirstRelease || report?.cluster != nil)
+        let isKnown = unansweredSince == nil && report?.cluster != nil
         nextAskAt = now + (isKnown ? ReplicaTimes.announcement : ReplicaTimes.greeting)
         (unansweredSince, askedAt) = (unansweredSince ?? now, askedAt ?? now)
         out.append(.send(PeerRequest(to: id, channel: .announcements, route: .announce, head: own.encoded)))
@@ -114,11 +112,11 @@ public struct Contact: Sendable {
         clockLead = Int64(theirs + time.milliseconds / 2) - Int64(clock)
     }
 
-    /// The peer has answered `announce`. Without a report, it does not know that route.
-    mutating func answered(with report: NodeReport?) {
-        if let report, report.cluster == nil, !mayBeEmptyNode(at: report.urls.client) { return }
+    /// The peer has answered `announce`.
+    mutating func answered(with report: NodeReport) {
+        if report.cluster == nil, !mayBeEmptyNode(at: report.urls.client) { return }
         // Another program, or an empty node, at the old address must not hold back a move.
-        if report?.cluster == nil, record != nil, let claim, !isClaimTried, claim.urls.peer != peerURL,
+        if report.cluster == nil, record != nil, let claim, !isClaimTried, claim.urls.peer != peerURL,
             claim.urls.peer != record?.urls.peer
         {
             return
@@ -126,7 +124,6 @@ public struct Contact: Sendable {
         answered()
         self.report = report
         self.report?.members = nil
-        isFirstRelease = report == nil
     }
 
     mutating func forgetReport() { report = nil }

@@ -11,8 +11,6 @@ public enum StopVerdict: Equatable, Sendable {
     case permitted
     /// No leader can give a permit, and waiting would not bring one back.
     case leaderless
-    /// The cluster's format has no permits.
-    case unsupported
 }
 
 /// This node's own intent.
@@ -38,7 +36,6 @@ extension Replica {
         if departure.intent == .exit || !isRunning || isRemoved || isCopy || disk.hasFailed {
             return .permitted
         }
-        guard announcesPresence else { return .unsupported }
         announce(settings.leavesAtStop ? .leave : .stop)
         departure.leaderSeenAt = knownLeader != nil ? now : departure.leaderSeenAt ?? leaderlessSince ?? now
         guard knownLeader == nil, let seenAt = departure.leaderSeenAt else { return departure.verdict }
@@ -63,7 +60,7 @@ extension Replica {
     /// A leader that waits for a permit can give it to itself. So it leads on, unless the successor can keep
     /// leadership: each change would restart the snapshots that the missing members need.
     public func mayPassLeadership(to id: NodeID) -> Bool {
-        guard [.drain, .stop, .leave].contains(departure.intent), announcesPresence else { return true }
+        guard [.drain, .stop, .leave].contains(departure.intent) else { return true }
         return isStaying(id) && contacts[id]?.report?.leadership?.isReady == true
             && raft.progress(of: id)?.isFull != true
     }
@@ -82,12 +79,10 @@ extension Replica {
     private mutating func announce(_ intent: Presence.Intent) {
         guard departure.intent != intent else { return }
         departure.intent = intent
-        if isStarted, announcesPresence { announce() }
+        if isStarted { announce() }
     }
 
     // Announcements -----------------------------------------------------------------------------------------
-
-    var announcesPresence: Bool { knownConfiguration.membership.roster.format >= .presence }
 
     var ownPresence: Presence {
         let isOutside = !departure.hasBeenMember && !knownConfiguration.membership.contains(settings.node)
@@ -105,7 +100,6 @@ extension Replica {
         {
             departure.hasBeenMember = true
         }
-        guard announcesPresence else { return false }
         if [.stop, .leave].contains(departure.intent), raft.leadership != nil {
             take(needs: reviewStop(of: settings.node, raft.incarnation, leaves: departure.intent == .leave))
         }

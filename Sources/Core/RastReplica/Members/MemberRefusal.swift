@@ -20,14 +20,12 @@ public enum MemberRefusal: Error, Hashable, Sendable, CustomStringConvertible {
     /// The change needs a majority of `voters`, and `blockers` are down, behind or full. `isReversible`: the
     /// present voters have a quorum, so they could remove a blocker.
     case quorumAtRisk(voters: [NodeID], blockers: [NodeID], isReversible: Bool)
-    case formatNotActive(FormatVersion, [FormatHolder])
 
     /// The members that prevent the change.
     public var blockers: [NodeID] {
         switch self {
         case .inProgress(let blockers), .quorumAtRisk(_, let blockers, _): blockers
         case .idTaken(let id, _), .urlTaken(_, let id), .notCaughtUp(let id), .beingReplaced(_, let id): [id]
-        case .formatNotActive(_, let holders): holders.map(\.id)
         case .notFound, .wasRemoved, .outdated, .tooManyMembers, .lastVoter: []
         }
     }
@@ -41,15 +39,14 @@ public enum MemberRefusal: Error, Hashable, Sendable, CustomStringConvertible {
         case .lastVoter(let id): "rast members replace \(id) --url URL"
         case .quorumAtRisk(_, let blockers, let isReversible):
             isReversible ? blockers.first.map { "rast members replace \($0) --url URL" } : nil
-        case .notFound, .urlTaken, .outdated, .tooManyMembers, .notCaughtUp, .inProgress, .formatNotActive:
-            nil
+        case .notFound, .urlTaken, .outdated, .tooManyMembers, .notCaughtUp, .inProgress: nil
         }
     }
 
     /// Whether the same request may succeed in a moment.
     var isTemporary: Bool {
         switch self {
-        case .notCaughtUp, .inProgress, .quorumAtRisk, .formatNotActive: true
+        case .notCaughtUp, .inProgress, .quorumAtRisk: true
         case .notFound, .idTaken, .urlTaken, .wasRemoved, .outdated, .tooManyMembers, .beingReplaced,
             .lastVoter:
             false
@@ -81,11 +78,6 @@ public enum MemberRefusal: Error, Hashable, Sendable, CustomStringConvertible {
             "The change needs \(voters.count / 2 + 1) of the voters \(voters.listed), but node "
                 + "\(blockers.listed) is down, lagging or out of space. First bring it back"
                 + (isReversible ? ", remove it, or replace it" : "")
-        case .formatNotActive(let format, let holders):
-            "This request needs format \(format), which is not active yet: "
-                + (holders.isEmpty ? "try again" : holders.map(\.description).joined(separator: "; "))
-                + (holders.contains { $0.cause == .unreachable }
-                    ? ". If that node is permanently lost, remove it with --force" : "")
         }
     }
 }

@@ -46,18 +46,10 @@ public struct MemberSurvey {
     public func holders(of format: FormatVersion) -> [FormatHolder] {
         guard raft.membership.roster.format < format, activeFormat < format else { return [] }
         return formatVoters.compactMap { id in
-            guard let report = currentReport(of: id) else {
-                let isOld = contacts[id]?.isFirstRelease == true && isAnswering(id)
-                return FormatHolder(id: id, cause: isOld ? .oldVersion : .unreachable)
-            }
+            guard let report = currentReport(of: id) else { return FormatHolder(id: id, cause: .unreachable) }
             if report.allows >= format { return nil }
             return FormatHolder(id: id, cause: report.reads < format ? .oldVersion : .holdFormat)
         }
-    }
-
-    /// The reason why a request that needs `format` is refused, for people.
-    public func explanation(ofInactive format: FormatVersion) -> String {
-        MemberRefusal.formatNotActive(format, holders(of: format)).description
     }
 
     /// Whether the member is this node, has answered recently, or was not asked for long yet.

@@ -66,6 +66,11 @@ extension Replica {
     /// Whether this node knows that it is no longer a member.
     public var isRemoved: Bool { contacts.isRemoved }
 
+    /// Whether the cluster has no other voter and no learner.
+    public var isOnlyMember: Bool {
+        isAlone && latestMembership.learners.isEmpty && latestMembership.outgoing.isEmpty
+    }
+
     /// The nodes in `--peers`, without those that were removed since.
     var namedPeers: [NodeID] {
         let removed = latestMembership.roster.removed
@@ -141,17 +146,14 @@ extension Replica {
         contacts.nextRoundAt = now + ReplicaTimes.greeting
         updateContacts()
         updateIdentity()
-        guard settings.newestFormat > .first else { return }
         askFormerAddress()
         if isCopy { return }
         let isUrgent = continueDeparture()
         var report = ownReport
-        if announcesPresence, ownPresence.intent != .stay { report.presence = ownPresence }
+        if ownPresence.intent != .stay { report.presence = ownPresence }
         for at in contacts.all.indices {
             // The reports tell whether an election is under way, and so whether requests wait for it.
-            if isUrgent || leaderlessSince != nil && activeFormat >= .vitals {
-                contacts.all[at].nextAskAt = now
-            }
+            if isUrgent || leaderlessSince != nil { contacts.all[at].nextAskAt = now }
             contacts.all[at].ask(report, at: now, &effects)
         }
         report.presence = nil
@@ -177,33 +179,24 @@ extension Replica {
         let known = knownConfiguration
         let isSameCluster = request.cluster != nil && request.cluster == bootstrap.cluster
         var response = ownReport
-        let format = known.membership.roster.format
-        if isSameCluster || request.cluster == nil, request.configuration < known.index,
-            format >= .memberRecords, format <= request.reads
-        {
-            response.members = known.membership
-        }
-        if isSameCluster || request.cluster == nil || bootstrap.cluster == nil,
-            min(format, request.reads) >= .tokens
-        {
-            response.protection = protection.announced
-        }
-        if isSameCluster, min(format, request.reads) >= .folderVersions { response.past = ownPastReport }
-        if min(format, request.reads) < .pastMemoryReports { response.past?.memoryBytes = nil }
-        if isSameCluster, min(format, request.reads) >= .alarmReports {
+        if isSameCluster {
+            response.past = ownPastReport
             response.alarms = alarms(of: settings.node)
-        }
-        if isSameCluster, min(format, request.reads) >= .leaderPriorities {
             response.leadership = ownLeadershipReport
+            response.vitals = ownVitals
         }
-        if isSameCluster, min(format, request.reads) >= .vitals { response.vitals = ownVitals }
-        if isSameCluster || request.cluster == nil, min(format, request.reads) >= .presence {
+        if isSameCluster || request.cluster == nil {
+            if request.configuration < known.index, known.membership.roster.format <= request.reads {
+                response.members = known.membership
+            }
             response.presence = presence(answering: request)
-        }
-        if !isSameCluster, request.cluster != nil, request.reads >= .alarmReports, isRestored {
+        } else if isRestored {
             response.restoredLogEnd = raft.log.lastIndex
         }
-        if request.reads >= .etcdAddresses { response.etcdAddress = settings.etcdAddress }
+        if isSameCluster || request.cluster == nil || bootstrap.cluster == nil {
+            response.protection = protection.announced
+        }
+        response.etcdAddress = settings.etcdAddress
         effects.append(.answer(exchange, response.encoded))
         noteIfDuplicate(request)
 
@@ -272,13 +265,6 @@ extension Replica {
         }
         if !peer.isProbe { stopIfOpeningIsRefused(by: report) }
         updateIdentity()
-        proposeRosterIfDue()
-    }
-
-    /// A peer has answered `announce` with `404`: it runs 0.1.0.
-    public mutating func announcementNotUnderstood(by peer: NodeID) {
-        guard let at = contacts.position(of: peer) else { return }
-        contacts.all[at].answered(with: nil)
         proposeRosterIfDue()
     }
 }

@@ -56,7 +56,6 @@ extension Replica {
 
     private func candidacy(of id: NodeID) -> Candidacy? {
         guard let incarnation = raft.progress(of: id)?.incarnation else { return nil }
-        guard activeFormat >= .leaderPriorities else { return Candidacy(id) }
         guard let report = contacts[id]?.report, report.incarnation == incarnation,
             let offer = report.leadership, offer.isReady
         else { return nil }

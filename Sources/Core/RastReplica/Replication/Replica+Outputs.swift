@@ -196,8 +196,7 @@ extension Replica {
             let isCurrent =
                 health.isUnopposed && !health.isStalled && raft.leadership?.isTransferring == false
             if isCurrent, raft.log.term(at: raft.commit) == raft.term { envelope.leaderCommit = raft.commit }
-            envelope.isStalled =
-                envelope.format >= .healthReports && (health.isStalled || leading.hashCheck.lacksMajority)
+            envelope.isStalled = health.isStalled || leading.hashCheck.lacksMajority
         }
         envelope.encode(into: &head)
         var body = given
@@ -225,7 +224,7 @@ extension Replica {
             hashExchange = verifier.answer(isDiverged: stateIntegrity == .diverged)
         }
         var envelope = Envelope(cluster: cluster, message: message, hashExchange: hashExchange)
-        envelope.lacksReaders = formats.ofLeader >= .reportedReaders && !hasReaders
+        envelope.lacksReaders = !hasReaders
         envelope.encode(into: &bytes)
         effects.append(.answer(exchange, bytes))
     }

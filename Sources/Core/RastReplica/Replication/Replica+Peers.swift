@@ -74,11 +74,6 @@ extension Replica {
     /// Whether a client could notice that this node learns of a commit late.
     var hasReaders: Bool { progress.keepsEvents || now < readersStayUntil }
 
-    /// Whether this peer tells its followers of each commit at once, when it leads. Released versions do not.
-    public func announcesCommits(_ peer: NodeID) -> Bool {
-        contacts.position(of: peer).flatMap { contacts.all[$0].reads } ?? .first >= .announcedCommits
-    }
-
     private mutating func refusal(ofRequest envelope: Envelope) -> PeerRefusal? {
         let route = envelope.route
         let isFromLeader = route == .heartbeat || route == .append || route == .snapshot
@@ -95,7 +90,7 @@ extension Replica {
         if route == .vote || route == .preVote, successorCluster != nil {
             return .notReady("this node's --join names a restored cluster")
         }
-        return envelope.misdirection(in: cluster, settings, raft.membership).map { .wrongCluster($0) }
+        return envelope.misdirection(in: cluster, settings).map { .wrongCluster($0) }
             ?? refusal(ofPossibleCopy: envelope)
     }
 
@@ -120,7 +115,7 @@ extension Replica {
             guard isRunning, !isCopy, let cluster = bootstrap.cluster else { return true }
             let envelope = try Envelope.answer(route, body)
             guard envelope.message.from == peer,
-                envelope.misdirection(in: cluster, settings, raft.membership) == nil
+                envelope.misdirection(in: cluster, settings) == nil
             else {
                 effects.append(.report(.refusedPeer(peer, "a response for another node or cluster")))
                 return false
@@ -182,9 +177,7 @@ extension Replica {
 
 extension Envelope {
     /// The reason why this message is not for a node, if there is one.
-    fileprivate func misdirection(
-        in own: ClusterID, _ settings: Replica.Options, _ members: Membership
-    ) -> String? {
+    fileprivate func misdirection(in own: ClusterID, _ settings: Replica.Options) -> String? {
         if cluster != own {
             return "this node belongs to cluster \(own), the message is for cluster \(cluster)"
         }
@@ -192,11 +185,8 @@ extension Envelope {
             return "this is node \(settings.node), the message is for node \(message.to)"
         }
         // The leader may belong to a later configuration than the last one in this node's log (thesis §4.1).
-        // From format 2 on, `--peers` need not name it either.
-        let isKnown =
-            format >= .memberRecords || message.body.isAnswer
-            || members.contains(message.from) || settings.peers.contains(message.from)
-        if message.from == settings.node || !isKnown {
+        // So any other node may be the sender.
+        if message.from == settings.node {
             return "node \(message.from) is not a peer of node \(settings.node)"
         }
         return nil

@@ -39,8 +39,6 @@ struct ReplicationHealth: Sendable {
     /// A follower has got a heartbeat of its leader.
     mutating func heard(_ heartbeat: Envelope, applied: LogIndex, at now: Instant, lagMax: Interval) {
         isStalled = heartbeat.isStalled
-        // Format 1 does not report the leader's commit index.
-        if heartbeat.format == .first { (isBehind, awaited) = (false, nil) }
         if let (commit, since) = awaited, commit <= applied || now - since > lagMax {
             isBehind = now - since > lagMax
             if commit <= applied { awaited = nil }

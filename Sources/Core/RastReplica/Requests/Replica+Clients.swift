@@ -11,7 +11,6 @@ extension Replica {
         idempotencyKey: IdempotencyKey? = nil,
         for ticket: Ticket, until deadline: Instant
     ) {
-        if case .kept = lifetime, refuses(.expiryWrites, ticket) { return }
         let growth = StoreGrowth(
             keyCount: key.count, contentTypeCount: contentType.count, valueCount: value.count,
             lifetime: lifetime, idempotencyKey: idempotencyKey)
@@ -35,7 +34,6 @@ extension Replica {
         for ticket: Ticket,
         until deadline: Instant
     ) {
-        if key.count > Command.shortKeyBytesMax, refuses(.longKeys, ticket) { return }
         propose(StoreGrowth(idempotencyKey: idempotencyKey), idempotencyKey, for: ticket, until: deadline) {
             Command.appendDelete(
                 key: key, precondition: precondition, idempotencyKey: idempotencyKey, at: $0, to: &$1)
@@ -50,7 +48,6 @@ extension Replica {
         _ transaction: Transaction, idempotencyKey: IdempotencyKey? = nil, for ticket: Ticket,
         until deadline: Instant, onFollower: Bool = false
     ) {
-        if let format = transaction.requiredFormat, refuses(FormatVersion(format), ticket) { return }
         if transaction.isReadOnly { return read(for: ticket, until: deadline, onFollower: onFollower) }
         propose(
             StoreGrowth(transaction, idempotencyKey: idempotencyKey), keys: .of(transaction), idempotencyKey,
@@ -75,10 +72,8 @@ extension Replica {
         _ lease: UInt64?, ttlMilliseconds: UInt64, idempotencyKey: IdempotencyKey? = nil, for ticket: Ticket,
         until deadline: Instant
     ) {
-        let format = Lease.requiredFormat(lease, ttlMilliseconds: ttlMilliseconds)
-        if let format, refuses(FormatVersion(format), ticket) { return }
         let growth = StoreGrowth.lease(idempotencyKey: idempotencyKey, hasCreator: author != nil)
-        let (id, orNext) = lease == nil ? nextLeaseID : (lease, false)
+        let (id, orNext) = (lease ?? nextLeaseID, lease == nil)
         propose(growth, idempotencyKey, for: ticket, until: deadline) {
             Command.appendGrant(
                 id, orNext: orNext, ttlMilliseconds: ttlMilliseconds, idempotencyKey: idempotencyKey, at: $0,
@@ -93,8 +88,6 @@ extension Replica {
         _ lease: UInt64, within prefixes: [[UInt8]]? = nil, idempotencyKey: IdempotencyKey? = nil,
         for ticket: Ticket, until deadline: Instant
     ) {
-        if prefixes != nil, refuses(.restrictedRevoke, ticket) { return }
-        if lease > Lease.idMax, refuses(.pastRevisions, ticket) { return }
         let growth = StoreGrowth(idempotencyKey: idempotencyKey)
         let place = propose(growth, idempotencyKey, for: ticket, until: deadline) {
             if let prefixes {
@@ -108,25 +101,17 @@ extension Replica {
 
     /// Proposes a rare command. By default it adds no key. Answered by `.replied` or `.failed`.
     public mutating func administer(
-        in format: FormatVersion, growth: StoreGrowth? = nil, idempotencyKey: IdempotencyKey? = nil,
+        growth: StoreGrowth? = nil, idempotencyKey: IdempotencyKey? = nil,
         for ticket: Ticket, until deadline: Instant,
         _ append: (ClusterTime, inout [UInt8]) -> Void
     ) {
-        if refuses(format, ticket) { return }
         propose(
             growth ?? StoreGrowth(idempotencyKey: nil), keys: .unknown, idempotencyKey, for: ticket,
             until: deadline, append)
     }
 
     /// Whether this node would propose an undo.
-    public var acceptsUndos: Bool { isServing && raft.role == .leader && logFormat >= .undo }
-
-    /// Fails a request that needs a format which the leader has not activated. Returns whether it does.
-    public mutating func refuses(_ format: FormatVersion, _ ticket: Ticket) -> Bool {
-        guard usableFormat < format, knownLeader != nil else { return false }
-        effects.append(.failed(ticket, .formatNotActive(format)))
-        return true
-    }
+    public var acceptsUndos: Bool { isServing && raft.role == .leader }
 
     /// Starts a linearizable read. `.readable` follows when the store may be read for it.
     ///
@@ -189,7 +174,7 @@ extension Replica {
         var clock = wallClock.map {
             LeaderClock(wallClockMilliseconds: $0, at: time, versionBytesMax: past.versionBytes)
         }
-        if clock?.isClose(to: leading.clock) != false || logFormat < .versions { clock = nil }
+        if clock?.isClose(to: leading.clock) != false { clock = nil }
         if let clock { leading.clock = clock }
         cache.append(index: place.index, term: place.term) {
             origin?.appendOpening(to: &$0)

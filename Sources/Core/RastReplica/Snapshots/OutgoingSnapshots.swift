@@ -80,9 +80,8 @@ struct OutgoingSnapshots: Sendable {
         for at in transfers.indices where transfers[at].resumeAt <= now {
             if now - transfers[at].activeAt > timeout { transfers[at].rewind() }
             var one = transfers[at]
-            let isPipelined = one.isAdvancing && contacts[one.peer]?.reads ?? .first >= .pipelinedChunks
             let (bytes, window) = (one.snapshot.bytes, UInt64(Self.chunksInFlightMax) * chunkBytes)
-            let fits = isPipelined && one.requested < bytes && one.requested - one.offset < window
+            let fits = one.isAdvancing && one.requested < bytes && one.requested - one.offset < window
             guard one.loading == nil, one.requested == one.offset || fits else { continue }
             // A peer that has the whole file, but has not reported the installation, gets the last chunk
             // again. It may have received chunks of another size from an earlier leader.

@@ -21,11 +21,10 @@ extension Replica {
         var alarms: MemberAlarms = isStoreFull ? .storeFull : []
         if raft.diskSpace != .plenty { alarms.insert(.diskFull) }
         if raft.votingStatus == .corrupted || stateIntegrity != .trusted { alarms.insert(.corrupted) }
-        guard activeFormat >= .vitals else { return alarms }
         if cannotCallLeader { alarms.insert(.leaderUnreachable) }
         if raft.votingStatus != .healthy || disk.hasFailed { alarms.insert(.noVote) }
         if gauges.seemsSlow { alarms.insert(.slowSync) }
-        if identity.state.isInConflict, activeFormat >= .conflictAlarms { alarms.insert(.otherCluster) }
+        if identity.state.isInConflict { alarms.insert(.otherCluster) }
         return alarms
     }
 

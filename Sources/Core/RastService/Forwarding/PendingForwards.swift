@@ -11,7 +11,6 @@ struct PendingForward {
     let leader: NodeID
     /// The only term in which a numbered request can be proposed.
     let term: Term
-    /// Before format 6, every write is `.untraceable`.
     let kind: Forwarding.Kind
     var deadline: Instant
     let leaderlessDeadline: Instant

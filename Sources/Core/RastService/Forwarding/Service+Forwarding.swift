@@ -18,7 +18,7 @@ extension Service {
         var header = ForwardingHeader(
             cluster: cluster, from: node, incarnation: replica.raft.incarnation, to: order.leader,
             term: replica.raft.term)
-        if replica.usableFormat >= .writeOrigins { header.number = forwards.lastNumber }
+        header.number = forwards.lastNumber
         var line: [UInt8] = []
         line.reserveCapacity(144)
         header.encode(into: &line)
@@ -29,7 +29,7 @@ extension Service {
             client: client, isUrgent: order.isUrgent)
         var pending = PendingForward(
             number: request.number, ticket: ticket, leader: order.leader, term: header.term,
-            kind: header.number != nil || order.kind == .repeatable ? order.kind : .untraceable,
+            kind: order.kind,
             deadline: now + order.timeout + ForwardingTimes.forwardingGrace,
             leaderlessDeadline: now + order.leaderlessTimeout + ForwardingTimes.forwardingGrace)
         if pending.isTraceable { pending.request = request }
@@ -54,7 +54,7 @@ extension Service {
         if let response, !pending.isTraceable || !response.isTimeout {
             // A node that still lacks a write that it has answered is behind, and must not slow its clients.
             guard !hasApplied(response), replica.store.revision >= forwards.passedRevision,
-                let leader = state.otherLeader, replica.announcesCommits(leader)
+                state.otherLeader != nil
             else { return pass(response, number) }
             pending.response = response
             forwards.early.append((number, min(now + replica.settings.heartbeat, pending.deadline)))

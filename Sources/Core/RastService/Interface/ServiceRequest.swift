@@ -53,8 +53,8 @@ public enum ServiceOperation: Sendable {
     /// `within`: the prefixes that all keys of the lease must have; nil for any keys.
     indirect case revoke(lease: UInt64, within: [[UInt8]]?, IdempotencyKey?)
     case administer(AdminCommand)
-    /// The request needs a format that the frontend has not seen active. Answered by `.failed`.
-    case requireFormat(FormatVersion)
+    /// The frontend knows no leader. Answered by `.failed`, with the reason.
+    case requireLeader
     /// Whether a value of this size would be accepted now, so that its client may send it. Answered by
     /// `.accepted`, or by `.failed`.
     case offer(key: ByteSlice, valueBytes: Int)
@@ -85,7 +85,7 @@ public enum ServiceOperation: Sendable {
     public var isProposal: Bool {
         switch self {
         case .put, .delete, .deleteRange, .transact, .grant, .revoke, .administer: true
-        case .requireFormat, .offer, .read, .query, .status, .readiness, .members, .metrics, .takeSnapshot,
+        case .requireLeader, .offer, .read, .query, .status, .readiness, .members, .metrics, .takeSnapshot,
             .transferLeadership, .changeMembers, .forward, .forwardedWrite, .peer:
             false
         }
@@ -106,17 +106,6 @@ public enum AdminCommand: Sendable {
     indirect case importKeys(KeyImport)
     /// Without `bytes`, it removes the quota.
     indirect case setQuota(prefix: [UInt8], bytes: Int?)
-
-    var format: FormatVersion {
-        switch self {
-        case .compact: .pastRevisions
-        case .createToken, .revokeToken, .revert, .forget, .importKeys: .tokens
-        case .undo: .undo
-        case .updateToken(let update): update.changesSingleGrants ? .singleGrantUpdates : .tokenUpdates
-        case .revokeFileToken: .fileTokenRevocations
-        case .setQuota: .quotas
-        }
-    }
 
     func append(at time: ClusterTime, to out: inout [UInt8]) {
         switch self {

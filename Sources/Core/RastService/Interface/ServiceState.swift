@@ -13,8 +13,6 @@ public struct ServiceState: Sendable {
     public internal(set) var isRemoved = false
     /// The leader, if it is another node and was heard within the election timeout.
     public internal(set) var otherLeader: NodeID?
-    /// That leader cannot change the members.
-    public internal(set) var followsFirstRelease = false
     /// Writes are refused for lack of disk space, here or on a majority of the members.
     public internal(set) var lacksDiskSpace = false
     /// The newest format that requests may use.
@@ -30,7 +28,7 @@ public struct ServiceState: Sendable {
     public internal(set) var lacksPast = true
     /// The history has the events after this revision.
     public internal(set) var historyFloor = Revision.empty
-    /// The events after this revision have their previous records; nil before format 3.
+    /// The events after this revision have their previous records; nil while the store is empty.
     public internal(set) var previousFloor: Revision?
     /// The revision before which a client of etcd's API has compacted the history; 0 if none has.
     public internal(set) var lastCompaction = Revision(0)
@@ -51,6 +49,8 @@ public struct ServiceState: Sendable {
     public internal(set) var tokens: TokenSet?
     /// Clients need a token, even if this node knows none (rule 39).
     public internal(set) var requiresTokens = false
+    /// This node is the only member of its cluster, so it needs no peers.
+    public internal(set) var isOnlyMember = false
     /// The number of log batches that this node has synced. Lists are throttled while it rises.
     public internal(set) var logBatches: UInt64 = 0
 

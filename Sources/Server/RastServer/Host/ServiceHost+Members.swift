@@ -10,8 +10,6 @@ internal import RastSystem
 
 /// The reports about the other members, as far as the log has them.
 struct MemberHealth {
-    /// Members that `--peers` does not name.
-    var unnamed: [NodeID] = []
     /// The configuration that `--peers` was last compared with, and the differences from it.
     var comparedIndex = LogIndex.zero
     var differences: [String] = []
@@ -37,11 +35,6 @@ extension ServiceHost {
                 "disks are still full after deletes: the history before revision \(revision) is dropped")
         }
         probeHandshakes()
-        let membership = core.service.replica.raft.membership
-        guard membership.roster.format < .memberRecords, configuration.join == nil else { return }
-        for id in membership.all where id != configuration.node && peers.place(of: id) == nil {
-            reportUnnamed(id)
-        }
     }
 
     /// Logs how `--peers` differs from the members in the log, once for each difference.
@@ -72,16 +65,5 @@ extension ServiceHost {
             )
         }
         health.differences = differences
-    }
-
-    /// An entry that was removed from `--peers` leaves a member in the log, which still counts.
-    private mutating func reportUnnamed(_ id: NodeID) {
-        if health.unnamed.contains(id) { return }
-        health.unnamed.append(id)
-        log.warning(
-            """
-            node \(id) is a member of the cluster, but --peers does not name it. This node cannot reach it, \
-            and it still counts toward the majority: name it in --peers again, and keep it running
-            """)
     }
 }

@@ -20,7 +20,7 @@ extension Checkers {
         let expected = copy.contents
         let good = copy.disk
         let files: [File]
-        if started.journal.format >= .recordedLogEnd, random.happens(300_000) {
+        if StorageRules(started.journal.format).recordsLogEnd, random.happens(300_000) {
             // The last segment is that of the start above, and has no entries.
             files = copy.segments.sorted().suffix(1 + random.index(3)).map { .segment($0) }
             for file in files { copy.disk.remove(file) }

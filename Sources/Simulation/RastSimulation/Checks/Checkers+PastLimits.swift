@@ -51,9 +51,7 @@ extension Checkers {
     /// A leader may lower a limit of the store only if a majority wants that. Called after each iteration.
     func checkLoweredLimits(_ node: Machine) throws(Violation) {
         guard let process = node.process else { return }
-        guard process.leads, !hasSmallDisks, process.replica.logFormat >= .folderVersions,
-            process.replica.store.revision > .empty
-        else {
+        guard process.leads, !hasSmallDisks, process.replica.store.revision > .empty else {
             process.pastLimits = nil
             return
         }
@@ -88,7 +86,7 @@ extension Checkers {
         let ids = members.voters + members.rising
         let seated = nodes.filter { ids.contains($0.id) && $0.isStarted && !$0.isPaused }
         let flags = seated.compactMap { $0.process.map { PastLimitValues($0.replica.settings) } }
-        guard flags.count == ids.count, leader.replica.logFormat >= .folderVersions else { return nil }
+        guard flags.count == ids.count, !leader.replica.isOpening else { return nil }
         if hasSmallDisks, !members.rising.isEmpty { return nil }
         guard seated.count(where: hasSmallDisk) <= seated.count / 2 else {
             let bytes = past.versionBytes + past.history.memoryBytes

@@ -66,9 +66,12 @@ extension FaultInjector {
             return
         }
         let bytes = DurableState.bytes(of: slices)
-        let isNewest = bytes.indices.contains { bytes[$0] == 0x22 && bytes[$0...].starts(with: Self.activation) }
+        let isNewest = bytes.indices.contains {
+            bytes[$0] == 0x22 && bytes[$0...].starts(with: Self.activation)
+        }
         guard isNewest, node.disk.afterWorstLoss.markedFormat < .newest else { return }
-        throw Violation("format: node \(node.id) activates a format in a directory that older versions accept")
+        throw Violation(
+            "format: node \(node.id) activates a format in a directory that older versions accept")
     }
 
     private static let activation = Array("\"format\":\(FormatVersion.newest),\"records\":".utf8)

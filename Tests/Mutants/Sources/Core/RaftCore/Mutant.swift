@@ -139,8 +139,6 @@ public enum Mutant: String, CaseIterable, Sendable {
     case delayedWriteApplied
     /// A write with the slot's sequence counts as a retry, whatever the rest of its key.
     case cloneTakenForRetry
-    /// The leader writes slots into a log whose format lacks them.
-    case slotBeforeActivation
     /// Each write in a slot stores a reply of its own.
     case replyStoredPerWrite
     /// The leader admits new slots although the idempotency table is full.
@@ -174,8 +172,10 @@ public enum Mutant: String, CaseIterable, Sendable {
     // Formats and members.
     /// A leader activates its newest format without the reports of the other members (rule 29).
     case formatActivatedEarly
-    /// A leader proposes a command of a format that is not active (rule 29).
-    case commandBeforeActivation
+    /// A leader serves clients before it has activated a served format (rule 29).
+    case oldFormatServed
+    /// A leader never activates a served format for old data (rule 29).
+    case openingNeverEnds
     /// Entries of a newer format are written to a directory that older versions accept (rule 29).
     case directoryNotMarked
     /// A leader admits a removed node because `--peers` names it (rule 30).

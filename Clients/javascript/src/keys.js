@@ -82,7 +82,8 @@ export async function readKey(cluster, key, options) {
     const entries = await readRange(cluster, { ...options, query: { start: key, end: `${key}\0` } });
     return entries.length ? { entry: entries[0], revision: entries.revision } : null;
   }
-  const reply = await cluster.send('GET', path, { query: { format: 'json' }, ...options }).catch(ignoring('key_not_found'));
+  const request = { query: { format: 'json' }, ...options };
+  const reply = await cluster.send('GET', path, request).catch(ignoring('key_not_found'));
   return reply && { entry: entryFrom(reply.json()), revision: reply.revision };
 }
 

@@ -17,6 +17,7 @@ import { within } from './waiting.js';
  * @property {Record<string, string>} [headers]
  * @property {import('../types.cjs').Value} [body]
  * @property {boolean} [isStream]
+ * @property {boolean} [isUnkeyedWrite]
  * @property {() => void} [onConnect]
  * @property {import('./waiting.js').Signal} [signal]
  */
@@ -29,11 +30,12 @@ export class Reply {
   data = new Uint8Array();
 
   /** @param {string} endpoint @param {import('./transports.js').Head} head @param {() => void} close */
-  constructor(endpoint, { status, header, read }, close) {
+  constructor(endpoint, { status, header, read, mayBeRepeated = false }, close) {
     this.endpoint = endpoint;
     this.status = status;
     this.isSuccess = status >= 200 && status < 300;
     this.revision = Number(header('rast-revision') ?? 0);
+    this.mayBeRepeated = mayBeRepeated;
     this.header = header;
     this.read = read;
     this.close = close;

@@ -163,7 +163,10 @@ export class RetryPlan {
     }
     this.#isInFlight = true;
     const { deadline } = this;
-    return { method, target, headers, body, isStream, silenceMs, deadline, credentials: this.#credentials };
+    const isUnkeyedWrite = this.#isWrite && !('idempotency-key' in headers);
+    return {
+      method, target, headers, body, isStream, isUnkeyedWrite, silenceMs, deadline, credentials: this.#credentials,
+    };
   }
 
   /** Returns how long the node may be silent, and a query with the matching limits for the node. */
@@ -191,6 +194,7 @@ export class RetryPlan {
    */
   classify(reply) {
     this.#isInFlight = false;
+    this.#isInDoubt ||= this.#isWrite && reply.mayBeRepeated;
     const { code = String(reply.status), detail = 'the response has no details', outcome } = reply.fields();
     if (code === 'idempotency_full') this.#fullTableDetail = detail;
     if (TEMPORARY_STATUSES.includes(reply.status) || code === 'tls_required') {

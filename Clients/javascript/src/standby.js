@@ -1,5 +1,5 @@
 // Keeps held locks alive from another thread while the application blocks the event loop.
-import { hrtime } from 'node:process';
+import { hrtime, versions } from 'node:process';
 import { Worker } from 'node:worker_threads';
 import { now } from './clock.js';
 import { RENEWING_PROGRAM } from './standby-thread.js';
@@ -38,7 +38,8 @@ function startThread() {
 }
 
 export function stopIdleThread() {
-  if (active.size) return;
+  // Bun crashes when it terminates a thread that has sent requests. The thread does not keep the process running.
+  if (active.size || versions.bun) return;
   thread?.terminate();
   thread = undefined;
 }

@@ -11,6 +11,7 @@ import { now } from './clock.js';
  * @typedef {object} Head The start of a response.
  * @property {number} status
  * @property {(name: string) => string | null | undefined} header
+ * @property {boolean} [mayBeRepeated] The runtime may have sent the request twice, and this is the second response.
  * @property {() => boolean} [hasArrived] Whether the whole body is in memory, so that reading it needs no timer.
  * @property {() => Promise<Uint8Array | undefined>} read Returns the next part of the body, or undefined at its end.
  */
@@ -55,7 +56,12 @@ export function sendWithFetch(fetch, url, headers, { method, body, onConnect }) 
   }
 }
 
-/** Connections that are kept open for later requests. Idle connections do not keep the process alive. */
+/**
+ * Connections that are kept open for later requests. Idle connections do not keep the process alive.
+ *
+ * If a reused connection breaks, Deno and Bun silently send the request again, although it may have been applied. Deno
+ * can be kept from that. On Bun, a write without an idempotency key gets a new connection instead.
+ */
 export class Pool {
   /** @type {Map<string, { agent: any, tls?: object }>} */
   #agents = new Map();
@@ -63,23 +69,24 @@ export class Pool {
   #avoidedUntil = -Infinity;
 
   /** @param {string} url @param {Record<string, string>} headers @param {Attempt} attempt @returns {Transfer} */
-  send(url, headers, { method, body, credentials, onConnect }) {
+  send(url, headers, { method, body, credentials, isUnkeyedWrite, onConnect }) {
     const isSecure = url.startsWith('https:');
     const library = isSecure ? https : http;
-    const agent = this.#agent(library, isSecure ? 'https' : 'http', credentials.tls);
-    if (versions.bun) agent.keepAlive = !this.#isClosed && now() > this.#avoidedUntil;
+    const mayReuse = !versions.bun || (!isUnkeyedWrite && now() > this.#avoidedUntil);
+    const agent = this.#agent(isSecure, mayReuse, credentials.tls);
+    let isReused = false;
     const request = library.request(url, { agent, method, headers: completed(headers, method, body) });
     /** @type {Transfer} */
     const transfer = {
       head: new Promise((resolve, reject) => {
         request.on('error', reject);
-        request.on('response', (/** @type {any} */ response) => resolve(headOf(response)));
+        request.on('response', (/** @type {any} */ response) => resolve(headOf(response, mayReuse)));
       }),
       mayBeSent: false,
       close: isSilent => {
         request.destroy();
         // A load balancer that has forgotten one connection has probably forgotten all.
-        if (isSilent && request.reusedSocket) closeIdle(agent);
+        if (isSilent && isReused) closeIdle(agent);
         if (isSilent) this.#avoidedUntil = now() + BUN_AVOIDANCE_MS;
       },
     };
@@ -88,6 +95,8 @@ export class Pool {
       onConnect?.();
     }
     request.on('socket', (/** @type {any} */ socket) => {
+      isReused = request.reusedSocket;
+      if (versions.deno) request.reusedSocket = false;
       if (socket.connecting) socket.once(isSecure ? 'secureConnect' : 'connect', noteConnection);
       else noteConnection();
     });
@@ -101,14 +110,15 @@ export class Pool {
     for (const { agent } of this.#agents.values()) retire(agent);
   }
 
-  /** @param {any} library @param {string} scheme @param {Attempt['credentials']['tls']} tls */
-  #agent(library, scheme, tls) {
-    const known = this.#agents.get(scheme);
+  /** @param {boolean} isSecure @param {boolean} mayReuse @param {Attempt['credentials']['tls']} tls */
+  #agent(isSecure, mayReuse, tls) {
+    const kind = `${isSecure} ${mayReuse}`;
+    const known = this.#agents.get(kind);
     if (known && known.tls === tls) return known.agent;
     // Connections keep the certificate with which they were opened.
     if (known) retire(known.agent);
-    const agent = new library.Agent({
-      keepAlive: !this.#isClosed,
+    const agent = new (isSecure ? https : http).Agent({
+      keepAlive: mayReuse && !this.#isClosed,
       timeout: IDLE_MS_MAX,
       // By default, Node.js 18 tries only the first address of a host.
       autoSelectFamily: true,
@@ -116,7 +126,7 @@ export class Pool {
       // Bun ignores the context.
       ...tls?.pem,
     });
-    this.#agents.set(scheme, { agent, tls });
+    this.#agents.set(kind, { agent, tls });
     return agent;
   }
 }
@@ -146,9 +156,9 @@ function completed(headers, method = 'GET', body = undefined) {
 
 /**
  * The body is read only on demand, so a slow consumer of a watch slows down its node instead of filling the memory.
- * @param {any} response @returns {Head}
+ * @param {any} response @param {boolean} mayReuse @returns {Head}
  */
-function headOf(response) {
+function headOf(response, mayReuse) {
   let wake = () => {};
   for (const event of ['readable', 'end', 'close', 'error']) response.on(event, () => wake());
   async function read() {
@@ -160,5 +170,6 @@ function headOf(response) {
     }
   }
   const hasArrived = () => response.complete;
-  return { status: response.statusCode, header: name => response.headers[name], read, hasArrived };
+  const mayBeRepeated = mayReuse && Boolean(versions.bun);
+  return { status: response.statusCode, header: name => response.headers[name], read, hasArrived, mayBeRepeated };
 }

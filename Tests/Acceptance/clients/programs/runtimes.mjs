@@ -58,11 +58,41 @@ async function aLockSurvivesForgottenConnections() {
   for (const socket of sockets) socket.destroy();
 }
 
+/** The server stands for a node that applies a write, loses its response, and refuses every repetition. */
+async function aLostResponseLeavesAWriteInDoubt() {
+  let writes = 0;
+  const sockets = [];
+  const server = createServer(socket => {
+    sockets.push(socket.on('error', () => {}));
+    const respond = status => socket.write(`HTTP/1.1 ${status} Status\r\nContent-Length: 2\r\n\r\n{}`);
+    socket.on('data', data => {
+      if (String(data).startsWith('GET')) respond(200);
+      else if (writes++ === 0) socket.end();
+      else respond(401);
+    });
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const client = new Rast({ endpoints: `http://127.0.0.1:${server.address().port}` });
+  // Only the first of these routes takes an idempotency key.
+  for (const [path, attempts] of [['/kv/a', 2], ['/cluster/tokens/a', 1]]) {
+    writes = 0;
+    await client.call('GET', '/status');
+    await assert.rejects(client.call('DELETE', path), { mayBeApplied: true });
+    assert.equal(writes, attempts);
+  }
+  await client.close();
+  server.close();
+  for (const socket of sockets) socket.destroy();
+}
+
 async function main() {
   await callsAndWatchesWork();
   await onlyTheConfiguredCaIsTrusted();
   await aLockSurvivesABlockedEventLoop();
-  if (process.argv.includes('connections')) await aLockSurvivesForgottenConnections();
+  if (process.argv.includes('connections')) {
+    await aLostResponseLeavesAWriteInDoubt();
+    await aLockSurvivesForgottenConnections();
+  }
   console.log('done');
 }
 

@@ -14,10 +14,12 @@ public struct PeerSecrets: Equatable, Sendable {
     /// Lines that begin with `#` are comments. A file of random bytes, of PEM, or of wrapped Base64 with a
     /// short last line is one secret.
     public init?(file: [UInt8]) {
-        let text = file.dropFirst(file.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0)
+        let text = Notation.text(ofFile: file) ?? file
         let lines = text.split { $0 == 0x0A || $0 == 0x0D }.map { $0.filter { $0 != 0x20 && $0 != 0x09 } }
             .filter { !$0.isEmpty && $0[0] != UInt8(ascii: "#") }
-        guard isUTF8(file.span), !lines.joined().contains(where: { $0 < 0x20 }) else {
+        // Random bytes may begin like UTF-16, but do not decode to ASCII.
+        let isText = isUTF8(file.span) || text.allSatisfy { $0 < 0x80 }
+        guard isText, !lines.joined().contains(where: { $0 < 0x20 }) else {
             guard file.count >= Self.bytesMin else { return nil }
             all = [file]
             return

@@ -1,148 +1,58 @@
-// Certificates and keys as PEM text (RFC 7468), with explanations for files that are something else.
+// Reads and writes certificates and keys as PEM text (RFC 7468).
 internal import CRastOpenSSL
 internal import Glibc
+internal import RastJSON
 
 struct PEMFile {
-    private struct PEMSection {
-        let label: String
-        /// The traditional form of an encrypted key has headers.
-        let hasHeaders: Bool
-        let der: [UInt8]
-
-        var isCertificate: Bool { label == "CERTIFICATE" || label == "X509 CERTIFICATE" }
-        var isKey: Bool { label.hasSuffix("PRIVATE KEY") }
-    }
-
     /// Twenty times the size of a system's list of roots.
     private static let bytesMax = 4 << 20
 
     private let path: String
-    private var sections: [PEMSection] = []
-    private let isDER: Bool
+    private let text: [UInt8]
 
     init(path: String) throws(TLSError) {
         try OpenSSL.requireProvider()
-        ERR_clear_error()
-        defer { ERR_clear_error() }
         let bytes = try Self.contents(of: path)
         self.path = path
-        isDER = bytes.first == 0x30
-        if bytes.isEmpty { throw TLSError("\(path): the file is empty; write the PEM text to it") }
-        if bytes.starts(with: [0xff, 0xfe]) || bytes.starts(with: [0xfe, 0xff]) {
-            throw TLSError("\(path): the file is in UTF-16; save it as UTF-8")
-        }
-        // PEM is ASCII. This removes byte order marks, also those in the middle of concatenated files.
-        let text = try Self.normalized(bytes.filter { $0 < 0x80 }, in: path)
-        guard let input = BIO_new(BIO_s_mem()) else { throw OpenSSL.failure(to: "read \(path)") }
-        defer { BIO_free(input) }
-        BIO_write(input, text, Int32(text.count))
-        while let section = Self.nextSection(input) { sections.append(section) }
-        guard ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE else {
-            throw TLSError(
-                "\(path): PEM block \(sections.count + 1) is incomplete or corrupted; copy the file again")
-        }
-    }
-
-    /// Puts each boundary on a line of its own, without indentation. OpenSSL skips any other block silently.
-    private static func normalized(_ bytes: [UInt8], in path: String) throws(TLSError) -> [UInt8] {
-        var text = ""
-        var isAfterHeader = false
-        for var line in String(decoding: bytes, as: UTF8.self).split(whereSeparator: \.isNewline) {
-            line = line.drop(while: \.isWhitespace)
-            // `cat` joins a file without a last line feed to the first line of the next one.
-            if line.hasPrefix("-----END "), let end = line.dropFirst(5).firstRange(of: "-----")?.upperBound {
-                text += line[..<end] + "\n"
-                line = line[end...].drop(while: \.isWhitespace)
-            }
-            while line.last?.isWhitespace == true { line.removeLast() }
-            if line.isEmpty || line.hasPrefix("#") { continue }
-            if line.hasSuffix("-----"), let begin = line.firstRange(of: "-----BEGIN "),
-                begin.lowerBound > line.startIndex || line.contains("-----END ")
-            {
-                throw TLSError("\(path): a '-----BEGIN' shares its line with other text; break the lines")
-            }
-            // An empty line ends the headers of an encrypted key. Any other one would corrupt its block.
-            if isAfterHeader { text += "\n" }
-            isAfterHeader = line.hasPrefix("DEK-Info:")
-            text += line + "\n"
-        }
-        return Array(text.utf8)
+        text = Notation.text(ofFile: bytes) ?? bytes
     }
 
     /// The certificates in the file's order, at least one.
     func certificates() throws(TLSError) -> [Certificate] {
-        var certificates: [Certificate] = []
-        for section in sections where section.isCertificate {
-            guard let certificate = section.der.withUnsafeBytes(Certificate.all(inDER:)).first else {
-                throw TLSError(
-                    "\(path): certificate \(certificates.count + 1) is corrupted; copy the file again")
+        try parse("a certificate", orElse: "the key, incomplete") { input -> [Certificate]? in
+            var certificates: [Certificate] = []
+            while let raw = PEM_read_bio_X509(input, nil, Self.noPassword, nil) {
+                certificates.append(Certificate(owning: raw))
             }
-            certificates.append(certificate)
+            let isComplete = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE
+            return isComplete && !certificates.isEmpty ? certificates : nil
         }
-        guard certificates.isEmpty else { return certificates }
-        if sections.contains(where: \.isKey) {
-            throw TLSError(
-                "\(path): it has a private key and no certificate; check that the files are not swapped")
-        }
-        if sections.contains(where: { $0.label.hasSuffix("CERTIFICATE REQUEST") }) {
-            throw TLSError(
-                "\(path): it is a certificate request; use the certificate that the CA returns for it")
-        }
-        throw missing("certificate", converter: "x509")
     }
 
     func key() throws(TLSError) -> PrivateKey {
-        defer { OpenSSL.clearErrors() }
-        guard let section = sections.first(where: \.isKey) else {
-            guard sections.contains(where: \.isCertificate) else {
-                throw missing("private key", converter: "pkey")
-            }
-            throw TLSError("\(path): it has a certificate and no private key; specify the key file")
+        try parse("a private key", orElse: "the certificate, encrypted") { input in
+            PEM_read_bio_PrivateKey(input, nil, Self.noPassword, nil).map(PrivateKey.init(owning:))
         }
-        if section.hasHeaders || section.label.hasPrefix("ENCRYPTED") {
-            throw TLSError(
-                "\(path): the key is encrypted; decrypt it with `openssl pkey -in \(path) -out NEW.pem`")
-        }
-        let raw = section.der.withUnsafeBufferPointer { der in
-            var start = der.baseAddress
-            return d2i_AutoPrivateKey(nil, &start, der.count)
-        }
-        guard let raw else {
-            throw TLSError(
-                "\(path): the key is corrupted or of an unknown type; use an RSA, EC or PKCS#8 key")
-        }
-        return PrivateKey(owning: raw)
     }
 
-    private func missing(_ thing: String, converter: String) -> TLSError {
-        guard isDER, sections.isEmpty else {
-            return TLSError(
-                "\(path): it has no \(thing); use a PEM file with '-----BEGIN \(thing.uppercased())-----'")
+    /// Without this callback, OpenSSL would ask for the password of an encrypted key at the terminal.
+    private static let noPassword:
+        @convention(c) (UnsafeMutablePointer<CChar>?, Int32, Int32, UnsafeMutableRawPointer?) -> Int32 = {
+            _, _, _, _ in -1
         }
-        let isArchive = path.hasSuffix(".p12") || path.hasSuffix(".pfx")
-        let (format, command) = isArchive ? ("PKCS#12", "pkcs12 -noenc") : ("DER", "\(converter) -inform DER")
-        return TLSError(
-            "\(path): the file is \(format), not PEM; "
-                + "convert it with `openssl \(command) -in \(path) -out NEW.pem`"
-        )
-    }
 
-    private static func nextSection(_ input: OpaquePointer) -> PEMSection? {
-        var label: UnsafeMutablePointer<CChar>?
-        var headers: UnsafeMutablePointer<CChar>?
-        var der: UnsafeMutablePointer<UInt8>?
-        var count = 0
-        guard PEM_read_bio(input, &label, &headers, &der, &count) == 1, let label, let headers else {
-            return nil
-        }
-        defer {
-            openssl_free(label)
-            openssl_free(headers)
-            openssl_free(der)
-        }
-        return PEMSection(
-            label: String(cString: label), hasHeaders: headers.pointee != 0,
-            der: Array(UnsafeBufferPointer(start: der, count: count)))
+    /// `mistakes` are the likely causes if `body` finds no `thing`.
+    private func parse<Value>(
+        _ thing: String, orElse mistakes: String, _ body: (OpaquePointer) -> Value?
+    ) throws(TLSError) -> Value {
+        ERR_clear_error()
+        defer { ERR_clear_error() }
+        guard let input = BIO_new(BIO_s_mem()) else { throw OpenSSL.failure(to: "read \(path)") }
+        defer { BIO_free(input) }
+        BIO_write(input, text, Int32(text.count))
+        if let value = body(input) { return value }
+        throw TLSError(
+            "\(path): it is not \(thing) in PEM format; it may be \(mistakes), or in DER or PKCS#12 format")
     }
 
     private static func contents(of path: String) throws(TLSError) -> [UInt8] {

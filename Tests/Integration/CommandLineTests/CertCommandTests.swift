@@ -24,7 +24,7 @@ extension CLI {
             try shell.run("rast cert list .", 0, "days left", "n1,10.0.0.1,::1")
             try shell.run("rast cert list . --output json | jq -r .kind | xargs", 0, "ca client node node")
             try shell.run(
-                "echo x >bad.pem; rast cert list .", 1, "alice.pem", "bad.pem: it has no certificate")
+                "echo x >bad.pem; rast cert list .", 1, "alice.pem", "bad.pem: it is not a certificate")
         }
 
         @Test("an openssl.cnf without a usable provider gets an error, and secrets do not need one")

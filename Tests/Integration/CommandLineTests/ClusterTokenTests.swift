@@ -71,7 +71,7 @@ extension CLI {
                         "token", "create", name, "--admin", "--file", files.path(file), "--to",
                         files.path(name))
                 }
-                let third = ["--tokens", files.path("third"), "--leader-priority", "0", "--hold-format", "7"]
+                let third = ["--tokens", files.path("third"), "--leader-priority", "0"]
                 for id in cluster.ids {
                     try cluster.start(id, ["--election-timeout", "3s"] + (id == 3 ? third : []))
                 }
@@ -84,18 +84,15 @@ extension CLI {
                     until rast token list 2>/dev/null | grep -o 'admin (tokens file of member 3)'
                     do sleep 0.2; done
                     rast token create both --admin >/dev/null
-                    rast token revoke both 2>error; echo $? $(grep -o 'needs format 8' error)
+                    rast token revoke both 2>error; echo $? $(grep -c 'revoked "both"' error)
                     rast token revoke own 2>error; echo $? $(grep -o 'file of member 3' error)
-                    rast token import third >/dev/null
+                    rast token import third &>/dev/null
+                    rast token revoke own 2>/dev/null; echo $?
                     for name in both own; do
-                      rast token revoke $name 2>/dev/null; echo -n "$? "
                       rast token list --token-file $name --endpoints \(cluster[3].url) &>/dev/null; echo $?
                     done
                     """)
-                #expect(
-                    output
-                        == "admin (tokens file of member 3)\n1 needs format 8\n1 file of member 3\n0 1\n0 1\n"
-                )
+                #expect(output == "admin (tokens file of member 3)\n0 2\n1 file of member 3\n0\n1\n1\n")
             }
         }
 
@@ -159,45 +156,16 @@ extension CLI {
             }
         }
 
-        @Test("a revocation on nodes of 0.6.0, which do not list their file, names the cure")
-        func olderNodes() throws {
-            let shell = try ShellSession()
-            let port = try Ports.free(1)[0]
-            let node = """
-                import json
-                from http.server import BaseHTTPRequestHandler, HTTPServer
-                class Node(BaseHTTPRequestHandler):
-                    def do_GET(self) -> None:
-                        status = {"access": {"tokensFile": {}}, "members": [{"id": 1, "format": 7}]}
-                        body = json.dumps(status if "/status" in self.path else {"tokens": []}).encode()
-                        self.send_response(200)
-                        self.send_header("Content-Type", "application/json")
-                        self.send_header("Content-Length", str(len(body)))
-                        self.send_header("Connection", "close")
-                        self.end_headers()
-                        self.wfile.write(body)
-                    do_DELETE = do_GET
-                server = HTTPServer(("127.0.0.1", \(port)), Node)
-                print("listening", flush=True)
-                server.serve_forever()
-                """
-            try shell.start("python3 -c '\(node)'", until: "listening")
-            try shell.run(
-                "rast token revoke root --endpoints http://127.0.0.1:\(port)", 0, "older version",
-                "`rast token import FILE`")
-        }
-
         @Test(
             "an update prints the command that restores the removed rights",
-            arguments: ["", "--hold-format 7", "file"])
+            arguments: ["cluster", "file"])
         func restoringRights(variant: String) throws {
             let shell = try ShellSession()
             var target = "--file tokens"
             if variant != "file" {
                 let port = try Ports.free(1)[0]
                 try shell.start(
-                    "rast serve --data d --listen 127.0.0.1:\(port) \(variant)",
-                    until: LogMessage.becameLeader)
+                    "rast serve --data d --listen 127.0.0.1:\(port)", until: LogMessage.becameLeader)
                 shell.profile = "export RAST_ENDPOINTS=http://127.0.0.1:\(port)"
                 try shell.run("rast token create root --admin --to root --timeout 30s")
                 shell.profile += " RAST_TOKEN_FILE=root"
@@ -218,6 +186,32 @@ extension CLI {
             try shell.run(
                 "rast token update ci --remove-grant shared \(target)", 1, "The token has shared/:rw")
             try shell.run("rast token update ci --add-grant a/:r --lock b \(target)", 2, "--add-lock")
+
+            let wide = "--grant pay:r --grant :r --grant =one:w"
+            #expect(try grants(after: "\(wide) --yes --all") == "pay:r :r =one:w\n")
+            #expect(try grants(after: "--grant a/:r") == "a/:r\n")
+            try shell.run(#"eval "$(sed -n 's/^rast: to restore this: //p' error)""#, 0, "pay:r :r =one:w")
+        }
+
+        @Test(
+            "a grant that probably covers other keys than intended is refused, and no token is created",
+            arguments: [
+                ("--grant pay:rw", "Use pay/:rw for the folder or '=pay:rw' for the single key"),
+                ("--grant :r --yes", "add --all"), ("--grant 'app/*:r'", "not a wildcard"),
+                ("--lock lock/job", "lock/"),
+            ])
+        func wideGrant(options: String, advice: String) throws {
+            let shell = try ShellSession()
+            try shell.run("rast token create ci \(options) --file tokens", 2, advice)
+            try shell.run("test ! -e tokens")
+        }
+
+        @Test("removing a grant from an admin is refused, because it would restrict nothing")
+        func adminGrant() throws {
+            let shell = try ShellSession()
+            try shell.run("rast token create ci --admin --grant a/:r --grant b/:r --file tokens")
+            try shell.run("rast token update ci --remove-grant a/ --file tokens", 1, "--no-admin")
+            try shell.run("rast token update ci --remove-grant a/ --no-admin --file tokens", 0, "b/:r")
         }
 
         @Test(
@@ -245,7 +239,7 @@ extension CLI {
                     done; echo
                     rast token create job --lock a >job
                     for name in a ab; do rast lock $name --token-file job -- echo held $name 2>/dev/null; done
-                    rast token remove app 2>/dev/null; RAST_TOKEN= rast get app/a &>/dev/null; echo $?
+                    rast token revoke app 2>/dev/null; RAST_TOKEN= rast get app/a &>/dev/null; echo $?
                     rast token create extra --admin --file third >/dev/null
                     until rast status | grep -o "tokens files differ"; do sleep 0.2; done
                     echo '{' >third

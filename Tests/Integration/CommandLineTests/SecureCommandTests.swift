@@ -73,7 +73,7 @@ extension CLI {
             try shell.run(
                 """
                 rast token create root --admin --file tokens >root && : >empty &&
-                rast token create ci --grant a:r --file tokens && rast token create b --admin --file other
+                rast token create ci --grant =a:r --file tokens && rast token create b --admin --file other
                 """)
             try shell.run("rast token create x --lock '' --file tokens", 2, "--lock")
             try shell.start(
@@ -83,7 +83,7 @@ extension CLI {
             try shell.run("rast token import empty", 2, "has no tokens")
             try shell.run("rast token import other --timeout 30s", 0, "Keep --tokens")
             try shell.run("rast token import tokens", 0, "Keep --tokens")
-            #expect(try shell.run("rast token remove ci") == "rast: revoked \"ci\": a:r\n")
+            #expect(try shell.run("rast token revoke ci") == "rast: revoked \"ci\": =a:r\n")
             try shell.run("rast token import tokens", 0, "1 of the file's 2 tokens", "1 had been revoked")
             try shell.run("rast token remove b --file other", 0, "without --file")
         }
@@ -94,8 +94,8 @@ extension CLI {
             try shell.run(
                 """
                 rast cert create-ca . && rast cert create-node . --host 127.0.0.1 --name n &&
-                rast cert create-client . c && rast token create other --grant x:r --file tokens &&
-                rast token create app --grant app/:rw --grant lock:rw --file tokens >token
+                rast cert create-client . c && rast token create other --grant x/:r --file tokens &&
+                rast token create app --grant app/:rw --lock j --file tokens >token
                 """)
             try shell.start(
                 "rast serve --data d --listen 127.0.0.1:\(port) --tls-cert n.pem --tls-key n-key.pem "
@@ -116,7 +116,7 @@ extension CLI {
             try shell.run("rast get b", 1, "token")
             try shell.run("rast bench --connections 1", 1, "--prefix")
             try shell.run(
-                "rast lock j --ttl 3s -- sh -c 'rast token remove app --file tokens && sleep 50'", 3,
+                "rast lock j --ttl 3s -- sh -c 'rast token revoke app --file tokens && sleep 50'", 3,
                 "the lock is lost", "401")
         }
     }

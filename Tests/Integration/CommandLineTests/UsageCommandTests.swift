@@ -52,8 +52,7 @@ extension CLI {
             shell.profile = "set -eo pipefail; export RAST_ENDPOINTS=\(node.url)"
             try shell.run("rast token create root --admin --to root.token")
             shell.profile += " RAST_TOKEN_FILE=root.token"
-            try shell.run(
-                "rast token create shop --grant shop:rw --grant :r --to shop", 0, "use \"shop/\"", "all keys")
+            try shell.run("rast token create shop --grant shop:rw --grant :r --yes --all --to shop")
             try shell.run("rast lock --token-file shop shop/deploy -- true", 1, "--add-lock")
             try shell.run("rast token update shop --grant shop/:rw --lock shop/", 0, "lock-queue/shop/:rw")
             try shell.run("rast lock --token-file shop shop/deploy -- true")

@@ -23,7 +23,7 @@ struct ClusterTokenTests {
 
     private func create(_ name: String, _ prefix: String) throws -> String {
         let grant = #"{"prefix":"\#(prefix)","read":true,"write":true}"#
-        return try node.createToken(#"{"name":"\#(name)","grants":[\#(grant)]}"#, as: admin)
+        return try node.createToken(#"{"name":"\#(name)","grants":[\#(grant)],"partial":true}"#, as: admin)
     }
 
     @Test("the first token must be an admin, ends open streams, and the last revocation opens nothing")
@@ -226,7 +226,7 @@ struct ClusterTokenTests {
         #expect(try grants(after: #"{"addGrants":[{"prefix":"b/","write":true}]}"#) == ["a/rw", "b/rw"])
         let narrowing = #"{"addGrants":[{"prefix":"a/","read":true}],"removeGrants":[{"prefix":"a/"}]}"#
         #expect(try grants(after: narrowing) == ["b/rw", "a/r"])
-        let many = (1..<AccessToken.grantsMax).map { #"{"prefix":"\#($0)"}"# }.joined(separator: ",")
+        let many = (1..<AccessToken.grantsMax).map { #"{"prefix":"\#($0)/"}"# }.joined(separator: ",")
         #expect(try grants(after: #"{"addGrants":[\#(many)]}"#) == ["b/rw", "a/r"])
     }
 

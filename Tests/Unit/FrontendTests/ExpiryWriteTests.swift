@@ -185,8 +185,8 @@ struct ExpiryWriteTests {
             return "Authorization: Bearer \(secret)\r\n"
         }
         let admin = try token("root", #""admin":true"#, as: "")
-        let reader = try token("reader", #""grants":[{"prefix":"a","read":true}]"#, as: admin)
-        let writer = try token("writer", #""grants":[{"prefix":"a","write":true}]"#, as: admin)
+        let reader = try token("reader", #""grants":[{"prefix":"a","exact":true,"read":true}]"#, as: admin)
+        let writer = try token("writer", #""grants":[{"prefix":"a","exact":true,"write":true}]"#, as: admin)
         let transaction = #"{"then":[{"expire":{"key":"a","ttl":9}}]}"#
         for (line, body) in [
             ("POST /kv/a?ttl=9", ""), ("POST /txn", transaction), ("PUT /kv/a?ttl=keep", ""),

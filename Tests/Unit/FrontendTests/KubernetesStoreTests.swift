@@ -108,7 +108,7 @@ struct KubernetesStoreTests {
     func importNeedsAdmin() throws {
         let admin = try node.createToken(#"{"name":"root","admin":true}"#, as: "")
         let writer = try node.createToken(
-            #"{"name":"w","grants":[{"prefix":"","read":true,"write":true}]}"#, as: admin)
+            #"{"name":"w","all":true,"grants":[{"prefix":"","read":true,"write":true}]}"#, as: admin)
         #expect(
             try ["", writer, admin].map { try node.ask("POST /import", #"{"after":9}"#, as: $0).status } == [
                 401, 403, 200,

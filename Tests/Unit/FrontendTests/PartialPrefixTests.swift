@@ -47,4 +47,33 @@ struct PartialPrefixTests {
     func separators(prefix: String, status: Int) throws {
         #expect(try node.ask("DELETE /kv?prefix=\(prefix)").status == status)
     }
+
+    @Test(
+        "a new grant covers a folder or one key, unless the request asks for more",
+        arguments: [
+            (#""prefix":"pay/""#, "", 200), (#""prefix":"pay","exact":true"#, "", 200),
+            (#""prefix":"pay""#, "", 400), (#""prefix":"pay""#, #","all":true"#, 400),
+            (#""prefix":"pay""#, #","partial":true"#, 200), (#""prefix":"""#, "", 400),
+            (#""prefix":"""#, #","partial":true"#, 400), (#""prefix":"""#, #","all":true"#, 200),
+        ])
+    func granting(keys: String, option: String, status: Int) throws {
+        let admin = try node.createToken(#"{"name":"root","admin":true}"#, as: "")
+        let grants = #"[{\#(keys),"read":true}]\#(option)"#
+        let created = try node.ask("POST /cluster/tokens", #"{"name":"a","grants":\#(grants)}"#, as: admin)
+        #expect(created.status == (status == 200 ? 201 : status))
+        for member in ["grants", "addGrants"] {
+            _ = try node.createToken(#"{"name":"\#(member)"}"#, as: admin)
+            let body = #"{"\#(member)":\#(grants)}"#
+            #expect(try node.ask("PATCH /cluster/tokens/\(member)", body, as: admin).status == status)
+        }
+    }
+
+    @Test("an imported token keeps its partial grants, also through an update")
+    func existingGrants() throws {
+        let admin = try node.createToken(#"{"name":"root","admin":true}"#, as: "")
+        let grants = #""grants":[{"prefix":"pay","read":true},{"prefix":"","read":true}]"#
+        let token = #"{"name":"a","sha256":"\#(String(repeating: "ab", count: 32))",\#(grants)}"#
+        #expect(try node.ask("POST /cluster/tokens", token, as: admin).status == 201)
+        #expect(try node.ask("PATCH /cluster/tokens/a", "{\(grants)}", as: admin).status == 200)
+    }
 }

@@ -75,7 +75,7 @@ struct TerraformTests {
         let grants = [
             (#""tf/","read":true"#, 404, 403), (#""tf/","write":true"#, 403, 403),
             (#""tf/prod","read":true,"write":true,"exact":true"#, 404, 403),
-            (#""tf/prod.lock","read":true,"write":true"#, 403, 403),
+            (#""tf/prod.lock","read":true,"write":true,"exact":true"#, 403, 403),
             (#""tf/","read":true,"write":true"#, 404, 200),
         ]
         for (index, (grant, read, write)) in grants.enumerated() {

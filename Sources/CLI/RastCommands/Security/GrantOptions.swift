@@ -1,4 +1,4 @@
-// The options that give a token its grants and its expiry, and warnings about their likely mistakes.
+// The options that give a token its grants and its expiry.
 internal import ArgumentParser
 internal import RastClientCore
 internal import RastJSON
@@ -10,7 +10,7 @@ struct GrantOptions: ParsableArguments {
     @Option(
         help: .value(
             "prefix:r|w|rw",
-            "Allow reading (r) or writing (w) the keys with a prefix; \":r\" reads all. May be repeated."))
+            "Allow reading (r) or writing (w) a folder such as app/, or one key as =KEY. May be repeated."))
     var grant: [String] = []
     @Option(
         help: .value(
@@ -19,20 +19,22 @@ struct GrantOptions: ParsableArguments {
     var lock: [String] = []
     @Option(help: .time("When the token expires: 12h, 90d, 2027-01-01, 2027-01-01T00:00:00Z or never."))
     var expires: String?
+    @Flag(help: "Allow a grant whose prefix ends within a name, such as pay, which also covers payroll/.")
+    var yes = false
+    @Flag(help: "Allow a grant with an empty prefix, such as :r, which covers all keys.")
+    var all = false
 
-    func grants() throws(UsageError) -> [Grant] { try Self.grants(grant, locks: lock, optionPrefix: "--") }
+    func grants() throws(UsageError) -> [Grant] { try grants(grant, locks: lock, optionPrefix: "--") }
 
-    /// Also prints a warning for each grant that probably allows more or less than intended.
-    static func grants(_ texts: [String], locks: [String], optionPrefix: String) throws(UsageError) -> [Grant]
-    {
+    /// Refuses a grant that probably allows more or less than intended.
+    func grants(_ texts: [String], locks: [String], optionPrefix: String) throws(UsageError) -> [Grant] {
         if locks.contains("") { throw UsageError("\(optionPrefix)lock must not be empty.") }
+        if let refusal = locks.compactMap({ LockKeys.refusal(name: $0) }).first { throw UsageError(refusal) }
         let option = "\(optionPrefix)grant"
         var parsed: [Grant] = []
-        for text in texts { parsed.append(try parse(text, of: option)) }
-        for (text, grant) in zip(texts, parsed) {
-            if let warning = warning(about: grant, "\(option) \(text)") { printError("warning: \(warning)") }
-        }
-        return parsed + locks.flatMap(grants(forLock:))
+        for text in texts { parsed.append(try Self.parse(text, of: option)) }
+        for grant in parsed where !grant.isExact { try checkPrefix(of: grant, option) }
+        return parsed + locks.flatMap(Self.grants(forLock:))
     }
 
     /// Nil if the token does not expire.
@@ -55,16 +57,32 @@ struct GrantOptions: ParsableArguments {
             case let rights = String(decoding: bytes[(colon + 1)...], as: UTF8.self),
             ["r", "w", "rw", "wr"].contains(rights)
         else { throw UsageError("\(option) expects PREFIX:r, PREFIX:w or PREFIX:rw, not \"\(text)\".") }
-        return Grant(prefix: Array(bytes[..<colon]), mayRead: rights != "w", mayWrite: rights != "r")
+        let isExact = bytes.first == UInt8(ascii: "=")
+        return Grant(
+            prefix: Array(bytes[..<colon].dropFirst(isExact ? 1 : 0)), mayRead: rights != "w",
+            mayWrite: rights != "r", isExact: isExact)
     }
 
-    private static func warning(about grant: Grant, _ argument: String) -> String? {
-        switch grant.prefix.last {
-        case UInt8(ascii: "/"): nil
-        case UInt8(ascii: "*"): "\"*\" in \(argument) is not a wildcard."
-        case nil: "\(argument) has an empty prefix, so it covers all keys."
-        default: "\(argument) \(folderAdvice(for: grant.prefix))"
+    /// The node has the same rule, but a tokens file never passes through it.
+    private func checkPrefix(of grant: Grant, _ option: String) throws(UsageError) {
+        let argument = "\(option) \(shellWord(grant.text))"
+        if grant.prefix.isEmpty {
+            if all { return }
+            throw UsageError(
+                "\(argument) has an empty prefix, and covers all keys. If you mean that, add --all.")
         }
+        if yes { return }
+        if grant.prefix.last == UInt8(ascii: "*") {
+            throw UsageError(
+                "\(argument): \"*\" is not a wildcard. Omit it, or add --yes if keys contain it.")
+        }
+        if Notation.endsInSeparator(grant.prefix) { return }
+        var (folder, key) = (grant, grant)
+        folder.prefix.append(UInt8(ascii: "/"))
+        key.isExact = true
+        throw UsageError(
+            "\(argument) also covers longer names. Use \(shellWord(folder.text)) for the folder or "
+                + "\(shellWord(key.text)) for the single key, or add --yes.")
     }
 
     static func grants(forLock name: String) -> [Grant] {
@@ -75,11 +93,4 @@ struct GrantOptions: ParsableArguments {
             Grant(prefix: isFolder ? Array(queue.dropLast()) : queue, mayRead: true, mayWrite: true),
         ]
     }
-}
-
-/// The end of a warning about a prefix without a final slash.
-func folderAdvice(for prefix: [UInt8]) -> String {
-    let (neighbor, folder) = (prefix + Array("-old/".utf8), prefix + Array("/".utf8))
-    return "covers every key that begins with \(quoted(prefix)), including \(quoted(neighbor)). To "
-        + "cover only the folder, use \(quoted(folder))."
 }

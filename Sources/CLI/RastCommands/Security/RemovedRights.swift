@@ -35,15 +35,12 @@ struct RemovedRights {
             rest.removeAll(where: pair.contains)
             options += Self.option("--add-lock", lock)
         }
-        options += rest.filter { !$0.isExact }.flatMap { Self.option("--add-grant", $0.text) }
-        if !options.isEmpty {
-            let words = name.hasPrefix("-") ? options + target + ["--", name] : [name] + options + target
-            let command = (["rast", "token", "update"] + words).map(KeySelection.pasted)
-            printError("to restore this: \(command.joined(separator: " "))")
-        }
-        if rest.contains(where: \.isExact) {
-            printError("a grant with = is for a single key: restore it in the dashboard.")
-        }
+        options += rest.flatMap { Self.option("--add-grant", $0.text) }
+        let consent = GrantConsent(for: rest)
+        options += (consent.isForPartial ? ["--yes"] : []) + (consent.isForAll ? ["--all"] : [])
+        let words = name.hasPrefix("-") ? options + target + ["--", name] : [name] + options + target
+        let command = (["rast", "token", "update"] + words).map(KeySelection.pasted)
+        printError("to restore this: \(command.joined(separator: " "))")
     }
 
     /// The parser would read a separate value that begins with a dash as an option.

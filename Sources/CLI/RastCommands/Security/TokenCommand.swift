@@ -1,4 +1,4 @@
-// `rast token`: creates, updates, lists, removes and imports the tokens of a cluster, or those in a file.
+// `rast token`: creates, updates, lists, revokes and imports the tokens of a cluster, or those in a file.
 internal import ArgumentParser
 internal import Glibc
 internal import RaftCore
@@ -26,18 +26,16 @@ struct TokenCommand: ParsableCommand {
               rast token create ci --grant app/:rw --lock app/ --expires 90d
               rast token create api --certificate api.example.com --grant app/:r
               rast token update ci --add-grant shared/:r
-              rast token remove ci
+              rast token revoke ci
               rast token import tokens.json
             """,
         subcommands: [
-            CreateToken.self, UpdateTokenCommand.self, ListTokens.self, RemoveToken.self, ImportTokens.self,
+            CreateToken.self, UpdateTokenCommand.self, ListTokens.self, RevokeToken.self, ImportTokens.self,
         ])
 }
 
 struct TokenOptions: ParsableArguments {
-    @Option(
-        help: .file("Use this tokens file instead of the cluster."), completion: .file(),
-        transform: PathArgument.new)
+    @Option(help: .file("Use this tokens file instead of the cluster."), completion: .file())
     var file: String?
     @OptionGroup(title: "Cluster") var cluster: ClientOptions
 }
@@ -64,8 +62,7 @@ private struct CreateToken: ParsableCommand {
             "name", "Authenticate by a client certificate with this common name, instead of a secret."))
     var certificate: String?
     @Option(
-        help: .file("Write the secret to this new file, which only you can read."), completion: .file(),
-        transform: PathArgument.new)
+        help: .file("Write the secret to this new file, which only you can read."), completion: .file())
     var to: String?
     @Option(help: "text: the secret; json: an object with the name, and the secret in \"token\".")
     var output = OutputFormat.text
@@ -187,9 +184,9 @@ extension AccessToken {
     }
 }
 
-private struct RemoveToken: ParsableCommand {
+private struct RevokeToken: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "remove", abstract: "Revoke a token and close its streams and pending requests.",
+        commandName: "revoke", abstract: "Revoke a token and close its streams and pending requests.",
         discussion: """
             Revokes and lists every token with this name, including one in the nodes' tokens file. Later \
             backups record the revocation. If any member still accepts the token, the command fails and \
@@ -202,9 +199,7 @@ private struct RemoveToken: ParsableCommand {
               rast token revoke ci                        revoke it in the cluster
               rast token revoke ci --file tokens.json     then remove it from the file
             """,
-        aliases: ["revoke"])
-
-    private static let importAdvice = "Run `rast token import FILE` with that file, and revoke it again."
+        aliases: ["remove"])
 
     @Argument(help: "The token's name.")
     var name: String
@@ -244,15 +239,9 @@ private struct RemoveToken: ParsableCommand {
         }
         if let refusal { throw refused(refusal) }
         guard let gap = before.gap else { return }
-        let doubt = "a token of this name in a file may stay valid: \(gap)."
-        // The exit status stays that of the release which these nodes run.
-        if before.predatesFileLists {
-            return printError("warning: \(doubt) \(Self.importAdvice)")
-        }
         throw failed(
-            "The token is revoked, but \(doubt) Give all members the same version and file, and check "
-                + "`rast token list`."
-        )
+            "The token is revoked, but a token of this name in a file may stay valid: \(gap). Give all "
+                + "members the same file, and check `rast token list`.")
     }
 
     /// Fails if a member still accepts a token of this name. The leader knows only its own file.
@@ -266,7 +255,7 @@ private struct RemoveToken: ParsableCommand {
             ? "the nodes' tokens file" : "the tokens file of \(memberNames(item.holders))"
         throw failed(
             "A token of this name \(after == nil ? "may stay" : "stays") valid, because it is in \(owner). "
-                + Self.importAdvice)
+                + "Run `rast token import FILE` with that file, and revoke it again.")
     }
 }
 
@@ -282,9 +271,7 @@ private struct ImportTokens: ParsableCommand {
               rast token import tokens.json
             """)
 
-    @Argument(
-        help: .file("The file passed to `rast serve --tokens`."), completion: .file(),
-        transform: PathArgument.existing)
+    @Argument(help: .file("The file passed to `rast serve --tokens`."), completion: .file())
     var file: String
     @OptionGroup(title: "Cluster") var cluster: ClientOptions
 
@@ -309,6 +296,6 @@ private struct ImportTokens: ParsableCommand {
         if revoked > 0 { summary += " \(revoked) had been revoked." }
         try writeLine(summary)
         if refusals > 0 { throw ExitCode(1) }
-        try writeLine("Keep --tokens with an admin token: it keeps the cluster closed if all disks are lost.")
+        try writeLine("Keep --tokens with an admin token: you need it to connect if all disks are lost.")
     }
 }

@@ -7,8 +7,6 @@ internal import RastKeyValue
 /// A node lists the cluster's tokens, and those of its own `--tokens` file. Usually all members have the same
 /// file, so one list is complete. Otherwise the node's `/status` names the members with another file, and
 /// each of them is asked too. A member that has not answered since that node's start may have any file.
-///
-/// Nodes up to 0.6.0 list no file. If such a node answers, a newer member is asked in its place.
 struct TokenInventory {
     struct Item {
         let token: AccessToken
@@ -24,50 +22,31 @@ struct TokenInventory {
     private(set) var otherFiles: [UInt64] = []
     /// The members about whose files the node knows nothing.
     private var silentMembers: [UInt64] = []
-    /// The node has a file, and no member that is new enough to list it has answered.
-    private var lacksAllFiles = false
-    /// No member is known to be newer than 0.6.0.
-    private(set) var predatesFileLists = false
     /// Whether one revocation ends a name on all members, also if it is in a file.
     private(set) var revokesFileTokens = false
 
     private static let timeoutNanoseconds: UInt64 = 3_000_000_000
-    private static let fileRevocationsFormat: UInt64 = 8
 
     /// Begins with the list and the status of one node.
-    init(_ tokens: [AccessToken], status first: ClientResponse) {
+    init(_ tokens: [AccessToken], status: ClientResponse) {
         items = tokens.map { Item(token: $0) }
-        let endpoint = first.endpoint
-        var status = first
+        let endpoint = status.endpoint
         let nodes = Dictionary(
             status.members.compactMap { member in endpoint.referral(to: member.url).map { (member.id, $0) } }
         ) { first, _ in first }
-        if !Self.listsFile(status) {
-            let others = nodes.sorted { $0.key < $1.key }.map(\.value)
-            guard let newer = others.compactMap(Self.answers).first else {
-                let old = JSONValue(status.body)
-                lacksAllFiles = old?["access"]?["tokensFile"] != nil
-                let formats = old?.list("members").compactMap { $0["format"]?.number } ?? []
-                predatesFileLists = formats.allSatisfy { $0 < Self.fileRevocationsFormat }
-                return
-            }
-            status = newer.status
-            items = newer.tokens.map { Item(token: $0) }
-        }
         let document = JSONValue(status.body)
         let holders = document?["access"]?["otherTokensFiles"]?.elements?.compactMap(\.number) ?? []
-        let format = document?["cluster"]?["format"]?["active"]?.number ?? 1
-        revokesFileTokens = holders.isEmpty && format >= Self.fileRevocationsFormat
+        revokesFileTokens = holders.isEmpty
         // A member's format arrives in the same report as the hash of its file.
         let members = document?.list("members") ?? []
         silentMembers = members.filter { $0["format"]?.number == nil }.compactMap { $0["id"]?.number }
         for id in holders {
-            guard let other = nodes[id].flatMap(Self.answers) else {
+            guard let listed = nodes[id].flatMap(Self.tokens(of:)) else {
                 unreadFiles.append(id)
                 continue
             }
             otherFiles.append(id)
-            for token in other.tokens where token.origin == .file { add(token, of: id) }
+            for token in listed where token.origin == .file { add(token, of: id) }
         }
     }
 
@@ -77,7 +56,6 @@ struct TokenInventory {
 
     /// Says which files are missing from the list; nil if it is complete.
     var gap: String? {
-        if lacksAllFiles { return "the node runs an older version, which does not list its tokens file" }
         if unreadFiles.isEmpty { return nil }
         return "the tokens file of \(memberNames(unreadFiles)) differs, and could not be listed"
     }
@@ -107,22 +85,12 @@ struct TokenInventory {
         if !items[same].holders.isEmpty { items[same].holders.append(member) }
     }
 
-    private static func listsFile(_ status: ClientResponse) -> Bool {
-        JSONValue(status.body)?["cluster"]?["format"]?["supported"]?.number ?? 1 >= fileRevocationsFormat
-    }
-
-    /// Nil unless this very node answers, and lists its file.
-    private static func answers(of node: Endpoint) -> (status: ClientResponse, tokens: [AccessToken])? {
-        let time = timeoutNanoseconds
-        let status = try? ClusterClient.send(
-            ClientRequest(.get, path: "/status"), to: node, timeoutNanoseconds: time
-        ).get()
-        guard let status, listsFile(status) else { return nil }
+    /// Nil unless this very node answers.
+    private static func tokens(of node: Endpoint) -> [AccessToken]? {
         var request = ClientRequest(.get, path: "/cluster/tokens")
         request.add("redirect", "no")
-        let list = try? ClusterClient.send(request, to: node, timeoutNanoseconds: time).get()
-        guard let listed = list.flatMap(tokens(in:)) else { return nil }
-        return (status, listed)
+        let list = try? ClusterClient.send(request, to: node, timeoutNanoseconds: timeoutNanoseconds).get()
+        return list.flatMap(tokens(in:))
     }
 }
 

@@ -16,13 +16,13 @@ struct TokensClient {
     /// Returns the secret; nil for a certificate's token.
     mutating func create(_ token: AccessToken) throws -> String? {
         var request = ClientRequest(.post, path: "/cluster/tokens")
-        request.attach(json: token.encoded(as: .file))
+        request.attach(json: GrantConsent(for: token.grants).added(to: token.encoded(as: .file)))
         let response: ClientResponse
         do {
             response = try send(request)
         } catch let error as ClientError {
             printError(
-                "If `rast token list` shows the token, its secret is lost: remove it, and create it again.")
+                "If `rast token list` shows the token, its secret is lost: revoke it, and create it again.")
             throw error
         }
         guard response.status == 201, let body = JSONValue(response.body) else { throw refused(response) }
@@ -68,7 +68,7 @@ struct TokensClient {
         return TokenInventory(tokens, status: try node.expectSuccess(ClientRequest(.get, path: "/status")))
     }
 
-    /// Whether the caller would lock all admins out by removing the tokens of this name.
+    /// Whether the caller would lock all admins out by revoking the tokens of this name.
     mutating func isOnlyAdmin(_ name: String, among tokens: [AccessToken]) throws -> Bool {
         let now = Timestamp(seconds: Int(wallClockSeconds()))
         let admins = tokens.filter { $0.isAdmin && !$0.isExpired(at: now) }
@@ -82,22 +82,12 @@ struct TokensClient {
     }
 
     /// Returns the changed token.
-    mutating func update(_ name: String, _ update: TokenUpdate, of old: AccessToken?) throws -> AccessToken {
+    mutating func update(_ name: String, _ update: TokenUpdate) throws -> AccessToken {
         var request = ClientRequest(.patch, path: try Self.path(of: name))
         request.isRepeatable = true
-        request.attach(json: update.encoded)
+        let consent = GrantConsent(for: (update.grants ?? []) + (update.addedGrants ?? []))
+        request.attach(json: consent.added(to: update.encoded))
         let response = try send(request)
-        if response.problem?.code == "method_not_allowed" {
-            throw failed("\(response.endpoint) cannot update tokens: upgrade all nodes first.")
-        }
-        // Before format 8, only all grants can be replaced, which may overwrite a concurrent update.
-        if update.changesSingleGrants, ["format_not_active", "bad_json"].contains(response.problem?.code) {
-            var whole = update
-            whole.grants = update.grants(after: old?.grants ?? [])
-            whole.addedGrants = nil
-            whole.removedGrants = nil
-            return try self.update(name, whole, of: old)
-        }
         guard response.isSuccess else { throw refused(response) }
         return try AccessToken.read(response.body, as: .visible)
     }
@@ -114,9 +104,6 @@ struct TokensClient {
 
     private mutating func send(_ request: consuming ClientRequest) throws -> ClientResponse {
         request.sendsTimeout = true
-        let response = try client.send(request)
-        guard response.problem?.code == "no_route" else { return response }
-        throw StartFailure(
-            "\(response.endpoint) cannot store tokens: upgrade all nodes first, or use --file.")
+        return try client.send(request)
     }
 }

@@ -55,7 +55,7 @@ struct UpdateTokenCommand: ParsableCommand {
             throw failed("This is the last admin token: create another one first, or add --force.")
         }
         let old = tokens.first { $0.name == name && $0.origin != .file }
-        let new = try client.update(name, try withRemovals(update, from: old), of: old)
+        let new = try client.update(name, try withRemovals(update, from: old))
         try report(from: old ?? new, to: new, target: options.cluster.words)
     }
 
@@ -72,15 +72,12 @@ struct UpdateTokenCommand: ParsableCommand {
     private func report(from old: AccessToken, to new: AccessToken, target: [String]) throws {
         try writeTokens([new], as: output)
         RemovedRights(from: old, to: new).report(target: target)
-        if new.isAdmin, !(addGrant + removeGrant + addLock + removeLock).isEmpty {
-            printError(
-                "warning: grants do not restrict an admin token. Use --no-admin to remove its admin rights.")
-        }
     }
+
+    private var isPartial: Bool { !(addGrant + removeGrant + addLock + removeLock).isEmpty }
 
     /// The update without its removals, which depend on the token.
     private func checkedUpdate() throws -> TokenUpdate {
-        let isPartial = !(addGrant + removeGrant + addLock + removeLock).isEmpty
         if isPartial, !(rights.grant + rights.lock).isEmpty {
             throw UsageError(
                 "--grant and --lock replace all grants. To keep the others, use --add-grant and --add-lock.")
@@ -94,7 +91,7 @@ struct UpdateTokenCommand: ParsableCommand {
             update.grants = replacement
             update.isAdmin = admin ?? false
         }
-        let added = try GrantOptions.grants(addGrant, locks: addLock, optionPrefix: "--add-")
+        let added = try rights.grants(addGrant, locks: addLock, optionPrefix: "--add-")
         if !added.isEmpty { update.addedGrants = added }
         if rights.expires != nil { update.expires = .some(try rights.expiry()) }
         if update.isEmpty, !isPartial {
@@ -112,6 +109,11 @@ struct UpdateTokenCommand: ParsableCommand {
 
     /// A mistyped removal fails, because it would leave the right in place.
     private func withRemovals(_ update: TokenUpdate, from token: AccessToken?) throws -> TokenUpdate {
+        if isPartial, token?.isAdmin == true, admin == nil {
+            throw StartFailure(
+                "Grants do not restrict an admin token. Add --no-admin to remove its admin rights, or --admin "
+                    + "to keep them. Nothing was changed.")
+        }
         if removeGrant.isEmpty, removeLock.isEmpty { return update }
         var update = update
         update.removedGrants = []

@@ -49,8 +49,9 @@ extension RestAPI {
     }
 
     private static func updateToken(_ call: borrowing CallContext) throws(Refusal) {
-        var update = try TokenUpdate.wanted(in: call.body)
         let name = call.key.copied
+        let present = call.service.tokens?.token(named: name)?.grants ?? []
+        var update = try TokenUpdate.wanted(in: call.body, present: present)
         guard update.name?.utf8.elementsEqual(name) != false else {
             throw .badRequest("A token cannot be renamed: create a new token.")
         }

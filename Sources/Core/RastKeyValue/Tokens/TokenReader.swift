@@ -4,8 +4,14 @@ internal import RastJSON
 struct TokenReader {
     private let text: [UInt8]
     private var scanner = JSONScanner()
+    /// Only a request may have these members.
+    private let consentMembers: [String]
+    private(set) var consent = GrantConsent(for: [])
 
-    init(_ text: [UInt8]) { self.text = text }
+    init(_ text: [UInt8], isRequest: Bool = false) {
+        self.text = text
+        consentMembers = isRequest ? ["partial", "all"] : []
+    }
 
     mutating func file() throws(TokenFileError) -> [AccessToken] {
         let expected = "{\"tokens\":[…]} was expected, as `rast token create` writes it"
@@ -55,7 +61,7 @@ struct TokenReader {
         let expected = "one object such as {\"grants\":[…]} was expected"
         guard try next() == .objectStart else { throw error(expected) }
         var (update, seen) = (TokenUpdate(), [String]())
-        let known = Self.visibleMembers + ["addGrants", "removeGrants"]
+        let known = Self.visibleMembers + ["addGrants", "removeGrants"] + consentMembers
         while let member = try nextName(of: known, &seen) { try read(member, into: &update) }
         guard try next() == .end else { throw error(expected) }
         return update
@@ -72,6 +78,8 @@ struct TokenReader {
         case "removeGrants": found.removedGrants = try grants()
         case "admin": found.isAdmin = try boolean(member)
         case "backup": found.mayBackUp = try boolean(member)
+        case "partial": consent.isForPartial = try boolean(member)
+        case "all": consent.isForAll = try boolean(member)
         default: found.expires = .some(try expiry())
         }
     }
@@ -79,7 +87,7 @@ struct TokenReader {
     private mutating func token(as form: AccessToken.Form) throws(TokenFileError) -> AccessToken {
         var found = TokenUpdate()
         var (hash, origin, updateCount) = ([UInt8](), AccessToken.Origin.file, UInt64(0))
-        var (known, seen) = (Self.visibleMembers, [String]())
+        var (known, seen) = (Self.visibleMembers + consentMembers, [String]())
         switch form {
         case .visible, .listed: break
         case .file, .imported: known += ["sha256"]

@@ -66,7 +66,7 @@ extension Workloads {
     private func adminRequest(_ client: TokenClient) -> [UInt8] {
         let admin = network.admin
         var name = "t\(tokenPlan.createdCount)"
-        var rights = #""grants":[{"prefix":"","read":true},{"prefix":"~token/","write":true}]"#
+        var rights = #""grants":[{"prefix":"","read":true},{"prefix":"~token/","write":true}],"all":true"#
         switch tokenPlan.step {
         case .revoke: return network.request("DELETE /cluster/tokens/\(client.token?.name ?? "")", as: admin)
         case .create: tokenPlan.createdCount += 1

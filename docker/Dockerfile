@@ -1,7 +1,7 @@
 # The container image of rast. Run from the root of the project:
 #
 #     docker build -f docker/Dockerfile -t rast --build-arg RAST_COMMIT=$(git rev-parse --short=12 HEAD) .
-#     docker run --rm -p 127.0.0.1:8001:8001 -v rast:/data rast        # one node, without security
+#     docker run --rm -p 127.0.0.1:8001:8001 -v rast:/data rast serve --insecure    # one node, without tokens
 #
 # For a secured cluster of three: docker/compose.yaml, docker/chart.
 
@@ -29,6 +29,8 @@ FROM debian:bookworm-slim
 LABEL org.opencontainers.image.title="rast" \
     org.opencontainers.image.description="A small, replicated, strongly consistent key-value store over HTTP" \
     org.opencontainers.image.licenses="Apache-2.0"
+# A node without tokens suggests a command that finds its container by this label.
+LABEL rast=node
 
 COPY --from=build /out/ /usr/local/bin/
 # Client commands trust the public CAs unless they get --cacert. OpenSSL looks for them here.

@@ -188,6 +188,14 @@ class Secrets:
         return self.run("token", "create", name, *rights, "--file", self.tokens)
 
 
+def peer_secret(rast: Word, folder: pathlib.Path) -> list[Word]:
+    """The flags with which a cluster without TLS can create tokens."""
+    file = folder / "peer-secret"
+    if not file.exists():
+        subprocess.run([rast, "cert", "create-secret", file], env=ENVIRONMENT, check=True, stdout=subprocess.DEVNULL)
+    return ["--peer-secret-file", file]
+
+
 class Cluster:
     """Three nodes, and any that join them. With `secrets`, they use TLS and tokens."""
 

@@ -39,10 +39,8 @@ public final class Credentials: ClientAuthentication {
     public init(
         token: TokenSource? = nil, ca: String? = nil, certificate: String? = nil, key: String? = nil
     ) throws(CredentialsError) {
-        do throws(MisplacedSecret) {
-            try MisplacedSecret.check(ca: ca, certificate: certificate, key: key) { access($0, F_OK) == 0 }
-        } catch {
-            throw CredentialsError(description: error.description)
+        for (kind, path) in [("CA", ca), ("certificate", certificate), ("key", key)] {
+            if let path { try Self.requireFile(path, kind: kind) }
         }
         let secret: [UInt8]?
         switch token {
@@ -92,13 +90,20 @@ public final class Credentials: ClientAuthentication {
         return context.flatMap { TLSSession(connecting: descriptor, host: host, context: $0, asPeer: false) }
     }
 
+    /// A path that does not exist may be the secret itself, so the error does not quote it.
+    private static func requireFile(_ path: String, kind: String) throws(CredentialsError) {
+        guard access(path, F_OK) != 0 else { return }
+        throw CredentialsError(
+            description: "the \(kind) file cannot be read (\(String(cString: strerror(errno)))); check the "
+                + "path, and specify a file, not its contents")
+    }
+
     private static func token(inFile path: String) throws(CredentialsError) -> [UInt8] {
         func unreadable(_ code: Int32) -> CredentialsError {
-            let problem = BearerToken.unreadable(path, reason: String(cString: strerror(code))) {
-                access($0, F_OK) == 0
-            }
-            return CredentialsError(description: problem.description)
+            CredentialsError(
+                description: "the token file \(path) cannot be read (\(String(cString: strerror(code))))")
         }
+        try requireFile(path, kind: "token")
         guard let file = fopen(path, "re") else { throw unreadable(errno) }
         defer { fclose(file) }
         var bytes = [UInt8](repeating: 0, count: BearerToken.bytesMax + 1)

@@ -1,5 +1,5 @@
 // Checks the Origin and Host fields, against cross-origin requests and DNS rebinding (http-api.md §11).
-internal import RastHTTP
+public import RastHTTP
 internal import RastJSON
 
 /// The origins and hosts that a node accepts, besides its own origin.
@@ -34,17 +34,31 @@ public final class OriginPolicy: Sendable {
     /// Whether the text is a host name, with or without a port.
     public static func isHost(_ text: String) -> Bool { !text.isEmpty && isHost(Array(text.utf8).span) }
 
+    /// Whether only listed names are accepted in the Host field.
+    public var restrictsHosts: Bool { !hosts.isEmpty }
+
+    /// Whether a stranger could own the name in a Host field: it has a dot, and is not an IPv4 address.
+    @inline(__always)
+    public static func mayBePublicName(_ host: Span<UInt8>) -> Bool {
+        var (hasDot, hasLetter) = (false, false)
+        for index in host.indices {
+            if host[index] == UInt8(ascii: ".") { hasDot = true }
+            if host[index] > UInt8(ascii: ":") { hasLetter = true }
+        }
+        return hasDot && hasLetter
+    }
+
     /// Refuses a request whose Host is not accepted.
     ///
     /// Only the Host field counts. In a DNS rebinding attack, the page may set any other field.
-    func checkHost(_ head: borrowing RequestHead, in bytes: Span<UInt8>) throws(Refusal) {
+    public func checkHost(_ head: borrowing RequestHead, in bytes: Span<UInt8>) throws(Refusal) {
         if hosts.isEmpty { return }
         if let host = head.host, !accepts(host: bytes.extracting(host)) {
             throw Refusal(
                 403, .crossOrigin,
                 """
-                The Host header "\(OriginPolicy.text(bytes.extracting(host)))" is not a name of this node; \
-                --allow-host adds names.
+                The Host header "\(OriginPolicy.text(bytes.extracting(host)))" is not a name of this node. To \
+                accept it, add that name to the node's --allow-host.
                 """)
         }
     }

@@ -1,6 +1,6 @@
 // Checks that the sender of a peer's message may speak for the member that it names (http-api.md §9).
 internal import RaftCore
-public import RastAPI
+internal import RastAPI
 internal import RastJSON
 internal import RastReplica
 internal import RastWire
@@ -20,13 +20,7 @@ extension Service {
             if let join, let refusal = addresses.refusal(ofNewMemberAt: join.urls) { return refusal }
             announced = join?.urls.peer ?? (try? NodeReport(bytes.span))?.urls.peer
         }
-        if settings.peerProof == .none { return nil }
-        guard let certificate else {
-            let isGuarded =
-                settings.peerProof == .unattainableWithTokens && state.requiresTokens
-                && replica.raft.membership.all.count == 1
-            return isGuarded || settings.peerProof == .unattainable ? .peerProofRequired : nil
-        }
+        guard settings.checksPeerHosts, let certificate else { return nil }
         // A node that joins or moves is not known at its address yet, so it proves that address.
         if let host = announced.flatMap(addresses.parse)?.host {
             if certificate.matches(host: host) { return nil }
@@ -63,9 +57,4 @@ extension Service {
         }
         return nil
     }
-}
-
-extension Refusal {
-    public static let peerProofRequired = Refusal.forbidden(
-        "This node controls access, and accepts peers only with --peer-tls-cert or --peer-secret-file.")
 }

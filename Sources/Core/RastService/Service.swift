@@ -175,18 +175,6 @@ public enum ServiceEnd: Equatable, Sendable {
 
 /// The settings of a service besides those of its replica and its journal.
 public struct ServiceSettings: Sendable {
-    /// The proof that a peer's message needs besides the checks of its connection.
-    public enum PeerProof: Sendable {
-        case none
-        /// A certificate, if it is the sender's only proof, must be for the host of the member.
-        case certificateOfMember
-        /// As before, and a message without a certificate is refused. A single node with tokens has no reason
-        /// to trust a local process, which may be a proxy.
-        case unattainable
-        /// The same while this node is alone, and its cluster has tokens.
-        case unattainableWithTokens
-    }
-
     public var frontendCount = 1
     /// The part of the log that stays for peers that are a little behind, though a snapshot covers it.
     public var logTailBytes: UInt64 = 0
@@ -194,7 +182,8 @@ public struct ServiceSettings: Sendable {
     public var diskReserveBytes: UInt64 = 0
     /// The most bytes of entries that are read for a peer at a time.
     public var loadBytesMax = 1 << 20
-    public var peerProof = PeerProof.none
+    /// Whether a certificate that is a peer's only proof must be for the host of that member.
+    public var checksPeerHosts = false
     /// For `/status` and messages.
     public var version = ""
     public var dataPath = ""

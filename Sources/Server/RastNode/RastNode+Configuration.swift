@@ -24,7 +24,8 @@ extension RastNode {
     ///
     /// var forTests = RastNode.Configuration()
     /// (forTests.heartbeat, forTests.electionTimeout) = (.milliseconds(10), .milliseconds(50))
-    /// forTests.allowsInsecurePeers = true
+    /// (forTests.isInsecure, forTests.allowsInsecurePeers) = (true, true)
+    /// forTests.allowedHosts = ["kv.test"]
     /// forTests.logger.logLevel = .error
     /// ```
     public struct Configuration: Sendable {
@@ -63,6 +64,10 @@ extension RastNode {
         public var peerTLS: CertificateFiles?
         /// `--peer-secret-file`, such as `"/etc/app/peer-secret"`.
         public var peerSecretFile: String?
+        /// `--insecure`: with `true`, clients on other machines are served even without tokens.
+        public var isInsecure = false
+        /// `--allow-host`: the DNS names at which clients reach the node, such as `["kv.example.com"]`.
+        public var allowedHosts: [String] = []
         /// `--insecure-peers`: with `true`, peers on other machines need neither certificate nor secret.
         public var allowsInsecurePeers = false
         /// `--tokens`, such as `"/etc/app/tokens.json"`.
@@ -128,6 +133,7 @@ extension RastNode.Configuration {
         }
         checked.heartbeat = try Self.interval(heartbeat, for: "heartbeat")
         checked.electionTimeout = try Self.interval(electionTimeout, for: "electionTimeout")
+        checked.allowedHosts = allowedHosts
         checked.valueBytesMax = maxValueBytes
         checked.storeBytesMax = maxStoreBytes
         checked.connectionsMax = maxConnections
@@ -141,6 +147,7 @@ extension RastNode.Configuration {
         if let tls { security.clientTLS = tls.paths }
         if let peerTLS { security.peerTLS = peerTLS.paths }
         security.peerSecretFile = peerSecretFile
+        security.isInsecure = isInsecure
         security.allowsInsecurePeers = allowsInsecurePeers
         security.tokensFile = tokensFile
         security.auditFile = auditLogFile

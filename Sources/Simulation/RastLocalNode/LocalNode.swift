@@ -77,7 +77,8 @@ public final class LocalNode {
     public func notify(of pipe: MemoryPipe) {
         pipe.notify(
             &frontend,
-            as: hasCallers ? Caller(address: pipe.address, isLoopback: true, isAtPeerPort: false) : nil)
+            as: hasCallers
+                ? Caller(address: pipe.address, isLoopback: pipe.isLoopback, isAtPeerPort: false) : nil)
     }
 
     /// Passes on a peer's request. Its response is among the results of ``finishIteration()``.

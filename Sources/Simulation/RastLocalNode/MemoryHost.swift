@@ -21,6 +21,8 @@ public final class MemoryPipe {
     public var hasClientEnded = false
     /// The client's host and port.
     public var address = "here:1"
+    /// Whether the client is on the node's machine.
+    public var isLoopback = true
     /// The node sends no more.
     public package(set) var hasNodeEnded = false
     package private(set) var token: SlotToken?
@@ -80,7 +82,7 @@ private final class NodeEnd: Transport {
     var unacknowledgedBytes: Int { pipe.written.count }
     func announceEnd() {}
     func resetWhenClosed(_ resets: Bool) {}
-    var remote: (address: String, isLoopback: Bool) { (pipe.address, true) }
+    var remote: (address: String, isLoopback: Bool) { (pipe.address, pipe.isLoopback) }
     var localAddress: String? { nil }
     var localPort: UInt16? { nil }
 }

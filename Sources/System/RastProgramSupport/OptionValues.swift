@@ -1,7 +1,6 @@
 // Reads the durations, labels and files that options name.
 internal import Glibc
 public import RaftCore
-internal import RastClientCore
 internal import RastJSON
 internal import RastSystem
 
@@ -15,27 +14,6 @@ package func checkClusterName(_ name: String, for option: String) throws(UsageEr
     guard (1...128).contains(name.unicodeScalars.count),
         !name.unicodeScalars.contains(where: { [.control, .format].contains($0.properties.generalCategory) })
     else { throw UsageError("\(option) expects 1 to 128 characters, without control characters.") }
-}
-
-/// Refuses a secret that was given in place of a path, so that no later message quotes it.
-///
-/// `isNew` tells whether the path may be created.
-package func checkPath(_ path: String?, for option: String, isNew: Bool = false) throws(UsageError) {
-    do throws(MisplacedSecret) {
-        try MisplacedSecret.check(path, as: "the value of \(option)", isNew: isNew) { access($0, F_OK) == 0 }
-    } catch {
-        throw UsageError("\(error).")
-    }
-}
-
-/// Refuses the path of a missing file that should contain a password, if it could be that password.
-package func checkPasswordPath(_ path: String, for option: String) throws(UsageError) {
-    if access(path, F_OK) == 0 { return }
-    let reason = SystemError("access", code: errno).reason
-    if MisplacedSecret.isEvidentPath(path, exists: { access($0, F_OK) == 0 }) { return }
-    throw UsageError(
-        "\(option) cannot be read: \(reason). The path is not shown, "
-            + "because it may be a secret; specify a file, not its contents.")
 }
 
 /// Refuses the path of a credential that does not exist, without quoting it.

@@ -84,11 +84,13 @@ extension CLI {
             try shell.run("\(serve) --tls-cert early --tls-key early", 1, "check the clock")
             try shell.run("\(serve) \(peer("n1", ca: "early-ca"))", 1, "--peer-tls-ca early-ca", "clock")
             for (file, status) in [("absent", Int32(1)), ("empty", 1), ("wrong", 2)] {
-                try shell.run("\(serve) --tls-cert n1 --tls-key \(file)", status, file)
-                try shell.run("\(serve) \(peer("n1", ca: file))", status, "--peer-tls-ca \(file)")
+                // A path that does not exist is not quoted.
+                let shown = file == "absent" ? "cannot be read" : file
+                try shell.run("\(serve) --tls-cert n1 --tls-key \(file)", status, shown)
+                try shell.run("\(serve) \(peer("n1", ca: file))", status, "--peer-tls-ca \(shown)")
                 for flag in ["--tls-client-ca", "--tokens", "--peer-secret-file"] {
                     try shell.run(
-                        "\(serve) --tls-cert n1 --tls-key n1 \(flag) \(file)", status, "\(flag) \(file)")
+                        "\(serve) --tls-cert n1 --tls-key n1 \(flag) \(file)", status, "\(flag) \(shown)")
                 }
             }
         }

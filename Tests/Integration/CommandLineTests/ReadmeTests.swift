@@ -53,7 +53,11 @@ extension CLI {
         func pages(_ pages: [String], commandsMin: Int) throws {
             let commands = try pages.flatMap(Self.commands)
             try #require(commands.count >= commandsMin, "\(commands.count) commands")
-            try withCluster { cluster in
+            try withCluster(isStarted: false) { cluster in
+                // Like `rast dev`, which the pages start.
+                try cluster.authenticatePeers()
+                try cluster.start()
+                try cluster.ready()
                 // The examples expect that node 2 redirects, so it must not lead.
                 if try cluster.newLeader() == 2 {
                     let away = cluster.follow(.post(cluster.url(1, "/cluster/leader"), "{\"id\":1}"))

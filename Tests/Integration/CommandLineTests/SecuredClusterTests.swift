@@ -76,7 +76,7 @@ extension CLI {
                 }
                 try write { accepts($0, token) }
                 files.use(for: cluster, token: token)
-                try TestCredentials.rast("token", "remove", "root", "--file", files.path("tokens"))
+                try TestCredentials.rast("token", "revoke", "root", "--file", files.path("tokens"))
                 try write { !accepts($0, files.token) }
                 let isUnchanged = cluster.ids.allSatisfy {
                     cluster.get($0, "/kv/a", milliseconds: 20_000)?.text == large
@@ -217,7 +217,8 @@ extension CLI {
                         cluster.arguments(1) + flags.flatMap { ["--\($0)", files.path($1)] })
                     let status: Int32 = flags[0].value == "absent" ? 1 : 2
                     #expect(run.end == status && run.output.split(separator: "\n").count == 1, "\(run)")
-                    #expect(run.output.contains(words) && run.output.contains(flags[0].value), "\(run)")
+                    #expect(run.output.contains(words), "\(run)")
+                    #expect(run.output.contains(flags[0].value) == (status == 2), "\(run)")
                 }
                 #expect(access(cluster[1].data, F_OK) != 0)
             }

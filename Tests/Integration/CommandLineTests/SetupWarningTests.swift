@@ -24,7 +24,7 @@ extension CLI {
             #expect(try shell.run("rast serve --data d --check") == "")
             let mistakes = [
                 ("RAST_CERTS=all", "all/ca-key.pem"), ("unset RAST_PEERS;", "cluster of its own"),
-                ("RAST_LISTEN=:8002", "lists port 8001"), ("unset RAST_TOKENS;", "open to anyone"),
+                ("RAST_LISTEN=:8002", "lists port 8001"),
                 ("RAST_TOKENS=app.json", "no valid admin"),
                 ("RAST_PEERS=$RAST_PEERS,2=https://192.0.2.1:8001", "loopback"),
             ]

@@ -69,6 +69,12 @@ package struct TestCredentials: Sendable {
 }
 
 extension TestCluster {
+    /// Gives a secret to the nodes that start from now on. A cluster needs one to create tokens.
+    package func authenticatePeers() throws {
+        try TestCredentials.rast("cert", "create-secret", "\(folder.path)/peer-secret")
+        options += ["--peer-secret-file", "\(folder.path)/peer-secret"]
+    }
+
     /// Turns on every protection for the nodes that start from now on.
     @discardableResult
     package func secure() throws -> TestCredentials {

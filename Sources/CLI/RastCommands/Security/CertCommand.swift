@@ -39,9 +39,7 @@ struct CreateCACommand: ParsableCommand {
               rast cert create-ca certs --force       renew the CA
             """)
 
-    @Argument(
-        help: "The output directory, which is created if necessary.", completion: .directory,
-        transform: PathArgument.new)
+    @Argument(help: "The output directory, which is created if necessary.", completion: .directory)
     var dir: String
     @Option(help: .count("The validity period in days."))
     var days = CertificateFolder.authorityDays
@@ -67,8 +65,7 @@ struct CreateCACommand: ParsableCommand {
 
 /// The arguments of the commands that issue a certificate.
 struct IssueOptions: ParsableArguments {
-    @Argument(
-        help: "The directory containing the CA.", completion: .directory, transform: PathArgument.existing)
+    @Argument(help: "The directory containing the CA.", completion: .directory)
     var dir: String
     @Option(help: .count("The validity period in days, limited by the CA's expiry date."))
     var days = CertificateFolder.certificateDays
@@ -192,7 +189,7 @@ struct CreateSecretCommand: ParsableCommand {
               rast cert create-secret peer.secret
             """)
 
-    @Argument(help: "The new file.", completion: .file(), transform: PathArgument.new)
+    @Argument(help: "The new file.", completion: .file())
     var file: String
     @Flag(help: "Replace an existing file. Nodes with the old secret reject the new one.")
     var force = false

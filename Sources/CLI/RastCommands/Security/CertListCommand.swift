@@ -13,9 +13,7 @@ struct CertListCommand: ParsableCommand {
               rast cert list certs
             """)
 
-    @Argument(
-        help: "The directory containing the .pem and .crt files.", completion: .directory,
-        transform: PathArgument.existing)
+    @Argument(help: "The directory containing the .pem and .crt files.", completion: .directory)
     var dir: String
     @Option(help: "text: a table; json: one object per certificate.")
     var output = OutputFormat.text

@@ -1,4 +1,4 @@
-// The certificates and the token of `rast dev --secure`.
+// The credentials of `rast dev`: a peer secret, or with `--secure`, certificates and a token.
 internal import Glibc
 internal import RastAccess
 package import RastBlockingClient
@@ -15,6 +15,16 @@ package struct DevSecrets {
     /// The options of `rast serve` that use the files.
     package let serveArguments: [String]
     package let credentials: Credentials
+
+    /// The options of `rast serve` for a cluster without TLS, which needs a peer secret to create tokens.
+    package static func peerSecretArguments(in parent: String) throws -> [String] {
+        let path = "\(parent)/peer-secret"
+        if !CertificateFolder.exists(path) {
+            try createFolders(parent, mode: 0o755)
+            try AtomicFile.replace(path, with: randomDigits(bytes: 32) + "\n", mode: 0o600)
+        }
+        return ["--peer-secret-file", path]
+    }
 
     /// Creates the files in `parent`. A later start keeps the CA's key and the tokens, so clients keep
     /// working.

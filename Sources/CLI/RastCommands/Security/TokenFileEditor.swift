@@ -49,7 +49,8 @@ struct TokenFileEditor {
     }
 
     func read() throws -> [AccessToken] {
-        try parse(contents(of: path, for: "--file", bytesMax: TokenSet.bytesMax))
+        try checkCredentialPath(path, for: "The tokens file")
+        return try parse(contents(of: path, for: "--file", bytesMax: TokenSet.bytesMax))
     }
 
     private func parse(_ bytes: [UInt8]) throws -> [AccessToken] {

@@ -29,9 +29,7 @@ struct DevCommand: ParsableCommand {
         help: .value(
             "port", "The first node's port. The other nodes use the following ports. 0 chooses free ports."))
     var port: UInt16 = 8001
-    @Option(
-        help: .value("dir", "Keep the data in this directory (default: temporary)."),
-        transform: PathArgument.new)
+    @Option(help: .value("dir", "Keep the data in this directory (default: temporary)."))
     var data: String?
     @Option(help: .value("level", "The log level of the nodes."))
     var logLevel = "warning"
@@ -48,10 +46,11 @@ struct DevCommand: ParsableCommand {
         let folder = try TemporaryFolder(keptAt: data)
         defer { folder.remove() }
         let secrets = secure ? try DevSecrets(in: folder.path) : nil
+        let protection = try secrets?.serveArguments ?? DevSecrets.peerSecretArguments(in: folder.path)
         let urls = ports.map { "\(secure ? "https" : "http")://127.0.0.1:\($0)" }
         var cluster = LocalCluster(
             try urls.map { try Endpoint($0, credentials: secrets?.credentials ?? .anonymous) },
-            folder: folder.path, options: ["--log-level", logLevel] + (secrets?.serveArguments ?? []))
+            folder: folder.path, options: ["--log-level", logLevel] + protection)
         // The defaults of an image are for its single node.
         unsetenv("RAST_DEFAULTS")
         try cluster.start()

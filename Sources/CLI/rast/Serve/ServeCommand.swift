@@ -82,8 +82,8 @@ struct ServeCommand: ParsableCommand {
         help: .value(
             "list",
             """
-            Accepted names in the Host header. Default: any. IP addresses and localhost are always \
-            accepted.
+            Accepted names in the Host header, besides IP addresses and the node's own names. Default: any \
+            if clients are authenticated, and otherwise names without a dot.
             """))
     var allowHost: ListArgument?
     @Option(

@@ -45,13 +45,15 @@ struct ServeSecurityOptions: ParsableArguments {
     var peerSecretFile: String?
     @Option(help: .value("host:port", "Serve peers only at this address, and clients only at --listen."))
     var peerListen: String?
-    @Flag(help: "Accept unauthenticated peers, even from other machines.")
+    @Flag(help: "Serve clients on other machines even if no token or certificate is required.")
+    var insecure = false
+    @Flag(help: "Accept unauthenticated peers, even from other machines. Implies --insecure.")
     var insecurePeers = false
 
     /// `hosts` and `id` identify this node's certificate in `--certs`.
     func settings(hosts: [String], id: String) throws(UsageError) -> SecuritySettings {
         var files: NodeCertificateFiles?
-        try checkPath(certs, for: "--certs")
+        try checkCredentialPath(certs, for: "--certs")
         if let certs { files = try NodeCertificateFiles.find(in: certs, hosts: hosts, id: id) }
         // A certificate of its own, such as a public one for clients, does not take the folder's key.
         var settings = SecuritySettings()
@@ -69,6 +71,7 @@ struct ServeSecurityOptions: ParsableArguments {
             files?.certificate.hasSuffix("/node\(id).pem") == true
             && tokens == certs.map { "\($0)/tokens.json" }
         settings.auditFile = auditLog?.argument
+        settings.isInsecure = insecure
         settings.allowsInsecurePeers = insecurePeers
         settings.allowsPlainHTTP = allowPlainHttp
         settings.areMetricsOpen = openMetrics

@@ -17,6 +17,32 @@ extension Refusal {
     public static let tlsRequired = Refusal(
         400, .tlsRequired, "This port expects TLS (HTTPS), but received plain HTTP: use https:// in the URL.")
 
+    /// `403`: a node that authenticates nobody was called from another machine.
+    ///
+    /// A container's published port counts as another machine, so most readers run the image. The commands
+    /// contain no character that JSON escapes.
+    public static let nodeClosed = Refusal(
+        403, .nodeClosed,
+        """
+        This node has no tokens, so it serves only its own loopback address. To open it, create a token on \
+        its machine with `rast token create root --admin`, or restart it with --tokens FILE. To serve anyone \
+        without a token, restart it with --insecure. With Docker, create the token with \
+        `docker exec $(docker ps -qf label=rast) rast token create root --admin`, or replace the container \
+        with `docker run --rm -p 127.0.0.1:8001:8001 -v rast:/data rast serve --insecure`.
+        """)
+
+    /// How to give peers a proof without splitting a running cluster.
+    public static let peerProofAdvice = """
+        Create a secret with `rast cert create-secret peer.secret`, and start every node with \
+        --peer-secret-file peer.secret. To restart one node at a time, add --insecure-peers until all nodes \
+        have the secret.
+        """
+
+    /// `403`: the change would result in a cluster with tokens whose peers are not authenticated.
+    public static let peersLackProof = Refusal.forbidden(
+        "A cluster with tokens must authenticate its peers, because a peer can access all keys. Nothing was "
+            + "changed. \(peerProofAdvice)")
+
     /// `403`: the caller lacks a right.
     public static func forbidden(_ detail: String) -> Refusal { Refusal(403, .forbidden, detail) }
 
@@ -58,5 +84,7 @@ extension Refusal {
     }
 
     /// Whether the caller is refused, and not the request.
-    public var deniesAccess: Bool { [.unauthorized, .forbidden, .clientCertificateRequired].contains(code) }
+    public var deniesAccess: Bool {
+        [.unauthorized, .forbidden, .clientCertificateRequired, .nodeClosed].contains(code)
+    }
 }

@@ -16,6 +16,7 @@ public enum ErrorCode: String, Sendable, CaseIterable {
     case crossOrigin = "cross_origin"
     case unauthorized, forbidden
     case clientCertificateRequired = "client_certificate_required"
+    case nodeClosed = "node_closed"
     case tlsRequired = "tls_required"
     case keyNotFound = "key_not_found"
     case leaseNotFound = "lease_not_found"

@@ -15,6 +15,12 @@ public struct AccessSettings: Sendable {
     /// Whether peers have a port of their own.
     public var hasPeerPort = false
     public var allowsInsecurePeers = false
+    /// Whether callers on other machines are served although nobody is authenticated.
+    public var isInsecure = false
+    /// Whether the node has no secret and no certificate for its peers, and no `--insecure-peers` either.
+    public var lacksPeerProof = false
+    /// The names in the node's own URLs.
+    public var ownHosts: [String] = []
     public var isAudited = false
 
     public init() {}
@@ -41,6 +47,9 @@ struct AccessControl {
     private(set) var isClosedByCluster = false
     /// Counts changes of the tokens, so that a call is checked again only after one.
     private(set) var generation = 0
+    private(set) var isOnlyMember = false
+    /// The names that a node accepts in the Host field while it authenticates nobody.
+    let ownHosts: OriginPolicy
     private let host: any FrontendHost
     /// When open streams are next compared with the tokens.
     private var reviewAt: UInt64 = 0
@@ -52,11 +61,16 @@ struct AccessControl {
         self.settings = settings
         self.credentials = credentials
         self.host = host
+        ownHosts = OriginPolicy(origins: [], hosts: ["localhost"] + settings.ownHosts)
     }
 
     var requiresTokens: Bool { isClosedByCluster || credentials.tokens != nil }
+    var authenticatesClients: Bool { requiresTokens || settings.verifiesClients }
+    /// Whether the cluster must not get another member, because nothing would authenticate it.
+    var needsPeerProof: Bool { settings.lacksPeerProof && authenticatesClients }
 
     mutating func follow(_ service: borrowing ServiceState) {
+        isOnlyMember = service.isOnlyMember
         guard service.tokens !== clusterTokens || service.requiresTokens != isClosedByCluster else { return }
         (clusterTokens, isClosedByCluster) = (service.tokens, service.requiresTokens)
         noteChange()
@@ -195,8 +209,15 @@ struct AccessControl {
             if case .invalid(let error) = peer.peerCertificate { reason = error }
             throw .forbidden("Peers need a certificate from --peer-tls-ca in --peer-tls-cert: \(reason)")
         }
-        // A peer can use all keys, so open routes of peers would make tokens useless.
-        if settings.verifiesClients || requiresTokens, !peer.isLoopback { throw .peerProofRequired }
+        guard peer.isLoopback else {
+            throw .forbidden(
+                "Peers on other machines must authenticate: give all nodes --peer-tls-cert or "
+                    + "--peer-secret-file, or --insecure-peers if the network is trusted.")
+        }
+        // A peer can use all keys, so a local process or proxy could bypass the tokens. Such a node has other
+        // members only if a leader with other options or of an older release has accepted the first token.
+        // Refusing those members would split the cluster, so new members and the next start are refused.
+        if needsPeerProof, isOnlyMember { throw .peersLackProof }
     }
 
     static let secretRequired = Refusal.forbidden(

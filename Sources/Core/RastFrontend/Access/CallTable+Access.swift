@@ -36,7 +36,9 @@ extension CallTable {
         if calls[id].isFromPeer {
             calls[id].caller = try Caller.forwarded(in: calls[id].message)
         } else {
-            audience = try access.admit(caller(id), calls[id].message)
+            let caller = caller(id)
+            audience = try access.admit(caller, calls[id].message)
+            try admitAnonymous(caller, calls[id].message, as: audience)
         }
         do throws(Refusal) {
             if audience == .tokenHolders { try identify(id) }
@@ -50,6 +52,13 @@ extension CallTable {
     /// Checks the keys, the range or the route against the grants. A transaction's body is checked when it is
     /// parsed.
     mutating func authorize(_ id: CallID) throws(Refusal) {
+        try checkGrants(id)
+        guard access.needsPeerProof else { return }
+        let (action, route) = (calls[id].request.action, calls[id].request.route)
+        if action == .peer(.join) || action == .changeMembers && route == .members { throw .peersLackProof }
+    }
+
+    private mutating func checkGrants(_ id: CallID) throws(Refusal) {
         guard !calls[id].isFromPeer, let caller = calls[id].caller,
             caller.token != nil || settings.access.isAudited
         else { return }
@@ -78,6 +87,7 @@ extension CallTable {
         } else if access.requiresTokens || calls[id].caller != nil {
             let caller = caller(id)
             try access.identify(caller, calls[id].message, to: calls[id].route)
+            try admitAnonymous(caller, calls[id].message)
         }
     }
 
@@ -152,9 +162,12 @@ extension CallTable {
 
     /// A client may use a new token at once, on any node.
     func mayAskForTokens(after refusal: Refusal, _ id: CallID) -> Bool {
-        guard calls[id].tokenCheck.confirmation == .none,
-            service.hasLeader || access.isClosedByCluster
-        else { return false }
+        guard calls[id].tokenCheck.confirmation == .none else { return false }
+        // Without a leader, such a client gets `503`, and tries a node that has not lost its data.
+        if refusal.code == .nodeClosed || refusal.code == .crossOrigin {
+            return calls[id].message.presentsToken
+        }
+        guard service.hasLeader || access.isClosedByCluster else { return false }
         return refusal == .unknownToken || refusal == .noTokensHere
             || refusal == .missingToken && calls[id].caller?.certificateName != nil
     }

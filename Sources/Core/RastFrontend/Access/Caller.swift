@@ -5,7 +5,7 @@ public import RastHTTP
 internal import RastKeyValue
 public import RastService
 
-/// Connections of a node without security flags and tokens have none, and so pay nothing for it.
+/// Local connections of a node without security flags and tokens have none, and so pay nothing for it.
 public final class Caller {
     public enum CertificateCheck {
         case valid(any VerifiedCertificate)

@@ -19,7 +19,7 @@ extension CallTable {
         calls[id].tokenCheck = TokenCheck(generation: access.generation)
         var (isParsed, unknownToken) = (false, Refusal?.none)
         do throws(Refusal) {
-            let isChecked = calls[id].caller != nil || calls[id].isFromPeer || access.isClosedByCluster
+            let isChecked = needsAccessCheck(id)
             if isChecked {
                 defer { attributeToToken(id)?.noteRequest() }
                 unknownToken = try authenticate(id)

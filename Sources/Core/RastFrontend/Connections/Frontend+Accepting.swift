@@ -61,8 +61,13 @@ extension Frontend {
 
     /// Begins to serve a connection that was admitted for this frontend. Its events name the returned token.
     public mutating func insert(_ connection: consuming Connection) -> SlotToken {
-        let address = connection.call.caller?.address ?? connection.transport.remote.address
+        let (address, isLoopback) =
+            connection.call.caller.map { ($0.address, $0.isLoopback) } ?? connection.transport.remote
         let id = calls.insert(connection.call)
+        // Requests on a connection without a caller are not checked.
+        if calls[id].caller == nil, !isLoopback, !calls.settings.access.allowsInsecurePeers {
+            calls[id].caller = Caller(address: address, isLoopback: false, isAtPeerPort: false)
+        }
         calls.beginAccounting(id, from: address)
         let token = connections.insert(connection.http)
         (connections[token].id, calls[id].connection) = (id, token)

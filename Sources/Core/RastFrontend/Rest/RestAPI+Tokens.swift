@@ -35,6 +35,9 @@ extension RestAPI {
             if call.askForTokens() { return }
             throw Refusal(409, .adminRequired, detail)
         }
+        if call.caller?.token == nil, call.settings.access.lacksPeerProof, !call.service.isOnlyMember {
+            throw .peersLackProof
+        }
         let secret = AccessToken.secret(from: call.host.randomBytes)
         let isImported = !wanted.hash.isEmpty
         let token = wanted.with(

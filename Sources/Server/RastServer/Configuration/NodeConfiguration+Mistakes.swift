@@ -76,11 +76,6 @@ extension NodeConfiguration {
     }
 
     private func accessMistake(_ tokens: TokenSet?) -> String? {
-        if security.clientTLS.certificate != nil, !security.authenticatesClients {
-            return
-                "TLS is on, but neither --tokens nor --tls-client-ca is set. The cluster is open to anyone "
-                + "until its first token exists, and again if all nodes lose their data."
-        }
         let now = Timestamp(seconds: Int(wallClockSeconds()))
         guard let path = security.tokensFile,
             tokens?.tokens.contains(where: { $0.isValidAdmin(at: now) }) == false

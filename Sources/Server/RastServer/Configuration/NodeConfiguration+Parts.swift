@@ -45,7 +45,9 @@ extension NodeConfiguration {
         (settings.connectionsMax, settings.connectionBytesMax) = (connectionsMax, connectionBytesMax)
         settings.connectionOverhead = connectionOverhead
         (settings.headTime, settings.idleTime) = (headTime, idleTime)
-        (settings.mayRedirect, settings.originPolicy, settings.http2) = (mayRedirect, acceptedPlaces, http2)
+        (settings.originPolicy, settings.http2) = (acceptedPlaces, http2)
+        // A closed leader would refuse a client that is sent to it. Clients with tokens are never redirected.
+        settings.mayRedirect = mayRedirect && (advertise.isLoopback || !security.startsClosed)
         (settings.servesEtcdEverywhere, settings.etcdPort) = (etcd.isOnNormalPort, etcd.listen?.port)
         (settings.etcdVersion, settings.etcdOperationsMax) = (etcd.version, etcd.operationsMax)
         settings.access.requiresTLS = security.requiresTLS
@@ -53,6 +55,9 @@ extension NodeConfiguration {
         settings.access.areMetricsOpen = security.areMetricsOpen
         settings.access.hasPeerPort = security.peerListen != nil
         settings.access.allowsInsecurePeers = security.allowsInsecurePeers
+        settings.access.isInsecure = security.servesAnyone
+        settings.access.lacksPeerProof = security.lacksPeerProof
+        settings.access.ownHosts = [advertise.place.host, peerURL.place.host, listen.host]
         settings.access.isAudited = security.auditFile != nil
         return settings
     }
@@ -65,13 +70,7 @@ extension NodeConfiguration {
         settings.version = version
         settings.dataPath = data
         settings.clusterName = clusterName
-        if !security.allowsInsecurePeers {
-            let isUnguarded = !security.authenticatesPeers && peers.count == 1 && join == nil
-            settings.peerProof =
-                !isUnguarded
-                ? .certificateOfMember
-                : security.authenticatesClients ? .unattainable : .unattainableWithTokens
-        }
+        settings.checksPeerHosts = !security.allowsInsecurePeers
         return settings
     }
 

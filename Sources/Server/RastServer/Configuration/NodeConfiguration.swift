@@ -177,7 +177,6 @@ public struct NodeConfiguration: Sendable {
                     + "(\(heartbeat.milliseconds)ms).")
         }
         try checkSizes()
-        try checkPath(data, for: "--data", isNew: true)
         if let clusterName { try checkClusterName(clusterName, for: "--cluster-name") }
         if !ProcessSettings.ioThreadsRange.contains(process.ioThreads ?? 0) {
             throw UsageError(
@@ -199,6 +198,15 @@ public struct NodeConfiguration: Sendable {
             throw UsageError("--etcd-listen expects a port of its own, neither 0 nor that of another flag.")
         }
         for peer in peers where peer.id != node { try security.check(peer: "Node \(peer.id)", at: peer.url) }
+        if security.authenticatesClients, let problem = peerProofProblem() { throw UsageError(problem) }
+    }
+
+    /// Why this node must not start if it authenticates clients. `members` are those in its data directory.
+    func peerProofProblem(members: [NodeID] = []) -> String? {
+        let hasPeers = peers.count > 1 || join != nil || members.contains { $0 != node }
+        guard hasPeers, security.lacksPeerProof else { return nil }
+        return "This node authenticates its clients but not its peers, so any local process could join the "
+            + "cluster and read all keys. \(Refusal.peerProofAdvice)"
     }
 
     private func checkSizes() throws(UsageError) {

@@ -34,6 +34,8 @@ public struct SecuritySettings: Equatable, Sendable {
     public var peerListen: HostPort?
     /// Whether peers without a proof are accepted. The node still offers its own.
     public var allowsInsecurePeers = false
+    /// Whether clients on other machines are served although nobody is authenticated.
+    public var isInsecure = false
     /// Whether clients may use plain HTTP though the node has a certificate.
     public var allowsPlainHTTP = false
     public var areMetricsOpen = false
@@ -46,6 +48,11 @@ public struct SecuritySettings: Equatable, Sendable {
     var requiresTLS: Bool { clientTLS.certificate != nil && !allowsPlainHTTP }
     var authenticatesClients: Bool { tokensFile != nil || clientTLS.authority != nil }
     var authenticatesPeers: Bool { peerSecretFile != nil || peerTLS.certificate != nil }
+    var lacksPeerProof: Bool { !authenticatesPeers && !allowsInsecurePeers }
+    /// Peers can use all keys, so `--insecure-peers` has opened the node already.
+    var servesAnyone: Bool { isInsecure || allowsInsecurePeers }
+    /// Whether only loopback callers are served until the cluster has tokens.
+    var startsClosed: Bool { !authenticatesClients && !servesAnyone }
 
     /// Whether requests are checked or recorded at all.
     var isActive: Bool {
@@ -67,16 +74,8 @@ public struct SecuritySettings: Equatable, Sendable {
         acceptsTLS && !allowsPlainHTTP ? BaseURL(url.place, isSecure: requiresTLS) : url
     }
 
-    /// - Throws: ``UsageError`` if a flag lacks another one, or has a secret in place of a path.
+    /// - Throws: ``UsageError`` if a flag lacks another one.
     func check() throws(UsageError) {
-        let files = [
-            ("--tls-cert", clientTLS.certificate), ("--tls-key", clientTLS.key),
-            ("--tls-client-ca", clientTLS.authority), ("--peer-tls-cert", peerTLS.certificate),
-            ("--peer-tls-key", peerTLS.key), ("--peer-tls-ca", peerTLS.authority),
-            ("--peer-secret-file", peerSecretFile), ("--tokens", tokensFile),
-        ]
-        for (flag, path) in files { try checkPath(path, for: flag) }
-        try checkPath(auditFile, for: "--audit-log", isNew: true)
         let needs: [(flag: String, value: String?, other: String, otherValue: String?)] = [
             ("--tls-cert", clientTLS.certificate, "--tls-key", clientTLS.key),
             ("--tls-key", clientTLS.key, "--tls-cert", clientTLS.certificate),
@@ -88,8 +87,8 @@ public struct SecuritySettings: Equatable, Sendable {
             ("--peer-allow-name", peerNames.first, "--peer-tls-cert", peerTLS.certificate),
         ]
         for need in needs {
-            guard let value = need.value, need.otherValue == nil else { continue }
-            throw UsageError("\(need.flag) \(value) needs \(need.other) too.")
+            guard need.value != nil, need.otherValue == nil else { continue }
+            throw UsageError("\(need.flag) needs \(need.other) too.")
         }
         if let name = peerNames.first(where: { $0.isEmpty || $0.first == " " || $0.last == " " }) {
             throw UsageError("--peer-allow-name expects names such as rast-*.example.com, not \"\(name)\".")

@@ -18,12 +18,23 @@ struct NodeCredentials: Sendable {
         case secrets = "peer secrets"
         case tokens
 
-        func paths(_ settings: SecuritySettings) -> [String] {
-            switch self {
-            case .peerTLS: settings.peerTLS.paths
-            case .clientTLS: settings.clientTLS.paths
-            case .secrets: [settings.peerSecretFile].compactMap { $0 }
-            case .tokens: [settings.tokensFile].compactMap { $0 }
+        func paths(_ settings: SecuritySettings) -> [String] { options(settings).compactMap(\.path) }
+
+        fileprivate func options(_ settings: SecuritySettings) -> [(flag: String, path: String?)] {
+            let (peer, client) = (settings.peerTLS, settings.clientTLS)
+            return switch self {
+            case .peerTLS:
+                [
+                    ("--peer-tls-cert", peer.certificate), ("--peer-tls-key", peer.key),
+                    ("--peer-tls-ca", peer.authority),
+                ]
+            case .clientTLS:
+                [
+                    ("--tls-cert", client.certificate), ("--tls-key", client.key),
+                    ("--tls-client-ca", client.authority),
+                ]
+            case .secrets: [("--peer-secret-file", settings.peerSecretFile)]
+            case .tokens: [("--tokens", settings.tokensFile)]
             }
         }
     }
@@ -80,6 +91,7 @@ struct NodeCredentials: Sendable {
 
     /// Reads the files of a group. After an error, nothing has changed.
     mutating func read(_ group: FileGroup, _ configuration: NodeConfiguration) throws(UsageError) {
+        for (flag, path) in group.options(configuration.security) { try checkCredentialPath(path, for: flag) }
         switch group {
         case .secrets: if let path = configuration.security.peerSecretFile { try readSecrets(path) }
         case .tokens: if let path = configuration.security.tokensFile { try readTokens(path) }
@@ -166,7 +178,6 @@ struct NodeCredentials: Sendable {
     }
 
     private mutating func readSecrets(_ path: String) throws(UsageError) {
-        if path.utf8.count >= PeerSecrets.bytesMin { try checkPasswordPath(path, for: "--peer-secret-file") }
         let bytes = try contents(of: path, for: "--peer-secret-file", bytesMax: PeerSecrets.fileBytesMax)
         guard let secrets = PeerSecrets(file: bytes) else {
             throw UsageError(

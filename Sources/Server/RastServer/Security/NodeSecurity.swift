@@ -21,12 +21,6 @@ struct NodeSecurity: Sendable {
                 --insecure-peers lets anyone on the network act as a peer, and use all keys: remove it \
                 when all nodes have --peer-tls-cert or --peer-secret-file
                 """)
-        } else if settings.authenticatesClients, !settings.authenticatesPeers, configuration.peers.count > 1 {
-            log.warning(
-                """
-                any process on this machine can act as a peer, and use all keys: set --peer-tls-cert or \
-                --peer-secret-file
-                """)
         }
     }
 

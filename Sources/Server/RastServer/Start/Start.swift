@@ -109,6 +109,7 @@ extension Node {
             log[metadataKey: "node"] = "\(configuration.node)"
         }
         let recovered = try recover(configuration, in: directory, source, log, isEmbedded: embedding != nil)
+        try checkProtection(configuration, recovered, at: source.listener.addresses, log)
         directory.closeToOthers()
         let milliseconds = (monotonicNanoseconds() - began) / 1_000_000
         log.info(
@@ -162,6 +163,20 @@ extension Node {
         self.reloader = reloader
         now = monotonicNanoseconds()
         isStarted = true
+    }
+
+    /// Refuses to start if peers could bypass the stored tokens, and explains how to open a closed node.
+    private static func checkProtection(
+        _ configuration: NodeConfiguration, _ recovered: borrowing RecoveredNode,
+        at addresses: [SocketAddress], _ log: Logger
+    ) throws(StartFailure) {
+        let problem = configuration.peerProofProblem(members: recovered.origin.lastMembership?.all ?? [])
+        if let problem, recovered.applyingTail().store.tokens != nil { throw StartFailure(problem) }
+        if configuration.security.startsClosed, recovered.replay.store.tokens == nil,
+            !addresses.allSatisfy(\.isLoopback)
+        {
+            log.notice("\(Refusal.nodeClosed.detail)")
+        }
     }
 
     /// Reads the data directory. Reports the progress, or the reason for a refusal, to clients and the log.

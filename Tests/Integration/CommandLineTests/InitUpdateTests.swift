@@ -117,6 +117,13 @@ extension CLI {
             #expect(try shell.run("grep -c ENDPOINTS prod/node1/backup.env") == "1\n")
         }
 
+        @Test("a root token that Windows has saved as UTF-16 is recognized")
+        func rootTokenInUTF16() throws {
+            try shell.run("rast init prod a b c && iconv -t UTF-16 prod/admin/root.token >saved")
+            try shell.run("cp saved prod/admin/root.token")
+            try shell.run("rast init prod --update --rotate-root", 0, "replaces root")
+        }
+
         @Test("files that a failed copy has emptied are reported")
         func emptiedFiles() throws {
             try shell.run("rast init prod a b c && : >prod/node2/backup.env")

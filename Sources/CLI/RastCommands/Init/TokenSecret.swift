@@ -1,4 +1,5 @@
 // A secret from `admin/root.token` or `backup.env`, together with its entry in the tokens file.
+internal import RastClientCore
 internal import RastKeyValue
 internal import RastProgramSupport
 internal import RastTLS
@@ -24,9 +25,12 @@ struct TokenSecret {
         self = root
     }
 
-    static func secret(inFile path: String) throws -> String {
-        String(decoding: try fileContents(path), as: UTF8.self).filter {
-            !$0.isWhitespace && $0 != "\u{FEFF}"
+    static func secret(inFile path: String) throws(StartFailure) -> String {
+        let file = try fileContents(path)
+        do {
+            return String(decoding: try BearerToken.parse(file, from: path), as: UTF8.self)
+        } catch {
+            throw StartFailure("\(error).")
         }
     }
 

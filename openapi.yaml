@@ -1763,6 +1763,7 @@ paths:
       description: >-
         The first token of a cluster without tokens must be an admin (`409` `admin_required`). From then on, every
         member requires tokens. A name, hash or certificate that is already in use gets `409` `token_exists`.
+        A cluster with multiple nodes must authenticate its peers first (`403` `forbidden`).
         The names `.` and `..` get `400`. After `504`, the token may exist, and its secret is lost.
       parameters:
         - $ref: '#/components/parameters/Timeout'
@@ -3077,6 +3078,8 @@ components:
         certificate: { type: string, description: 'Authenticates by a client certificate with this common name, instead of a secret.' }
         expires: { type: string, format: date-time }
         sha256: { type: string, pattern: '^[0-9a-fA-F]{64}$', description: Imports the token whose secret has this hash. }
+        partial: { $ref: '#/components/schemas/Partial' }
+        all: { type: boolean, description: Allows a grant with an empty prefix. }
     TokenUpdate:
       type: object
       additionalProperties: false
@@ -3097,6 +3100,8 @@ components:
         expires: { type: [string, 'null'], format: date-time, description: 'With `null`, the token no longer expires.' }
         name: { type: string, description: It cannot change. }
         certificate: { type: string, description: It cannot change. }
+        partial: { $ref: '#/components/schemas/Partial' }
+        all: { type: boolean, description: Allows a new grant with an empty prefix. }
     Quota:
       type: object
       required: [prefix, bytes]
@@ -3261,6 +3266,7 @@ components:
             - tls_required
             - unauthorized
             - forbidden
+            - node_closed
             - cross_origin
             - client_certificate_required
             # 404, 405, 408, 409

@@ -51,6 +51,9 @@ function typedGrants() {
     return [{ prefix, exact: kind === 'key' || undefined, read: rights.includes('r'), write: rights.includes('w') }];
   });
 }
+/** The node refuses an empty prefix unless the request confirms it. */
+const typedConsent = () =>
+  !$('token-admin').checked && typedRows().some(({ kind }) => kind === 'all') ? { all: true } : {};
 
 /** Enables the fields that apply. The browser requires a name only in an enabled field. */
 function showGrantFields() {
@@ -62,16 +65,8 @@ function showGrantFields() {
     row.querySelector('input').placeholder = grantExamples[kind];
     row.querySelector('.rights').disabled = kind === 'lock';
   }
-  setText($('grant-warning'), isAdminToken ? '' : grantWarnings().join(' '));
-}
-/** Finds grants that probably allow more or less than intended, like GrantOptions.swift. */
-function grantWarnings() {
-  const rows = typedRows();
-  if (!rows.length && !$('token-backup').checked) return ['Without a grant, this token reads only status and metrics.'];
-  const warnings = rows.filter(({ kind, name }) => kind === 'folder' && name && !name.endsWith('/'))
-    .map(({ name }) => name.endsWith('*') ? '“*” is not a wildcard.'
-      : `“${name}” also covers “${name}-other/”. Add a slash for a folder.`);
-  return [...new Set(warnings)];
+  const isEmpty = !isAdminToken && !typedRows().length && !$('token-backup').checked;
+  setText($('grant-warning'), isEmpty ? 'Without a grant, this token reads only status and metrics.' : '');
 }
 $('add-grant').addEventListener('click', () => {
   addGrantRow('folder').focus();

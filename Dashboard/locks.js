@@ -25,7 +25,9 @@ function lockPathOf(key) {
 /** @param {{key: string | null, lease?: string, ttl?: number}} entry */
 const isHeldLock = ({ key, lease, ttl }) => !!lockPathOf(key) && (lease !== undefined || ttl !== undefined);
 
-/** @typedef {{key: string, value: string, encoding: string, contentType: string, lease?: string, ttl?: number}} Contender */
+/**
+ * @typedef {{key: string, value: string, encoding: string, contentType: string, lease?: string, ttl?: number}} Contender
+ */
 /** The lock and revision whose state was last requested, and when. */
 let shownLock = { path: '', revision: 0, at: 0 };
 /** Reads the state of the open lock every two seconds, because renewals and waiters do not change its key. */
@@ -41,7 +43,8 @@ async function keepLock() {
   /** @type {Contender[]} */
   const waiters = answer.body?.waiters ?? [];
   setText($('lock-state'), answer.status === 200 ? lockText(answer.body.holder, waiters.length) : explain(answer));
-  $('lock-waiters').replaceChildren(...waiters.slice(0, namedMax).map(waiter => make('li', null, ...waiterText(waiter))));
+  const rows = waiters.slice(0, namedMax).map(waiter => make('li', null, ...waiterText(waiter)));
+  $('lock-waiters').replaceChildren(...rows);
 }
 setInterval(keepLock, 500);
 /** @param {Contender | null} holder @param {number} waiterCount */

@@ -109,7 +109,8 @@ async function createToken() {
   $('token-yes').disabled = true;
   for (const id of ['token-error', 'done']) $(id).replaceChildren();
   const answer = await request('cluster/tokens?redirect=no&timeout=10s', {
-    method: 'POST', patience: 15000, body: JSON.stringify(wanted), headers: { 'Content-Type': 'application/json' },
+    method: 'POST', patience: 15000, body: JSON.stringify({ ...wanted, ...typedConsent() }),
+    headers: { 'Content-Type': 'application/json' },
   });
   $('token-yes').disabled = false;
   if (answer.status !== 201 && !isUnconfirmed(answer)) {
@@ -127,6 +128,7 @@ async function createToken() {
 }
 async function updateToken() {
   const old = editedToken, { name } = old, { admin, grants = [], backup = false } = typedToken();
+  const consent = typedConsent();
   const refuse = text => $('token-dialog').open ? setText($('token-error'), text) : announce('bad', text);
   if (!hasPath(name)) { refuse('A browser cannot send this name. Use the command “rast token update”.'); return; }
   if (name === access.name && !admin) {
@@ -140,7 +142,7 @@ async function updateToken() {
     return;
   }
   const answer = await request(`cluster/tokens/${encodeURIComponent(name)}?redirect=no&timeout=10s`, {
-    method: 'PATCH', patience: 15000, body: JSON.stringify({ admin, grants, backup }),
+    method: 'PATCH', patience: 15000, body: JSON.stringify({ admin, grants, backup, ...consent }),
     headers: { 'Content-Type': 'application/json' },
   });
   if (answer.status !== 200) { refuse(explain(answer)); return; }

@@ -6,7 +6,7 @@ from typing import Any
 
 from playwright.sync_api import Page, expect
 
-from lib.cluster import SMALL_FILES, Cluster, call, wait_until
+from lib.cluster import SMALL_FILES, Cluster, call, peer_secret, wait_until
 from page_access import sign_in
 from page_setup import Visitor, check, choose, go
 from page_tokens import with_newest_format
@@ -43,7 +43,9 @@ VIEWS = [
 
 
 def run(visitor: Visitor, rast: pathlib.Path, folder: pathlib.Path) -> None:
-    cluster = Cluster("teams", rast, folder, *SMALL_FILES, "--cluster-name", "production", "--max-store-bytes", "64MiB")
+    cluster = Cluster(
+        "teams", rast, folder, *SMALL_FILES, *peer_secret(rast, folder), "--cluster-name", "production",
+        "--max-store-bytes", "64MiB")
     visitor.urls = {node: cluster.url(node) for node in cluster.ports}
     watches: list[socket.socket] = []
     try:

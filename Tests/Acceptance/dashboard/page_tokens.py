@@ -6,7 +6,7 @@ from typing import Any
 
 from playwright.sync_api import Locator, Page, Route, expect
 
-from lib.cluster import SMALL_FILES, Cluster, call, wait_until
+from lib.cluster import SMALL_FILES, Cluster, call, peer_secret, wait_until
 from page_access import sign_in
 from page_setup import Visitor, check
 
@@ -14,7 +14,7 @@ ODD_NAME, ODD_PREFIX = "<b>ci</b>/ü ?#%", "<img alt=x>/"
 
 
 def run(visitor: Visitor, rast: str, folder: pathlib.Path) -> None:
-    cluster = Cluster("tokens", rast, folder, *SMALL_FILES)
+    cluster = Cluster("tokens", rast, folder, *SMALL_FILES, *peer_secret(rast, folder))
     visitor.urls = {node: cluster.url(node) for node in cluster.ports}
     try:
         cluster.start(*cluster.ports)
@@ -134,9 +134,9 @@ def editing(visitor: Visitor, page: Page) -> None:
     row(page, ODD_NAME).get_by_role("button", name="Edit").click()
     page.click("#add-grant")
     page.keyboard.type("lock/deploy")
-    expect(page.locator("#grant-warning")).to_contain_text("also covers “lock/deploy-other/”")
+    page.click("#token-yes")
+    expect(page.locator("#token-error")).to_contain_text("also matches longer names")
     page.locator("#token-grants .kind").last.select_option("key")
-    expect(page.locator("#grant-warning")).to_be_hidden()
     visitor.take_picture(page, "edit-token-phone-dark")
     page.click("#token-yes")
     expect(row(page, ODD_NAME).locator("li")).to_have_count(4)

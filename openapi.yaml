@@ -3310,7 +3310,6 @@ components:
             - idempotency_full
             # 501, 503, 504, 505, 507
             - no_method
-            - not_implemented
             - no_leader
             - not_ready
             - shutting_down

@@ -141,7 +141,7 @@ struct TransactionTests {
         let (text, code, place) = Self.flaws[index]
         let refusal = problem(text)
         #expect(refusal?.code == code, "\(text)")
-        #expect(refusal?.status == (code == .tooLarge ? 413 : code == .notImplemented ? 501 : 400))
+        #expect(refusal?.status == (code == .tooLarge ? 413 : 400))
         #expect(refusal?.detail.hasPrefix("At \(place) ") ?? false, "\(text): \(refusal?.detail ?? "")")
     }
 

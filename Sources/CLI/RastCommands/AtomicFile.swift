@@ -64,8 +64,7 @@ final class AtomicFile {
             throw Self.failure("Cannot rename \(temporaryPath) to \(path)", errno)
         }
         TemporaryFileCleanup.end()
-        let separator = path.lastIndex(of: "/")
-        let folder = separator.map { $0 == path.startIndex ? "/" : String(path[..<$0]) } ?? "."
+        let folder = Path.parent(of: path)
         let code = Self.sync(folder: folder)
         // A folder can be writable but not readable, and some file systems cannot sync folders. Then sync the
         // whole file system.
@@ -98,9 +97,8 @@ final class AtomicFile {
             throw StartFailure(
                 "\(path) exists and is not a regular file: specify a file, or - for standard output.")
         }
-        guard let resolved = realpath(path, nil) else { throw failure("Cannot resolve \(path)", errno) }
-        defer { free(resolved) }
-        return String(cString: resolved)
+        guard let resolved = Path.resolved(path) else { throw failure("Cannot resolve \(path)", errno) }
+        return resolved
     }
 
     /// Creates the temporary file, and locks it against other processes.

@@ -165,14 +165,6 @@ func keyBytes(_ text: String, isWritten: Bool = false) throws(UsageError) -> [UI
 /// A number of keys in words.
 package func keyCount(_ count: some BinaryInteger) -> String { count == 1 ? "1 key" : "\(count) keys" }
 
-/// Quotes a word for a shell, if it needs that.
-package func shellWord(_ text: String) -> String {
-    let isPlain = text.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "/._-:+".contains($0)) }
-    if isPlain && !text.isEmpty { return text }
-    // A quote with a combining mark is another `Character`, but still a quote for the shell.
-    return "'\(text.unicodeScalars.map { $0 == "'" ? "'\\''" : String($0) }.joined())'"
-}
-
 /// An entry's value on one line. A terminal gets only the first 60 characters.
 func preview(of entry: JSONValue) -> String {
     if entry["encoding"]?.string == "base64" {

@@ -27,7 +27,7 @@ package struct CommandHints {
     }
 
     private static func line(_ words: [String]) -> String {
-        (["rast"] + words).map(KeySelection.pasted).joined(separator: " ")
+        shellCommand(["rast"] + words)
     }
 
     // Options and arguments -------------------------------------------------------------------------------
@@ -48,8 +48,8 @@ package struct CommandHints {
         guard error.contains("nexpected argument") || isPlain && error.contains("Unknown option") else {
             return nil
         }
-        let program = isPlain ? words[start...].map(shellWord).joined(separator: " ") : "COMMAND"
-        let arguments = (isPlain ? words[1..<start].map(shellWord) : names).joined(separator: " ")
+        let program = isPlain ? shellCommand(words[start...]) : "COMMAND"
+        let arguments = (isPlain ? words[1..<start].map(shellQuoted) : names).joined(separator: " ")
         return "Put -- before the command: rast \(command) \(arguments) -- \(program)"
     }
 

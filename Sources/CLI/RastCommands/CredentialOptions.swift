@@ -53,7 +53,7 @@ struct CredentialOptions: ParsableArguments {
         guard option == nil, variable != nil else { return nil }
         throw UsageError(
             "RAST_CONTEXT is \(name), but RAST_ENDPOINTS lists other nodes: \(printable(Array(given.utf8))). "
-                + "Unset one of them, or add --context \(shellWord(name)).")
+                + "Unset one of them, or add --context \(shellQuoted(name)).")
     }
 
     /// Orders a value of the environment and one of the context. `--context` is an option, so it wins.

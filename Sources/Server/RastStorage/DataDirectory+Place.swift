@@ -5,6 +5,7 @@
 // still leads to the open folder. An open descriptor keeps the inode's number from being reused.
 internal import Glibc
 internal import RastJournal
+internal import RastProgramSupport
 internal import RastSystem
 
 extension DataDirectory {
@@ -50,9 +51,7 @@ extension DataDirectory {
     /// Resolves links and the working directory, because a deployment may remove those without moving any
     /// data. Returns `path` itself if the process may not search the folders above its working directory.
     static func absolutePath(of path: String, open raw: Int32) -> String {
-        guard let resolved = realpath(path, nil) else { return path }
-        defer { free(resolved) }
-        let absolute = String(cString: resolved)
+        guard let absolute = Path.resolved(path) else { return path }
         return (try? leads(absolute, to: raw)) == true ? absolute : path
     }
 

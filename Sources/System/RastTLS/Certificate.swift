@@ -89,10 +89,10 @@ public final class Certificate: @unchecked Sendable {
     /// Formats Unix seconds as in `2027-01-31 12:00 UTC`.
     public static func dateText(_ seconds: Int64) -> String {
         var (seconds, parts) = (time_t(seconds), tm())
+        var text = [UInt8](repeating: 0, count: 64)
         gmtime_r(&seconds, &parts)
-        func padded(_ number: Int32) -> String { number < 10 ? "0\(number)" : "\(number)" }
-        return "\(Int(parts.tm_year) + 1900)-\(padded(parts.tm_mon + 1))-\(padded(parts.tm_mday)) "
-            + "\(padded(parts.tm_hour)):\(padded(parts.tm_min)) UTC"
+        let count = strftime(&text, text.count, "%Y-%m-%d %H:%M UTC", &parts)
+        return String(decoding: text.prefix(count), as: UTF8.self)
     }
 
     /// The cause and the fix if it is not valid now.

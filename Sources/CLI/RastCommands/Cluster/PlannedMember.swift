@@ -56,7 +56,7 @@ struct PlannedMember {
         }
         words += ["--data", "DIR"] + options
         return "Start it, with the same security options as the other nodes:\n"
-            + "  rast serve \(words.map(shellWord).joined(separator: " "))"
+            + "  rast serve \(shellCommand(words))"
     }
 }
 

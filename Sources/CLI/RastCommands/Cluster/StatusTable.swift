@@ -147,7 +147,7 @@ struct StatusTable {
     private func aimed(_ command: String) -> String {
         let names = ["members", "status", "token", "transfer-leader", "usage"]
         guard names.contains(where: { command.hasPrefix("rast \($0)") }) else { return command }
-        return ([command] + options.map(KeySelection.pasted)).joined(separator: " ")
+        return ([command] + options.map(shellQuoted)).joined(separator: " ")
     }
 
     /// Why a member, or an endpoint that no member names, has not responded to this client or to a peer.

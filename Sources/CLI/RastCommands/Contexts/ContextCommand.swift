@@ -74,7 +74,7 @@ private struct AddContext: ParsableCommand {
                 $0.name < $1.name
             }
         }
-        try writeLine("Added the context \(name). Switch to it with: rast context use \(shellWord(name))")
+        try writeLine("Added the context \(name). Switch to it with: rast context use \(shellQuoted(name))")
     }
 
     /// A path that later commands can read in any folder. Symbolic links stay, because a rotation changes

@@ -68,7 +68,7 @@ package struct ContextFile {
         guard let folder, let path else {
             throw StartFailure("Cannot locate the configuration directory. Set HOME or XDG_CONFIG_HOME.")
         }
-        try createFolders(folder, mode: 0o700)
+        try Path.createFolders(folder, mode: 0o700)
         // The draft is locked before the file is read, so that no concurrent change is lost.
         let draft = try AtomicFile(path, waitsForLock: true)
         do {

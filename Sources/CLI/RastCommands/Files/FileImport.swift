@@ -136,7 +136,7 @@ struct FileImport: ParsableArguments {
         if entries.isEmpty, let select {
             throw EntryError("\(name) contains no keys with the prefix \(quoted(Array(select.utf8))).")
         }
-        let folder = shellWord(String(decoding: target, as: UTF8.self))
+        let folder = shellQuoted(String(decoding: target, as: UTF8.self))
         if entries.isEmpty, prune {
             throw EntryError(
                 "\(name) has no keys, so --prune would delete all. "
@@ -160,8 +160,7 @@ struct FileImport: ParsableArguments {
 
     private func read(_ source: String, named name: String, below selected: [UInt8]) throws -> SourceContents
     {
-        var status = stat()
-        if source != "-", stat(source, &status) == 0, status.st_mode & S_IFMT == S_IFDIR {
+        if source != "-", Path.isFolder(source) {
             if format != nil || document != nil {
                 throw UsageError("--format and --document require a file, and \(source) is a folder.")
             }

@@ -64,7 +64,7 @@ enum KeySelection {
             }
         let word = argument.isEmpty ? [] : [String(decoding: argument, as: UTF8.self)]
         let rest = argument.first == UInt8(ascii: "-") ? options + ["--"] + word : word + options
-        return (["rast", name] + flags + rest).map(Self.pasted).joined(separator: " ")
+        return shellCommand(["rast", name] + flags + rest)
     }
 
     /// Lists the versions of the key or the changes of the prefix, or purges them.
@@ -101,12 +101,5 @@ enum KeySelection {
                 "partial": flag(isPartial), "dryRun": flag(isDryRun), "afterDelete": flag(moment == nil),
             ]))
         return request
-    }
-
-    /// Quotes a word for a shell. Characters that a terminal would interpret need the form `$'\n'`.
-    static func pasted(_ word: String) -> String {
-        let shown = printable(Array(word.utf8))
-        if shown.utf8.elementsEqual(word.utf8) { return shellWord(word) }
-        return "$'\(shown.unicodeScalars.map { $0 == "'" ? "\\'" : String($0) }.joined())'"
     }
 }

@@ -102,7 +102,7 @@ struct UndoLine {
         }
         // The placeholder matches no cluster, so the user must look the id up.
         let words = numbers + ["--cluster", cluster ?? "ID"] + options.words
-        return (["rast", "undo"] + words).map(KeySelection.pasted).joined(separator: " ")
+        return shellCommand(["rast", "undo"] + words)
     }
 }
 

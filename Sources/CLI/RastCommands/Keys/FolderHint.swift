@@ -23,6 +23,6 @@ struct FolderHint {
         let start = printable(isFolder ? folder : key)
         let count = "\(page["next"] == nil ? "" : "more than ")\(keyCount(entries.count))"
         text = "\(count) \(entries.count == 1 ? "starts" : "start") with \(start)"
-        prefix = shellWord(start)
+        prefix = shellQuoted(start)
     }
 }

@@ -102,7 +102,7 @@ struct LockError: CommandFailure {
     /// With the name of a lock, a denial names the grant for it.
     static func refused(_ response: ClientResponse, lock: String? = nil) -> LockError {
         let grant = lock.map {
-            " An admin can allow it with `rast token update NAME --add-lock \(shellWord($0))`."
+            " An admin can allow it with `rast token update NAME --add-lock \(shellQuoted($0))`."
         }
         return LockError(
             reason: "\(response.endpoint): \(response.errorText)\(response.status == 403 ? grant ?? "" : "")",

@@ -159,7 +159,7 @@ struct ExecCommand: ParsableCommand {
     private func checkUsage(prefixes: [String], hasCommand: Bool) throws(UsageError) {
         if !hasCommand, prefixes.count > 1 {
             let count = max(1, prefixes.prefix { $0.hasSuffix("/") }.count)
-            let words = prefixes.map(shellWord)
+            let words = prefixes.map(shellQuoted)
             let command = count < words.count ? Array(words[count...]) : ["COMMAND"]
             let line = (words.prefix(count) + ["--"] + command).joined(separator: " ")
             throw UsageError("Put -- before the command: rast exec \(line)")

@@ -59,7 +59,8 @@ struct CreateCACommand: ParsableCommand {
               \(folder.key(CertificateFolder.authorityName))  keep it secret; nodes and clients do not need it
             """)
         if isRenewal { return }
-        try writeLine("Next, for each node:\n  rast cert create-node \(shellWord(dir)) --host NAME --host IP")
+        try writeLine(
+            "Next, for each node:\n  rast cert create-node \(shellQuoted(dir)) --host NAME --host IP")
     }
 }
 
@@ -93,7 +94,10 @@ struct IssueOptions: ParsableArguments {
               \(folder.certificate(name))
               \(folder.key(name))\(isRenewal && !newKey ? "  unchanged; --new-key replaces it" : "")
             """)
-        return (shellWord(folder.authority), shellWord(folder.certificate(name)), shellWord(folder.key(name)))
+        return (
+            shellQuoted(folder.authority), shellQuoted(folder.certificate(name)),
+            shellQuoted(folder.key(name))
+        )
     }
 
     private static func check(name: String) throws(UsageError) {
@@ -146,7 +150,7 @@ struct CreateNodeCommand: ParsableCommand {
             return try writeLine(
                 """
                 This folder belongs to `rast init`, which installs the certificates named nodeN:
-                  rast init \(KeySelection.pasted(ClusterLayout.normalized(folder: cluster))) --update
+                  rast init \(shellQuoted(ClusterLayout.normalized(folder: cluster))) --update
                 To add a node, also list all hosts there.
                 """)
         }
@@ -198,14 +202,14 @@ struct CreateSecretCommand: ParsableCommand {
         guard !file.isEmpty else { throw UsageError("FILE expects a path.") }
         let secret = randomDigits(bytes: 32)
         if file == "-" { return try writeLine(secret) }
-        guard force || !CertificateFolder.exists(file) else {
+        guard force || !Path.exists(file) else {
             throw StartFailure("\(file) already exists: choose another file, or replace it with --force.")
         }
         try AtomicFile.replace(file, with: secret + "\n", mode: 0o600)
         try writeLine(
             """
             Created \(file). Copy it to all nodes, and use it with:
-              rast serve --peer-secret-file \(shellWord(file)) …
+              rast serve --peer-secret-file \(shellQuoted(file)) …
             """)
     }
 }

@@ -34,7 +34,7 @@ struct CertListCommand: ParsableCommand {
         } else if !found.isEmpty {
             try writeTable([["FILE", "KIND", "NAME", "EXPIRES", "STATE", "HOSTS"]] + found.map(Self.row))
         } else if problems.isEmpty {
-            try writeLine("No certificates. Begin with `rast cert create-ca \(shellWord(dir))`.")
+            try writeLine("No certificates. Begin with `rast cert create-ca \(shellQuoted(dir))`.")
         }
         for problem in problems { printError("\(problem).") }
         if !problems.isEmpty { throw ExitCode(1) }

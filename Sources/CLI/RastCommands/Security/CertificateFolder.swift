@@ -26,11 +26,11 @@ struct CertificateFolder: ~Copyable {
     static let certificateDays = 730
 
     init(_ path: String, creating: Bool = false) throws(StartFailure) {
-        if creating { try createFolders(path, mode: 0o755) }
+        if creating { try Path.createFolders(path, mode: 0o755) }
         let raw = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard raw >= 0 else {
             let code = errno
-            let advice = code == ENOENT ? " Create it with `rast cert create-ca \(shellWord(path))`." : ""
+            let advice = code == ENOENT ? " Create it with `rast cert create-ca \(shellQuoted(path))`." : ""
             throw StartFailure("Cannot open \(path): \(String(cString: strerror(code))).\(advice)")
         }
         let descriptor = Descriptor(owning: raw)
@@ -59,7 +59,7 @@ struct CertificateFolder: ~Copyable {
     func file(_ name: String) -> String { path.hasSuffix("/") ? path + name : "\(path)/\(name)" }
     func certificate(_ name: String) -> String { file("\(name).pem") }
     func key(_ name: String) -> String { file("\(name)-key.pem") }
-    func hasKey(_ name: String) -> Bool { Self.exists(key(name)) }
+    func hasKey(_ name: String) -> Bool { Path.exists(key(name)) }
     var authority: String { certificate(Self.authorityName) }
 
     func isEmpty() throws -> Bool { try descriptor.names().isEmpty }
@@ -77,14 +77,14 @@ struct CertificateFolder: ~Copyable {
     func createAuthority(days: Int, mayRenew: Bool) throws -> Certificate {
         let (key, validity) = (key(Self.authorityName), Certificate.validity(days: days))
         let created: CertificateAuthority
-        if Self.exists(authority) {
+        if Path.exists(authority) {
             guard mayRenew else {
                 throw StartFailure(
                     "\(authority) already exists: renew it with --force, or create a new CA in another "
                         + "folder.")
             }
             created = try CertificateAuthority(renewing: authority, key: key, validity: validity)
-        } else if Self.exists(key) {
+        } else if Path.exists(key) {
             throw StartFailure("\(key) exists without \(authority): restore that file, or remove the key.")
         } else {
             // Distinct names show in errors which CA is meant.
@@ -98,11 +98,11 @@ struct CertificateFolder: ~Copyable {
     /// Issues a certificate that ends with the CA at the latest.
     @discardableResult
     func issue(_ role: CertificateRole, name: String, days: Int, _ renewal: Renewal) throws -> Certificate {
-        guard Self.exists(authority) else {
+        guard Path.exists(authority) else {
             throw StartFailure(
-                "There is no \(authority): run `rast cert create-ca \(shellWord(path))` first.")
+                "There is no \(authority): run `rast cert create-ca \(shellQuoted(path))` first.")
         }
-        if renewal == .refuse, let file = [certificate(name), key(name)].first(where: Self.exists) {
+        if renewal == .refuse, let file = [certificate(name), key(name)].first(where: Path.exists) {
             throw StartFailure("\(file) already exists: renew it with --force, or choose another name.")
         }
         let issuer = try CertificateAuthority(certificate: authority, key: key(Self.authorityName))
@@ -120,26 +120,11 @@ struct CertificateFolder: ~Copyable {
         try AtomicFile.replace(certificate(name), with: issued.certificatePEM, mode: 0o644)
         return issued.certificate
     }
-
-    static func exists(_ path: String) -> Bool {
-        var status = stat()
-        return lstat(path, &status) == 0
-    }
 }
 
 extension Certificate {
     /// Its use in one word.
     var kind: String { isAuthority ? "ca" : isForServers ? "node" : "client" }
-}
-
-/// Creates a folder, and those above it that are missing.
-func createFolders(_ path: String, mode: mode_t) throws(StartFailure) {
-    for end in path.indices.dropFirst().filter({ path[$0] == "/" }) + [path.endIndex] {
-        let folder = String(path[..<end])
-        if mkdir(folder, mode) != 0, errno != EEXIST {
-            throw StartFailure("Cannot create \(folder): \(String(cString: strerror(errno))).")
-        }
-    }
 }
 
 /// Unpredictable bytes as hexadecimal digits.

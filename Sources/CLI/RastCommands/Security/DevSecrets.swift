@@ -4,6 +4,7 @@ internal import RastAccess
 package import RastBlockingClient
 internal import RastClientCore
 internal import RastKeyValue
+internal import RastProgramSupport
 internal import RastTLS
 
 /// Absolute paths, so that printed commands work in any folder.
@@ -19,8 +20,8 @@ package struct DevSecrets {
     /// The options of `rast serve` for a cluster without TLS, which needs a peer secret to create tokens.
     package static func peerSecretArguments(in parent: String) throws -> [String] {
         let path = "\(parent)/peer-secret"
-        if !CertificateFolder.exists(path) {
-            try createFolders(parent, mode: 0o755)
+        if !Path.exists(path) {
+            try Path.createFolders(parent, mode: 0o755)
             try AtomicFile.replace(path, with: randomDigits(bytes: 32) + "\n", mode: 0o600)
         }
         return ["--peer-secret-file", path]
@@ -41,10 +42,10 @@ package struct DevSecrets {
         tokenFile = folder.file("admin.token")
         headerFile = folder.file("admin.header")
         let hashes = folder.file("tokens.json")
-        if !CertificateFolder.exists(hashes) || !CertificateFolder.exists(tokenFile) {
+        if !Path.exists(hashes) || !Path.exists(tokenFile) {
             let editor = TokenFileEditor(path: hashes)
             // The secret of an earlier admin token is lost.
-            if CertificateFolder.exists(hashes), try editor.read().contains(where: { $0.name == "admin" }) {
+            if Path.exists(hashes), try editor.read().contains(where: { $0.name == "admin" }) {
                 try editor.remove(name: "admin")
             }
             let secret = try editor.create(AccessToken(name: "admin", hash: [], isAdmin: true)) ?? ""

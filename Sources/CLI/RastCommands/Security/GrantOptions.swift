@@ -65,7 +65,7 @@ struct GrantOptions: ParsableArguments {
 
     /// The node has the same rule, but a tokens file never passes through it.
     private func checkPrefix(of grant: Grant, _ option: String) throws(UsageError) {
-        let argument = "\(option) \(shellWord(grant.text))"
+        let argument = "\(option) \(shellQuoted(grant.text))"
         if grant.prefix.isEmpty {
             if all { return }
             throw UsageError(
@@ -81,8 +81,8 @@ struct GrantOptions: ParsableArguments {
         folder.prefix.append(UInt8(ascii: "/"))
         key.isExact = true
         throw UsageError(
-            "\(argument) also covers longer names. Use \(shellWord(folder.text)) for the folder or "
-                + "\(shellWord(key.text)) for the single key, or add --yes.")
+            "\(argument) also covers longer names. Use \(shellQuoted(folder.text)) for the folder or "
+                + "\(shellQuoted(key.text)) for the single key, or add --yes.")
     }
 
     static func grants(forLock name: String) -> [Grant] {

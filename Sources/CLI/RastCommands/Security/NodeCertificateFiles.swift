@@ -26,12 +26,12 @@ package struct NodeCertificateFiles {
     private static func find(
         in folder: borrowing CertificateFolder, hosts: [String], id: String
     ) throws -> Self {
-        if CertificateFolder.exists(folder.file("tls.crt")) {
+        if Path.exists(folder.file("tls.crt")) {
             return Self(
                 certificate: folder.file("tls.crt"), key: folder.file("tls.key"),
                 authority: folder.file("ca.crt"))
         }
-        guard CertificateFolder.exists(folder.authority) else {
+        guard Path.exists(folder.authority) else {
             throw UsageError(
                 "\(folder.authority) is missing: copy it from the folder of `rast cert create-ca`.")
         }
@@ -47,10 +47,10 @@ package struct NodeCertificateFiles {
         // The node checks the hosts of an only certificate itself.
         let numbered = fitting.first { $0.hasSuffix(id) && $0.dropLast(id.count).last?.isNumber != true }
         guard let name = all.count == 1 ? all[0] : numbered ?? fitting.first else {
-            let options = hosts.map { " --host \(shellWord($0))" }.joined()
+            let options = hosts.map { " --host \(shellQuoted($0))" }.joined()
             throw UsageError(
                 "\(folder.path) has no certificate with its key for \(hosts.joined(separator: " and ")): "
-                    + "create one with `rast cert create-node \(shellWord(folder.path))\(options)`.")
+                    + "create one with `rast cert create-node \(shellQuoted(folder.path))\(options)`.")
         }
         return Self(certificate: folder.certificate(name), key: folder.key(name), authority: folder.authority)
     }

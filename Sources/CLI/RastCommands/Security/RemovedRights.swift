@@ -39,7 +39,7 @@ struct RemovedRights {
         let consent = GrantConsent(for: rest)
         options += (consent.isForPartial ? ["--yes"] : []) + (consent.isForAll ? ["--all"] : [])
         let words = name.hasPrefix("-") ? options + target + ["--", name] : [name] + options + target
-        let command = (["rast", "token", "update"] + words).map(KeySelection.pasted)
+        let command = (["rast", "token", "update"] + words).map(shellQuoted)
         printError("to restore this: \(command.joined(separator: " "))")
     }
 

@@ -35,6 +35,6 @@ enum SecretFile {
             throw StartFailure(
                 "Cannot write \(path): \(String(cString: strerror(code))). Keep the printed token.")
         }
-        _ = AtomicFile.sync(folder: path.lastIndex(of: "/").map { String(path[...$0]) } ?? ".")
+        _ = AtomicFile.sync(folder: Path.parent(of: path))
     }
 }

@@ -101,7 +101,7 @@ private struct CreateToken: ParsableCommand {
             printError("\"\(name)\" has no --grant: it can read only /status and /metrics.")
         }
         if isatty(STDERR_FILENO) == 1, let folder = token.folderWithoutLocks {
-            printError("to allow `rast lock` too, a token needs --lock \(shellWord(folder)).")
+            printError("to allow `rast lock` too, a token needs --lock \(shellQuoted(folder)).")
         }
         if secret != nil, isatty(STDOUT_FILENO) == 1 {
             printError("save this token now. It cannot be shown again, because only its hash is stored.")

@@ -125,7 +125,7 @@ struct UpdateTokenCommand: ParsableCommand {
                 let present =
                     token.grants.isEmpty ? "no grants" : token.grants.map(\.text).joined(separator: " ")
                 throw StartFailure(
-                    "\(option) \(KeySelection.pasted(value)) matches no grant. The token has "
+                    "\(option) \(shellQuoted(value)) matches no grant. The token has "
                         + "\(printable(Array(present.utf8))). Nothing was changed.")
             }
             update.removedGrants? += found

@@ -82,7 +82,7 @@ struct BackupCommand: ParsableCommand {
 
     /// The folder that FILE names; nil if it names a file.
     private func folder() throws -> BackupFolder? {
-        let isFolder = file != "-" && (BackupFolder.isFolder(file) || file.hasSuffix("/"))
+        let isFolder = file != "-" && (Path.isFolder(file) || file.hasSuffix("/"))
         guard let keep else { return isFolder ? try BackupFolder(creating: file) : nil }
         guard keep >= 1 else { throw UsageError("--keep expects a positive number, not \(keep).") }
         guard isFolder || file != "-" && !file.hasSuffix(".gz") && access(file, F_OK) != 0 else {

@@ -13,19 +13,9 @@ struct BackupFolder {
     /// Creates the folder and its parents, if they are absent.
     init(creating path: String) throws(StartFailure) {
         self.path = path.hasSuffix("/") ? path : path + "/"
-        for end in self.path.indices.dropFirst() where self.path[end] == "/" {
-            let folder = String(self.path[..<end])
-            if Self.isFolder(folder) { continue }
-            guard mkdir(folder, 0o700) == 0 || errno == EEXIST && Self.isFolder(folder) else {
-                throw StartFailure("Cannot create the folder \(folder): \(String(cString: strerror(errno))).")
-            }
-            _ = AtomicFile.sync(folder: folder + "/..")
+        for folder in try Path.createFolders(path, mode: 0o700) {
+            _ = AtomicFile.sync(folder: Path.parent(of: folder))
         }
-    }
-
-    static func isFolder(_ path: String) -> Bool {
-        var status = stat()
-        return stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFDIR
     }
 
     /// All runs begin with this name, so that they exclude each other, and reuse the file of a killed run.
@@ -45,7 +35,7 @@ struct BackupFolder {
     ///
     /// Later files do not count: they are those of a later run, or of a wrong clock.
     func prune(to count: Int, upTo newest: String, of cluster: ClusterID) throws(StartFailure) -> [String] {
-        let older = try names().filter { Self.isName($0, of: cluster) }.map { path + $0 }
+        let older = try Path.names(inFolder: path).filter { Self.isName($0, of: cluster) }.map { path + $0 }
             .filter { $0 < newest && BackupFile.cluster(of: $0, followsLink: false) == cluster }
         let surplus = Array(older.sorted().dropLast(count - 1))
         for file in surplus where unlink(file) != 0 && errno != ENOENT {

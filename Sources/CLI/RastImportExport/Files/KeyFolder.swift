@@ -82,21 +82,14 @@ package struct KeyFolder {
     }
 
     private func names(in folder: [UInt8]) throws(EntryError) -> [[UInt8]] {
-        guard let stream = opendir(Self.terminated(location(of: folder))) else {
-            throw failure(folder, code: errno)
+        let raw = open(Self.terminated(location(of: folder)), O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+        guard raw >= 0 else { throw failure(folder, code: errno) }
+        do throws(SystemError) {
+            let names = try Descriptor(owning: raw).rawNames()
+            return names.filter { !Self.isReserved($0) }.sorted { $0.lexicographicallyPrecedes($1) }
+        } catch {
+            throw failure(folder, code: error.code)
         }
-        defer { closedir(stream) }
-        var names: [[UInt8]] = []
-        while true {
-            errno = 0
-            guard let item = readdir(stream) else { break }
-            let start = UnsafeRawPointer(item) + (MemoryLayout<dirent>.offset(of: \.d_name) ?? 0)
-            let count = strlen(start.assumingMemoryBound(to: CChar.self))
-            names.append(Array(UnsafeRawBufferPointer(start: start, count: count)))
-        }
-        // With an incomplete list, --prune would delete keys.
-        guard errno == 0 else { throw failure(folder, code: errno) }
-        return names.filter { !Self.isReserved($0) }.sorted { $0.lexicographicallyPrecedes($1) }
     }
 
     private func read(

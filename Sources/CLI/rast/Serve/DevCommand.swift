@@ -95,7 +95,8 @@ struct DevCommand: ParsableCommand {
 
     private func introduce(_ urls: [String], _ folder: borrowing TemporaryFolder, _ secrets: DevSecrets?) {
         let curl =
-            secrets.map { "curl --cacert \(shellWord($0.caFile)) -H @\(shellWord($0.headerFile))" } ?? "curl"
+            secrets.map { "curl --cacert \(shellQuoted($0.caFile)) -H @\(shellQuoted($0.headerFile))" }
+            ?? "curl"
         // With -L, curl drops the token when a follower redirects it to the leader.
         let following = "\(curl) \(secure ? "--location-trusted" : "-L")"
         let last = urls[urls.count - 1]
@@ -121,8 +122,8 @@ struct DevCommand: ParsableCommand {
                 For `rast put` and the other commands, paste these lines into their terminal:
 
                   export RAST_ENDPOINTS=\(urls.joined(separator: ","))
-                  export RAST_CACERT=\(shellWord(secrets.caFile))
-                  export RAST_TOKEN="$(cat \(shellWord(secrets.tokenFile)))"
+                  export RAST_CACERT=\(shellQuoted(secrets.caFile))
+                  export RAST_TOKEN="$(cat \(shellQuoted(secrets.tokenFile)))"
 
                 """)
         } else if let variable = endpointsToExport(urls) {

@@ -96,7 +96,7 @@ struct RecoverCommand: ParsableCommand {
         try writeLine(
             """
             Or start this node without --peers, and then new members with empty directories:
-              rast serve --id \(survivor.node) --data \(shellWord(data)) --listen HOST:PORT\(options)
+              rast serve --id \(survivor.node) --data \(shellQuoted(data)) --listen HOST:PORT\(options)
               rast serve --join URL --role voter --data DIR --listen HOST:PORT\(options)
             \(protection.advice(hasTokens: kept.store.tokens != nil))
             Then give this node --join too, so that it starts no empty cluster if it loses its disk.
@@ -165,7 +165,7 @@ struct RecoverCommand: ParsableCommand {
         }
         if !contents.gaps.isEmpty, !survivor.movedFiles.isEmpty {
             lines.append("Earlier starts have moved corrupted files away. To read them too, first run:")
-            lines += survivor.movedFiles.map { "  cp -p \(shellWord($0.kept)) \(shellWord($0.original))" }
+            lines += survivor.movedFiles.map { "  cp -p \(shellQuoted($0.kept)) \(shellQuoted($0.original))" }
         }
         guard contents.gaps.contains(where: { $0.entries + $0.keys > 0 }) else { return lines }
         let all = keyCount(UInt64(contents.salvaged.store.count))

@@ -26,7 +26,7 @@ struct RestoreInstructions {
             "\($0)=\(protection.contains(.tls) ? "https" : "http")://\($1)"
         }.joined(separator: ",")
         let commands = zip(nodes, addresses).map { id, address in
-            let data = shellWord(directory(of: id))
+            let data = shellQuoted(directory(of: id))
             return
                 "  rast serve --id \(id) --data \(data) --listen \(address) --peers \(peers)"
                 + protection.serveOptions
@@ -34,7 +34,7 @@ struct RestoreInstructions {
         return """
 
             Start it as a cluster of one:
-              rast serve --id \(node) --data \(shellWord(data))\(protection.serveOptions)
+              rast serve --id \(node) --data \(shellQuoted(data))\(protection.serveOptions)
 
             Or start a cluster of three, each node in a terminal of its own:
             \(commands.joined(separator: "\n"))

@@ -67,8 +67,8 @@ extension NodeConfiguration {
     }
 
     private var authorityKeys: [String] {
-        let paths = (security.clientTLS.paths + security.peerTLS.paths).map { path in
-            (path.lastIndex(of: "/").map { String(path[...$0]) } ?? "") + "ca-key.pem"
+        let paths = (security.clientTLS.paths + security.peerTLS.paths).map {
+            "\(Path.parent(of: $0))/ca-key.pem"
         }
         return Set(paths).sorted().filter { access($0, F_OK) == 0 }.map {
             "\($0) is the CA's private key, which can issue any certificate: move it off this node."

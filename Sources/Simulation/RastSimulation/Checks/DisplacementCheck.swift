@@ -28,13 +28,12 @@ struct DisplacementCheck {
         }
         store.versions.forEachList(in: .all) {
             if !$0.isCondemned { kept.insert($0.entries[0].key) }
-            // From format 6 on, a large list counts as a subfolder.
-            let suffix = store.rules.evictsIncrementally && $0.storedBytes > 64 << 10 ? "\0/" : ""
+            // A large list counts as a subfolder.
+            let suffix = $0.storedBytes > 64 << 10 ? "\0/" : ""
             if $0.isOlder { keptBytes.append(($0.entries[0].key + suffix.utf8, $0.storedBytes)) }
             return true
         }
-        let last = store.rules.evictsIncrementally ? nil : lists.map(\.lastChange).max()
-        displaced = lists.filter { $0.lastChange != last && !$0.isCondemned }.map { $0.entries[0].key }
+        displaced = lists.filter { !$0.isCondemned }.map { $0.entries[0].key }
             .filter { !kept.contains($0) && !changed.contains($0) }
     }
 

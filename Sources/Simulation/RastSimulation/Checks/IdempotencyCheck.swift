@@ -25,8 +25,6 @@ struct IdempotencyCheck {
         -> String?
     {
         guard let once = Self.once(in: command) else { return nil }
-        let hasSlots = after.format >= IdempotencySlot.format
-        if once.slot != nil, !hasSlots { return "has a slot, which format \(after.format) lacks" }
         if after.revision > before.revision,
             let first = effectTimes.updateValue(after.clusterTime, forKey: once.key),
             Self.isRemembered(first, by: after)
@@ -43,7 +41,7 @@ struct IdempotencyCheck {
         // No client asks for the 16 MiB that any response may have.
         if case .answerTooLarge = reply, after.format >= 10 { return "refuses \(once.key) for its response" }
         // A key without a token is in the log as the client has sent it.
-        let isSlotKey = hasSlots && once.key.hasPrefix("rast-slot:")
+        let isSlotKey = once.key.hasPrefix("rast-slot:")
         let slot = isSlotKey ? String(once.key.split(separator: ":")[1]) : once.slot?.name
         keysAndSlots.insert(slot ?? once.key)
         if after.storedReplyCount > keysAndSlots.count {

@@ -11,7 +11,7 @@ extension VersionModel {
                 key != Self.expiringKey || $0.record != nil
             }
         }
-        return Set(revisions.map(\.revision)).filter { $0 > undoableSince && $0 <= latest }.sorted()
+        return Set(revisions.map(\.revision)).filter { $0 <= latest }.sorted()
     }
 
     /// The revisions at which the key had a value without a TTL, before or after its change.

@@ -18,18 +18,11 @@ struct VersionModel {
     /// In the order of ``keys``, each oldest first.
     private var changes = [[Change]](repeating: [], count: keys.count)
     var times = WriteTimeModel()
-    /// No state from this revision on is older than the versions, or hidden by a compaction or an import of
-    /// format 4, or dropped for a full disk.
+    /// No state from this revision on is older than the versions, or dropped for a full disk.
     private var keptSince = Revision.largest
-    /// The same for states that are named by a time. A compaction knows only the times of events.
-    private var timesKeptSince = Revision.empty
-    /// The last revision before format 5.
-    private var perFolderSince = Revision.largest
-    /// The same for format 7.
-    private(set) var undoableSince = Revision.largest
     /// The revision of the last import.
     private(set) var importedAt = Revision.empty
-    /// By revision, from format 5 on: the oldest state that the events still had at its end.
+    /// By revision: the oldest state that the events still had at its end.
     private var eventsAfter: [Revision: Revision] = [:]
     private var lastCompaction: UInt64 = 0
     /// In the order of ``keys``: the revision at which the budget last took a version.
@@ -53,33 +46,28 @@ struct VersionModel {
             if times.epoch == nil { keptSince = before.revision }
             epoch = clock.number("epoch")
         }
-        if store.rules.keepsVersionsPerFolder, !before.rules.keepsVersionsPerFolder {
-            perFolderSince = before.revision
-        }
-        if store.rules.hasBoundedUndo { undoableSince = min(undoableSince, before.revision) }
-        if store.rules.keepsVersionsPerFolder { eventsAfter[store.revision] = store.oldestReadable }
+        eventsAfter[store.revision] = store.oldestReadable
         problem = times.follow(entry, newEpoch: epoch, from: before, to: store) ?? problem
         if store.versions.displacedCount > before.versions.displacedCount {
             followDisplacement(from: before, to: store, isImport: Self.isImport(command))
         }
-        if store.rules.evictsIncrementally { checkEvictionWork(of: command, from: before, to: store) }
+        checkEvictionWork(of: command, from: before, to: store)
         // A dry run does not count on versions that wait for their eviction.
-        if store.rules.evictsIncrementally, store.versions.bytes > store.versions.summary?.bytesMax ?? .max {
+        if store.versions.bytes > store.versions.summary?.bytesMax ?? .max {
             noteLosses(from: store, to: store.afterEviction)
         }
         guard store.revision > before.revision else {
             if times.epoch != nil, let first = Self.inner(command).number("compact") {
-                followCompaction(before: first, reply, store)
+                followCompaction(before: first, reply)
             }
             if case .deleted = reply { followPurge(command, at: store.revision) }
             return
         }
         if Self.isImport(command) { importedAt = store.revision }
-        if !store.rules.keepsVersionsPerFolder { keptSince = max(keptSince, importedAt) }
         for (index, key) in Self.keyBytes.enumerated() {
             let record = store.record(key.span)
             guard record?.revision != changes[index].last?.record?.revision else { continue }
-            let writer = store.rules.keepsVersionsPerFolder ? writer(of: command, in: before) : nil
+            let writer = writer(of: command, in: before)
             changes[index].append((store.revision, record, writer))
             if case .failed = reply { problem = "revert: a refused command makes revision \(store.revision)" }
         }
@@ -96,11 +84,6 @@ struct VersionModel {
 
     /// Only its own loss excuses a key, and only if no larger folder had to lose first.
     private mutating func followDisplacement(from before: Store, to store: Store, isImport: Bool) {
-        // In format 4, one floor stands for all keys.
-        guard before.rules.keepsVersionsPerFolder else {
-            keptSince = max(keptSince, store.revision)
-            return
-        }
         guard changes.contains(where: { !$0.isEmpty }) else { return }
         if !isImport { problem = DisplacementCheck(from: before, to: store).problem ?? problem }
         noteLosses(from: before, to: store)
@@ -120,7 +103,7 @@ struct VersionModel {
         }
     }
 
-    /// The name of the token that an entry of format 5 has.
+    /// The name of the token that has written an entry.
     private mutating func writer(of command: [UInt8], in store: Store) -> String? {
         var members = JSONMembers(command)
         if members.number("epoch") != nil { members = members["do"] }
@@ -133,15 +116,13 @@ struct VersionModel {
     }
 
     /// Only an earlier compaction refuses one, however short the history is.
-    private mutating func followCompaction(before first: UInt64, _ reply: Reply, _ store: Store) {
+    private mutating func followCompaction(before first: UInt64, _ reply: Reply) {
         if reply == .failed(.compacted, at: nil), first > lastCompaction {
             problem = "compaction: revision \(first) is refused, although the last one was \(lastCompaction)"
         }
         guard reply == .none else { return }
         if first <= lastCompaction { problem = "compaction: revision \(first) is compacted twice" }
         lastCompaction = first
-        guard !store.rules.keepsVersionsPerFolder else { return }
-        (keptSince, timesKeptSince) = (max(keptSince, Revision(first)), store.history.floor.next)
     }
 
     /// The end of the text is tested first, because parsing every command would slow the run.
@@ -232,9 +213,6 @@ struct VersionModel {
         guard !times.isAmbiguous(point, latest: start) else {
             throw Violation("past revision: \(prefix) is read at \(point), which a clock has passed twice")
         }
-        guard start <= perFolderSince || !times.precedesWriteOfFormat4(point) else {
-            throw Violation("past revision: \(prefix) is read at \(point), by the times of format 4")
-        }
         let (first, last) = (times.revision(at: point, latest: start), times.revision(at: point))
         for past in first.rawValue...last.rawValue {
             let due = Self.keys(in: prefix).compactMap { record(of: $0, at: Revision(past)) }
@@ -251,13 +229,13 @@ struct VersionModel {
         of prefix: String, at point: PastPoint, start: Revision, isRevert: Bool
     ) throws(Violation) {
         let past = times.revision(at: point, latest: start)
-        if case .time = point, times.excusesRefusal(of: point) || past < timesKeptSince { return }
+        if times.excusesRefusal(of: point) { return }
         func isKept(_ key: String) -> Bool {
             let later = changes(of: key).filter { $0.revision > past }
             guard past >= keptSince(of: key), later.count < Self.versionsMax else { return false }
             guard key == Self.expiringKey else { return true }
             // A revert needs the past of a key with a TTL only if it has lost its TTL since.
-            return isRevert && past >= perFolderSince && later.allSatisfy { $0.record?.hasExpiry != false }
+            return isRevert && later.allSatisfy { $0.record?.hasExpiry != false }
         }
         guard Self.keys(in: prefix).allSatisfy(isKept) else { return }
         throw Violation("versions: the state of \(prefix) at \(point) is missing")

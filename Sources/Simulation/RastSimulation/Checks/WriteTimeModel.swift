@@ -13,10 +13,6 @@ struct WriteTimeModel {
     private var latest: UInt64 = 0
     /// The times that a leader's clock has gone back over.
     private var repeated: [Range<UInt64>] = []
-    /// In format 4, a leader's clock was far behind this time of the log, so earlier ones may be refused.
-    private var aheadOfClock: UInt64 = 0
-    /// The time of the last write of format 4, if that was ahead of the clock when format 5 began.
-    private var lastOfFormat4: UInt64 = 0
 
     /// A leader writes its clock again when it differs by 50 ms.
     private static let errorMax: UInt64 = 100
@@ -27,25 +23,13 @@ struct WriteTimeModel {
     mutating func follow(_ entry: EntryID, newEpoch: UInt64?, from before: Store, to store: Store) -> String?
     {
         let leaderTime = ofProposals.removeValue(forKey: entry)
-        if let epoch, !store.rules.keepsVersionsPerFolder || before.history.count == 0 {
+        if let epoch, before.history.count == 0 {
             latest = max(latest, before.clusterTime.milliseconds + epoch)
         }
         if epoch == nil, let newEpoch { latest = before.clusterTime.milliseconds + newEpoch }
         epoch = newEpoch ?? epoch
         let clock = epoch.map { store.clusterTime.milliseconds + $0 } ?? 0
-        let isExact = store.rules.keepsVersionsPerFolder
-        if !isExact, clock + 4_000 < latest { aheadOfClock = latest }
-        if isExact, !before.rules.keepsVersionsPerFolder, epoch != nil, clock + Self.heldMax < latest {
-            repeated.append(0..<Self.end(ofSecond: latest))
-            if clock + Self.heldMax < times[times.count - 1] {
-                lastOfFormat4 = times[times.count - 1]
-                // Few clients ask for such a time after the upgrade.
-                guard store.versions.isAmbiguous(Int(clock - Self.heldMax), at: store.clusterTime) else {
-                    return "write time: times of format 4 name states, though the last is ahead of the clock"
-                }
-            }
-        }
-        if isExact, newEpoch != nil, clock + Self.heldMax < latest {
+        if newEpoch != nil, clock + Self.heldMax < latest {
             repeated.append(clock..<Self.end(ofSecond: latest))
         }
         guard store.revision > before.revision else { return nil }
@@ -64,9 +48,7 @@ struct WriteTimeModel {
             return "\(name) is written at \(clock), but its leader's clock showed \(leaderTime)"
         }
         let isDue =
-            isExact
-            ? (clock...clock + Self.heldMax).contains(written) && (written >= previous || isRepeated(written))
-            : written == latest / 1_000 * 1_000
+            (clock...clock + Self.heldMax).contains(written) && (written >= previous || isRepeated(written))
         return isDue ? nil : "\(name) has the time \(written) after \(previous), by a clock of \(clock)"
     }
 
@@ -86,12 +68,7 @@ struct WriteTimeModel {
     /// Whether a wrong clock is a reason to refuse this point.
     func excusesRefusal(of point: PastPoint) -> Bool {
         guard case .time(let time) = point else { return false }
-        return time < aheadOfClock || isRepeated(UInt64(time))
-    }
-
-    /// Whether a write of format 4 follows this point only by its time, which may be too late.
-    func precedesWriteOfFormat4(_ point: PastPoint) -> Bool {
-        if case .time(let time) = point { time < lastOfFormat4 } else { false }
+        return isRepeated(UInt64(time))
     }
 
     /// Whether a write after this point precedes one before it, so that the point names no state.

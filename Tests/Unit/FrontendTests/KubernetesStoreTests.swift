@@ -32,19 +32,6 @@ struct KubernetesStoreTests {
         #expect(try node.ask("POST /revert", #"{"key":"\#(key)","to":2}"#).text.contains(#""restored":1"#))
     }
 
-    @Test("a transaction needs format 4 for each long key, but not for the bounds of a range")
-    func longKeyFormat() {
-        let key = [UInt8](repeating: 0x61, count: 1_025)
-        let steps: [Transaction.Step] = [
-            .get(key: key), .withPrevious(.delete(key: key)), .conditional(key: key, .none, .get(key: [1])),
-            .nested(Transaction(otherwise: [.update(key: key, value: nil, lifetime: nil)])),
-            .nested(Transaction(comparisons: [Comparison(key: key, .exists(true))])),
-        ]
-        for step in steps { #expect(Transaction(then: [step]).requiredFormat == 4) }
-        #expect(Transaction(then: [.deleteRange(KeyRange(key: key))]).requiredFormat == 3)
-        #expect(Transaction(then: [.get(key: Array(key.dropLast()))]).requiredFormat == nil)
-    }
-
     @Test("a compaction below the retained events succeeds once, and leaves the kept versions")
     func compaction() throws {
         for value in 2...6 { _ = try node.ask("PUT /kv/a", "\(value)") }

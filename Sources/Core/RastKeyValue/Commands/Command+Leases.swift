@@ -40,7 +40,7 @@ extension Command {
         out.append(UInt8(ascii: "}"))
     }
 
-    /// Appends a command of format 2 that revokes a lease only if each of its keys begins with one of the
+    /// Appends a command that revokes a lease only if each of its keys begins with one of the
     /// prefixes: `{"at":123456,"revokeWithin":{"lease":"7","prefixes":["app/"]}}`.
     public static func appendRevoke(
         _ lease: UInt64, within prefixes: [[UInt8]], idempotencyKey: IdempotencyKey? = nil, at: ClusterTime,

@@ -1,4 +1,4 @@
-// Encodes and decodes the operations that transactions have from format 3 on.
+// Encodes and decodes the operations of transactions beyond plain reads, puts and deletes.
 internal import RastJSON
 
 // {"add":{"key":"a","by":"-5","ttl":1000}}

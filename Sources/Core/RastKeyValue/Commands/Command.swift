@@ -42,19 +42,10 @@ public enum Command {
             updateToken, quota, revokeFileToken
     }
 
-    /// From the first membership of this format on, events keep the records that they replace. It also brings
-    /// the keys, leases and operations of etcd's API.
-    static let pastRevisionsFormat: UInt64 = 3
-
-    /// The maximum length of a key in bytes, from format 4 on.
+    /// The maximum length of a key in bytes.
     public static let keyBytesMax = 4_096
-    /// The same in all formats. rast's own API writes no longer key.
+    /// The maximum length of a key that rast's own API writes.
     public static let shortKeyBytesMax = 1_024
-    static let longKeysFormat: UInt64 = 4
-    /// The first format with writes that keep an expiry or change only it, and with conditions on counters.
-    static let expiryWritesFormat: UInt64 = 8
-    /// The first format in which both branches of a transaction may have the maximum of operations.
-    static let wideBranchesFormat: UInt64 = 9
     /// The maximum length of a content type in bytes.
     public static let contentTypeBytesMax = 255
     /// The default content type, which commands and records omit.

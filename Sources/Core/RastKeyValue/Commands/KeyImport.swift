@@ -67,7 +67,7 @@ extension StoreGrowth {
 }
 
 extension Command {
-    /// Appends a command of format 4. `numbers` are the created revision, the revision and the version:
+    /// Appends a command. `numbers` are the created revision, the revision and the version:
     /// ```json
     /// {"at":123456,"import":{"after":9,"if":3,"keys":[
     ///   {"key":"a","value":"x","lease":"7","numbers":[5,9,2]},{"key":"deleted"}]}}

@@ -2,8 +2,8 @@
 
 /// Comparisons and operations that take effect together, at one revision, or not at all.
 public struct Transaction: Equatable, Sendable {
-    /// The maximum number of comparisons, and of operations in each branch. rast's own API, and formats
-    /// before 9, allow this many operations in both branches together.
+    /// The maximum number of comparisons, and of operations in each branch. rast's own API allows this
+    /// many operations in both branches together.
     public static let operationsMax = 1_000
     /// The maximum size of the response, in bytes of JSON.
     public static let answerBytesMax = 16 << 20
@@ -39,9 +39,6 @@ public struct Transaction: Equatable, Sendable {
         case delete(key: [UInt8])
         /// Deletes all keys that begin with `prefix`.
         case deleteAll(prefix: [UInt8])
-
-        // From format 3 on:
-
         /// Adds to a counter. An absent key counts as 0. The lifetime applies if the counter has no expiry.
         case add(key: [UInt8], amount: Int64, lifetime: Lifetime = .unbounded)
         /// Puts a key of any bytes. Without a value or a lifetime, the key must exist, and keeps its own.
@@ -55,9 +52,6 @@ public struct Transaction: Equatable, Sendable {
         indirect case withPrevious(Step)
         /// The whole transaction fails with ``Reply/conditionFailed(current:)`` unless the key meets this.
         indirect case conditional(key: [UInt8], Precondition, Step)
-
-        // From format 8 on:
-
         /// Writes the value and type of an existing key again, with another lifetime than ``Lifetime/kept``.
         case setExpiry(key: [UInt8], Lifetime)
     }
@@ -86,37 +80,6 @@ public struct Transaction: Equatable, Sendable {
 }
 
 extension Transaction {
-    /// The first format that has all its comparisons and operations; nil if all formats have them.
-    public var requiredFormat: UInt64? {
-        if hasWideBranches { return Command.wideBranchesFormat }
-        if needsExpiryWritesFormat { return Command.expiryWritesFormat }
-        if namesLongKey { return Command.longKeysFormat }
-        let isBasic =
-            comparisons.allSatisfy { $0.range == nil } && then.allSatisfy(\.isInAllFormats)
-            && otherwise.allSatisfy(\.isInAllFormats)
-        return isBasic ? nil : Command.pastRevisionsFormat
-    }
-
-    private var hasWideBranches: Bool {
-        func isWide(_ step: Step) -> Bool {
-            if case .nested(let inner) = step { inner.hasWideBranches } else { false }
-        }
-        return then.count + otherwise.count > Self.operationsMax || then.contains(where: isWide)
-            || otherwise.contains(where: isWide)
-    }
-
-    fileprivate var needsExpiryWritesFormat: Bool {
-        comparisons.contains { if case .counter = $0.subject { true } else { false } }
-            || then.contains(where: \.needsExpiryWritesFormat)
-            || otherwise.contains(where: \.needsExpiryWritesFormat)
-    }
-
-    /// Ranges do not count: their bounds have any length in all formats.
-    fileprivate var namesLongKey: Bool {
-        comparisons.contains { $0.range == nil && $0.key.count > Command.shortKeyBytesMax }
-            || then.contains(where: \.namesLongKey) || otherwise.contains(where: \.namesLongKey)
-    }
-
     /// The number of its comparisons and operations, with the nested ones.
     public var itemCount: Int {
         func add(_ count: Int, _ step: Step) -> Int {
@@ -164,37 +127,6 @@ extension Transaction.Step {
         }
     }
 
-    fileprivate var namesLongKey: Bool {
-        switch self {
-        case .put(let key, _, _, _), .get(let key), .delete(let key), .add(let key, _, _),
-            .update(let key, _, _), .setExpiry(let key, _):
-            key.count > Command.shortKeyBytesMax
-        case .conditional(let key, _, let step): key.count > Command.shortKeyBytesMax || step.namesLongKey
-        case .withPrevious(let step): step.namesLongKey
-        case .nested(let transaction): transaction.namesLongKey
-        case .list, .deleteAll, .deleteRange, .count, .select: false
-        }
-    }
-
-    fileprivate var needsExpiryWritesFormat: Bool {
-        switch self {
-        case .setExpiry: true
-        case .put(_, _, _, let lifetime): lifetime == .kept
-        case .update(_, _, let lifetime): lifetime == .kept
-        case .withPrevious(let step), .conditional(_, _, let step): step.needsExpiryWritesFormat
-        case .nested(let transaction): transaction.needsExpiryWritesFormat
-        case .get, .list, .delete, .deleteAll, .add, .deleteRange, .count, .select: false
-        }
-    }
-
-    fileprivate var isInAllFormats: Bool {
-        switch self {
-        case .put, .get, .list, .delete, .deleteAll: true
-        case .add, .update, .setExpiry, .deleteRange, .count, .select, .nested, .withPrevious, .conditional:
-            false
-        }
-    }
-
     fileprivate var isReadOnly: Bool {
         switch self {
         case .get, .list, .count, .select: true
@@ -214,7 +146,7 @@ public struct Comparison: Equatable, Sendable {
         case number(Property, [Bound<UInt64>])
         /// All bounds must hold. For an absent key, none does.
         case value([Bound<[UInt8]>])
-        /// From format 8 on: all bounds must hold for the value as a counter. An absent key counts as 0.
+        /// All bounds must hold for the value as a counter. An absent key counts as 0.
         case counter([Bound<Int64>])
     }
 
@@ -242,7 +174,7 @@ public struct Comparison: Equatable, Sendable {
 
     public var key: [UInt8]
     public var subject: Subject
-    /// From format 3 on: the keys that are compared instead of ``key``.
+    /// The keys that are compared instead of ``key``.
     public private(set) var range: KeyRange?
 
     public init(range: KeyRange, _ subject: Subject) {

@@ -1,7 +1,7 @@
 // The follower's request from which an entry comes (rule 18).
 internal import RastJSON
 
-/// Names a forwarded request, from format 6 on. It has no effect on the store. The command itself, with its
+/// Names a forwarded request. It has no effect on the store. The command itself, with its
 /// author and the leader's clock, is the member `do`:
 ///
 /// ```json

@@ -21,6 +21,9 @@ public struct ReplayRules: Hashable, Sendable {
     /// Events keep the records that they replace.
     var recordsPreviousValues: Bool { format >= 3 }
 
+    /// The hashes that members compare also cover the extent of the history and the stored replies.
+    public var comparesExtents: Bool { format >= 4 }
+
     /// Gaps and eviction stay within folders, compactions hide no states, reverts skip Terraform's locks, and
     /// writes have their writers and exact times.
     public var keepsVersionsPerFolder: Bool { format >= 5 }

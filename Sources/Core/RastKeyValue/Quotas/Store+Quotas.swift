@@ -37,7 +37,7 @@ extension Command {
     /// The longest entry that sets a quota, with an escape for each byte of its prefix and its author's name.
     private static let quotaBytesMax = 8 << 10
 
-    /// Appends a command of format 7: `{"at":123456,"quota":{"prefix":"a/","bytes":1024}}`. Without `bytes`,
+    /// Appends a command: `{"at":123456,"quota":{"prefix":"a/","bytes":1024}}`. Without `bytes`,
     /// it removes the quota.
     public static func appendQuota(_ prefix: [UInt8], bytes: Int?, at: ClusterTime, to out: inout [UInt8]) {
         append(at: at, to: &out)

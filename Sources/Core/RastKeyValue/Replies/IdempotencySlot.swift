@@ -18,8 +18,6 @@ public struct IdempotencySlot: Hashable, Sendable {
     public internal(set) var name: [UInt8]
     public let sequence: UInt64
 
-    /// The first format whose commands and snapshots can contain slots.
-    public static let format: UInt64 = 9
     static let nameBytesMax = AccessToken.nameBytesMax + IdempotencyKey.keyBytesMax
 
     public init(name: [UInt8], sequence: UInt64) {

@@ -18,7 +18,7 @@ public enum Reply: Equatable, Sendable {
     /// The results of a transaction exceed the maximum size of a response, and nothing changed. Before format
     /// 10, an idempotency key lowers that size to the maximum of a stored reply.
     case answerTooLarge(at: Transaction.OperationPosition)
-    /// An operation of format 3 has failed, and nothing changed.
+    /// An operation has failed, and nothing changed.
     case failed(OperationFailure, at: Transaction.OperationPosition?)
     /// A lease was granted.
     case granted(lease: UInt64, ttlMilliseconds: UInt64)
@@ -48,7 +48,7 @@ public enum Reply: Equatable, Sendable {
     case malformed
 }
 
-/// The reason why an operation of format 3 fails.
+/// The reason why an operation fails.
 public enum OperationFailure: Error, Equatable, Sendable {
     /// The key whose value or expiry is to be kept is absent.
     case keyNotFound

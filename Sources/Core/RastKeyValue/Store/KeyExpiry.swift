@@ -36,7 +36,7 @@ public enum Lifetime: Hashable, Sendable {
     case lease(UInt64)
     /// The key expires this long after the write is applied.
     case ttl(milliseconds: UInt64)
-    /// From format 8 on: the key keeps its TTL or lease. An absent key gets none.
+    /// The key keeps its TTL or lease. An absent key gets none.
     case kept
 
     /// The allowed TTLs: one second to ten years.

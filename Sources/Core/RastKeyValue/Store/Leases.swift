@@ -21,17 +21,12 @@ public struct Lease: Hashable, Sendable {
     public static let generatedIDMax: UInt64 = (1 << 53) - 1
     /// The search for a free id tries this many consecutive ones, before it takes longer steps.
     public static let consecutiveIDsMax: UInt64 = 64
-    /// The times to live that etcd's clients may request, from format 3 on.
+    /// The times to live that etcd's clients may request.
     public static let longTTLMilliseconds: ClosedRange<UInt64> = 1_000...9_000_000_000_000
 
     /// Ids are 1 to ``idMax``. From format 3 on, the negative ids of etcd's clients are stored as their bits,
     /// except for the lowest 2^54, which ``KeyExpiry`` needs for times.
     public static func isValid(id: UInt64) -> Bool { KeyExpiry(lease: id).lease != 0 }
-
-    /// The first format that can store such a lease; nil if all can.
-    public static func requiredFormat(_ id: UInt64?, ttlMilliseconds ttl: UInt64) -> UInt64? {
-        id ?? 0 > idMax || ttl > ttlMilliseconds.upperBound ? Command.pastRevisionsFormat : nil
-    }
 }
 
 /// All leases, and all keys that expire.

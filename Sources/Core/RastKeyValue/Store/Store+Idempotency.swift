@@ -118,7 +118,7 @@ extension IdempotencySlot {
 }
 
 extension Command {
-    /// Appends a command of format 4 that removes expired replies: `{"at":123456,"expireReplies":true}`.
+    /// Appends a command that removes expired replies: `{"at":123456,"expireReplies":true}`.
     public static func appendExpireReplies(at: ClusterTime, to out: inout [UInt8]) {
         append(at: at, to: &out)
         out.append(literal: ",\"expireReplies\":true}")

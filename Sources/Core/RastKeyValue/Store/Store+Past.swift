@@ -125,7 +125,7 @@ extension Store {
 }
 
 extension Command {
-    /// Appends a command of format 3 that drops the history before a revision: `{"at":123456,"compact":7}`.
+    /// Appends a command that drops the history before a revision: `{"at":123456,"compact":7}`.
     public static func appendCompact(before revision: Revision, at: ClusterTime, to out: inout [UInt8]) {
         append(at: at, to: &out)
         out.append(",\"compact\":", revision.rawValue)

@@ -14,16 +14,13 @@ public enum TokenRefusal: Equatable, Sendable {
 }
 
 extension Command {
-    /// The first format with tokens, and with the ``Author`` of a command.
-    public static let tokensFormat: UInt64 = 4
-
     /// Appends `{"at":123456,"createToken":{"name":"ci","sha256":"…",…}}`.
     public static func appendCreate(_ token: AccessToken, at: ClusterTime, to out: inout [UInt8]) {
         append(at: at, to: &out)
         out += ",\"createToken\":".utf8 + token.encoded(as: .stored) + "}".utf8
     }
 
-    /// Appends a command of format 7: `{"at":123456,"updateToken":{"name":"ci","admin":false}}`.
+    /// Appends a command: `{"at":123456,"updateToken":{"name":"ci","admin":false}}`.
     public static func append(_ update: TokenUpdate, at: ClusterTime, to out: inout [UInt8]) {
         append(at: at, to: &out)
         out += ",\"updateToken\":".utf8 + update.encoded + "}".utf8
@@ -37,7 +34,7 @@ extension Command {
         out.append(literal: "}")
     }
 
-    /// Appends a command of format 8, which revokes a token of a file and the cluster's token of its name:
+    /// Appends a command, which revokes a token of a file and the cluster's token of its name:
     /// `{"at":123456,"revokeFileToken":{"name":"ci","sha256":"…",…,"origin":"revoked"}}`.
     public static func appendRevoke(fileToken: AccessToken, at: ClusterTime, to out: inout [UInt8]) {
         append(at: at, to: &out)

@@ -7,9 +7,9 @@ public struct TokenUpdate: Equatable, Sendable {
     public var name: String?
     public var certificate: String?
     public var grants: [Grant]?
-    /// From format 8 on: removes the grants for the same keys, whatever their rights.
+    /// Removes the grants for the same keys, whatever their rights.
     public var removedGrants: [Grant]?
-    /// From format 8 on: adds these rights, after the removal.
+    /// Adds these rights, after the removal.
     public var addedGrants: [Grant]?
     public var isAdmin: Bool?
     public var mayBackUp: Bool?

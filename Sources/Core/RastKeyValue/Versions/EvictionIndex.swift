@@ -1,4 +1,4 @@
-// Finds the lists of versions that the budget evicts next, from format 6 on (rule 40).
+// Finds the lists of versions that the budget evicts next (rule 40).
 
 /// The older lists in a crit-bit tree: a binary trie that branches only where keys differ.
 ///

@@ -1,4 +1,4 @@
-// The number of keys that each revision with several changes has changed, from format 6 on (rule 40).
+// The number of keys that each revision with several changes has changed (rule 40).
 
 /// Tells an undo whether the kept versions have all keys of a revision: a lost version leaves no trace of it.
 ///

@@ -58,7 +58,7 @@ public enum UndoRefusal: Error, Equatable, Sendable {
 }
 
 extension Command {
-    /// Appends a command of format 6: `{"at":123456,"undo":{"revisions":[7,9],"within":[{"start":…}]}}`.
+    /// Appends a command: `{"at":123456,"undo":{"revisions":[7,9],"within":[{"start":…}]}}`.
     public static func append(
         _ undo: Undo, idempotencyKey: IdempotencyKey? = nil, at: ClusterTime, to out: inout [UInt8]
     ) {

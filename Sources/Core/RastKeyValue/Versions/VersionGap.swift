@@ -1,4 +1,4 @@
-// A range of keys whose past is not known before some moment, from format 5 on (rule 40).
+// A range of keys whose past is not known before some moment (rule 40).
 
 /// Why keys have a past of which their versions show no trace. The raw values are in snapshots.
 enum GapCause: UInt64, CaseIterable {

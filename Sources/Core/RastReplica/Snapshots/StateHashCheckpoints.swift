@@ -28,7 +28,7 @@ struct StateHashCheckpoints: Sendable {
     /// Adds the state after an entry of this format, which must follow the last checkpoint.
     mutating func add(_ store: borrowing Store, in format: FormatVersion) {
         var hash = store.hash
-        if format.rawValue >= 4 {
+        if ReplayRules(format: format.rawValue).comparesExtents {
             // They change no key, but decide the results of later entries.
             let extents = [
                 store.history.floor.rawValue, UInt64(store.history.count), UInt64(store.storedReplyCount),

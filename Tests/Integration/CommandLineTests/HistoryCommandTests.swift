@@ -226,7 +226,8 @@ extension CLI {
         @Test(
             "an import that has lost a response prints no undo that silently lacks a revision",
             arguments: [
-                (10, 1...1, Int32(0), "to undo this: rast undo 2 "), (1_000, 1...1, 0, "no undo command"),
+                (10, 1...1, Int32(0), "to undo this: rast undo 2 "),
+                (1_000, 1...1, 0, "to undo this: rast undo 2 "),
                 (1_001, 2...Int.max, 3, "the undo skips the last step"),
             ])
         func lostResponse(keys: Int, lost: ClosedRange<Int>, status: Int32, words: String) throws {
@@ -236,7 +237,7 @@ extension CLI {
                 let output = try shell.run(
                     "seq -f k%g=1 \(keys) | rast import - --endpoints http://127.0.0.1:\(proxy.port)", status,
                     words)
-                #expect(output.contains("rast undo") == (keys != 1_000))
+                #expect(output.contains("rast undo"))
             }
         }
 

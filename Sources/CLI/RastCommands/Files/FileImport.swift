@@ -89,10 +89,7 @@ struct FileImport: ParsableArguments {
             options.nameCluster(before: "pruning")
         }
         defer {
-            if store.mayLackRevisions {
-                printError(
-                    "there is no undo command, because a transaction was sent twice. See `rast history`.")
-            } else if prune || plan.changes.count > 1, var client = try? options.client() {
+            if prune || plan.changes.count > 1, var client = try? options.client() {
                 UndoLine.print(for: store.revisions, options, with: &client)
             }
         }

@@ -143,7 +143,7 @@ struct CopyArguments: ParsableArguments {
     /// Returns the new revision.
     private func apply(_ plan: CopyPlan, with client: inout ClusterClient) throws -> UInt64 {
         let response = try client.transact(plan.transaction)
-        guard response.isSuccess else { throw refused(response) }
+        guard response.isApplied else { throw refused(response) }
         guard let result = JSONValue(response.body), let revision = result["revision"]?.number else {
             throw failed("\(response.endpoint): its response has no revision.")
         }

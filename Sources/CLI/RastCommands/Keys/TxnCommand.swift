@@ -35,8 +35,10 @@ struct TxnCommand: ParsableCommand {
         if let error = text.syntaxError { throw failed(error) }
         let response = try client.transact(text.text)
         if response.status == 400 { throw failed(text.located(response.errorText)) }
-        guard response.isSuccess else { throw refused(response) }
+        guard response.isApplied else { throw refused(response) }
         let revision = try revision(of: response)
+        // JSON output promises the results, which only the lost response had.
+        if output == .json, !response.isSuccess { throw refused(response) }
         try output.write(text: "\(revision)", json: response.body)
         let result = JSONValue(response.body)
         let isElse = result?["succeeded"]?.boolean == false
@@ -54,10 +56,7 @@ extension ClusterClient {
         var request = ClientRequest(.post, path: "/txn")
         request.sendsTimeout = true
         request.attach(json: json)
-        var keyed = request
-        keyed.addIdempotencyKey()
-        let response = try send(keyed)
-        // Nodes store responses by idempotency key, up to a size limit. Nothing was applied.
-        return response.problem?.code == "answer_too_large" ? try send(request) : response
+        request.addIdempotencyKey()
+        return try send(request)
     }
 }

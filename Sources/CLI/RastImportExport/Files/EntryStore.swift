@@ -8,14 +8,10 @@ public struct EntryStore {
     private var client: ClusterClient
     /// The revisions that ``apply(_:progress:)`` has written.
     public private(set) var revisions: [UInt64] = []
-    /// A transaction may have been applied twice, and ``revisions`` has only its second revision.
-    public private(set) var mayLackRevisions = false
 
     /// The limits of `POST /txn`, with space for the text around the operations.
     static let operationsMax = 1_000
     static let bytesMax = (4 << 20) - 16
-    /// Nodes store the response for an idempotency key up to this size.
-    private static let storedAnswerBytesMax = 64 << 10
 
     public init(_ client: ClusterClient) { self.client = client }
 
@@ -74,24 +70,27 @@ public struct EntryStore {
         _ changes: [EntryChange], progress: (_ changes: Int, _ bytes: UInt64) -> Void
     ) throws -> UInt64 {
         var (rest, revision, written) = (changes[...], UInt64(0), UInt64(0))
+        var countMax = Self.operationsMax
         while let first = rest.first {
             var (operations, bytes) = ([[UInt8]](), 0)
-            for operation in rest.prefix(Self.operationsMax).lazy.map(\.operation) {
+            for operation in rest.prefix(countMax).lazy.map(\.operation) {
                 if bytes + operation.count + 1 > Self.bytesMax { break }
                 operations.append(operation)
                 bytes += operation.count + 1
             }
             let batch = Array(rest.prefix(max(1, operations.count)))
-            let isKeyed = batch.reduce(0) { $0 + $1.resultBytes } < Self.storedAnswerBytesMax
-            let request = operations.isEmpty ? first.put : Self.transaction(operations, isKeyed: isKeyed)
-            var response = try client.send(request)
-            var isAppliedOnce = isKeyed || operations.isEmpty
-            // The node could not store the response, and has applied nothing.
-            if response.problem?.code == "answer_too_large", !operations.isEmpty {
-                (response, isAppliedOnce) = (try client.send(Self.transaction(operations)), false)
+            var request = first.put
+            if !operations.isEmpty {
+                request = Self.transaction(operations)
+                request.addIdempotencyKey()
             }
-            if !isAppliedOnce, client.hasRepeatedWrite { mayLackRevisions = true }
-            guard response.isSuccess else { throw Self.refusal(response, of: batch) }
+            let response = try client.send(request)
+            // Format 9 applies nothing if it cannot store the response.
+            if response.problem?.code == "answer_too_large", operations.count > 1 {
+                countMax = operations.count / 2
+                continue
+            }
+            guard response.isApplied else { throw Self.refusal(response, of: batch) }
             guard let result = JSONValue(response.body), let reached = result["revision"]?.number else {
                 throw Self.malformed(response)
             }
@@ -105,11 +104,8 @@ public struct EntryStore {
         return revision
     }
 
-    /// Without an idempotency key, a repetition stores the same values. But an undo then misses the first
-    /// attempt's revision.
-    private static func transaction(_ operations: [[UInt8]], isKeyed: Bool = false) -> ClientRequest {
+    private static func transaction(_ operations: [[UInt8]]) -> ClientRequest {
         var request = ClientRequest(.post, path: "/txn")
-        if isKeyed { request.addIdempotencyKey() }
         request.attach(json: jsonObject(["then": jsonArray(operations)]))
         (request.isRepeatable, request.sendsTimeout) = (true, true)
         return request

@@ -31,9 +31,6 @@ public struct EntryChange: Sendable {
         return jsonObject(["put": put])
     }
 
-    /// About the size of its result in a response.
-    var resultBytes: Int { kind == .delete ? 32 : 80 + entry.key.count }
-
     /// The request for a value that fits into no transaction.
     var put: ClientRequest {
         var request = ClientRequest.write(.put, keyPath(entry.key))

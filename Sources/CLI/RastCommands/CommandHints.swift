@@ -126,7 +126,7 @@ package struct CommandHints {
     ]
     /// Each row has the names for one action of subcommands.
     private static let subcommandSynonyms = [
-        ["remove", "revoke", "delete", "del", "rm"], ["create", "add", "set", "new"], ["list", "ls", "show"],
+        ["revoke", "remove", "delete", "del", "rm"], ["create", "add", "set", "new"], ["list", "ls", "show"],
         ["update", "edit"],
     ]
 

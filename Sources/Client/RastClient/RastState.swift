@@ -9,8 +9,11 @@ internal import Synchronization
 /// }
 /// ```
 public struct RastState: Hashable, Sendable {
+    private var sorted: SortedEntries
     /// The entries in the order of their keys' bytes. Each has the `ttl` of the moment when it arrived.
-    public internal(set) var entries: [RastEntry]
+    ///
+    /// - Complexity: O(*n*) for the first access to each state, and then O(1).
+    public var entries: [RastEntry] { sorted.all }
     /// A revision of the store at which exactly these entries existed.
     public internal(set) var revision: UInt64
     /// Whether the cluster is unavailable, so that the keys may have changed since.
@@ -18,7 +21,7 @@ public struct RastState: Hashable, Sendable {
 
     /// A state for the tests of a program. It sorts the entries.
     public init(entries: [RastEntry], revision: UInt64, isStale: Bool = false) {
-        self.entries = entries.sorted { $0.key.utf8.lexicographicallyPrecedes($1.key.utf8) }
+        sorted = SortedEntries(entries)
         self.revision = revision
         self.isStale = isStale
     }
@@ -26,17 +29,10 @@ public struct RastState: Hashable, Sendable {
     /// The entry of a whole key, including the prefix.
     ///
     /// - Complexity: O(log *n*)
-    public subscript(key: String) -> RastEntry? {
-        let place = place(of: key)
-        return place.isTaken ? entries[place.index] : nil
-    }
+    public subscript(key: String) -> RastEntry? { sorted[key] }
 
     /// Stores an entry, or with nil removes it.
-    mutating func update(_ key: String, to entry: RastEntry?) {
-        let place = place(of: key)
-        entries.replaceSubrange(
-            place.index..<place.index + (place.isTaken ? 1 : 0), with: entry.map { [$0] } ?? [])
-    }
+    mutating func update(_ key: String, to entry: RastEntry?) { sorted[key] = entry }
 
     /// Revisions of the store and remaining times may differ.
     package func hasSameWrites(as other: RastState) -> Bool {
@@ -44,21 +40,6 @@ public struct RastState: Hashable, Sendable {
             one.key.utf8.elementsEqual(other.key.utf8) && one.revision == other.revision
                 && one.value == other.value
         }
-    }
-
-    /// A binary search. It compares bytes, because `String` would merge the Unicode forms of a key.
-    private func place(of key: String) -> (index: Int, isTaken: Bool) {
-        var low = 0
-        var high = entries.count
-        while low < high {
-            let middle = (low + high) / 2
-            if entries[middle].key.utf8.lexicographicallyPrecedes(key.utf8) {
-                low = middle + 1
-            } else {
-                high = middle
-            }
-        }
-        return (low, low < entries.count && entries[low].key.utf8.elementsEqual(key.utf8))
     }
 }
 

@@ -17,6 +17,31 @@ struct FollowTests {
             + #""revision":\#(revision),"createdRevision":2,"version":1}"# + "\n"
     }
 
+    @Test("a large state follows insertions and deletions anywhere, and earlier states do not change")
+    func largeState() async throws {
+        try await withClient { client in
+            var states = try await client.follow(prefix: "k/").makeAsyncIterator()
+            var seen = [(state: try #require(await states.next()), list: [RastEntry]())]
+            // The factor scatters the keys of each transaction over the whole prefix.
+            let keys = (0..<900).map { "k/\($0 * 7 % 9)/\($0 * 7 % 900)" }
+            let changes: [[RastOperation]] = [
+                keys[..<450].map { .put($0, "1") }, keys[400...].map { .put($0, "2") },
+                (2...7).map { .deleteAll(prefix: "k/\($0)/") }, [.put("k/", ""), .put("k/z", "")],
+                [.deleteAll(prefix: "k/")], [.put("k/0/0", "3")],
+            ]
+            for operations in changes {
+                try await client.transaction(then: operations)
+                seen.append((try #require(await states.next()), try await client.list(prefix: "k/")))
+            }
+            for (state, list) in seen {
+                #expect(state.entries == list)
+                #expect(state == RastState(entries: list, revision: state.revision))
+                #expect(list.allSatisfy { state[$0.key] == $0 })
+                #expect(keys.count { state[$0] != nil } == list.count { keys.contains($0.key) })
+            }
+        }
+    }
+
     @Test("each state equals the list at its revision, also if a transaction ends outside the prefix")
     func transactions() async throws {
         try await withClient { client in

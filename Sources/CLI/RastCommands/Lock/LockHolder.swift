@@ -31,6 +31,8 @@ struct LockHolder {
     private(set) var leaseValidUntil: UInt64 = 0
     /// The lock's key, once this client has created it.
     private var held: LockKey?
+    /// When the key was acquired, or last checked.
+    private var keySeenAt: UInt64 = 0
     /// The client that last kept this one from the lock, in words; nil if its key names no host.
     private(set) var otherHolder: String?
     /// Why keepalives fail. A denied one is retried too, because the token's file may be about to change.
@@ -121,6 +123,7 @@ struct LockHolder {
         let document = JSONValue(response.body)
         if response.isSuccess, let revision = document?["revision"]?.number {
             held = LockKey(key: key, created: revision, heldUntil: 0, expiry: nil)
+            keySeenAt = bootNanoseconds()
             return
         }
         switch response.problem?.code {
@@ -195,14 +198,15 @@ struct LockHolder {
         return id
     }
 
-    /// Extends the lease if it is time to.
+    /// Extends the lease and checks the key, if it is time for either.
     ///
     /// - Throws: ``LeaseEnded`` if the lease has ended, `LockError` if the lock's key is no longer this
     ///   client's, and `ClientError` if no node answers and the lease may end.
     mutating func keepAlive() throws {
         let now = bootNanoseconds()
-        let interval = held == nil ? term.waitingInterval : min(term.holdingInterval, Self.checkInterval)
-        guard now + term.ttl - interval > leaseValidUntil, let lease else { return }
+        let interval = held == nil ? term.waitingInterval : term.holdingInterval
+        let isCheckDue = held != nil && now >= keySeenAt + Self.checkInterval
+        guard isCheckDue || now + term.ttl - interval > leaseValidUntil, let lease else { return }
         let request = ClientRequest.repeatable(.post, "/leases/\(lease)/keepalive".utf8)
         // Do not wait for a node beyond the time at which the command must be ended. After that, the lease
         // may still exist, so keep trying.
@@ -230,7 +234,7 @@ struct LockHolder {
         }
         keepAliveError = kept.isDenied ? LockError(reason: "the lock is lost: \(kept.errorText)") : .noAnswer
         if kept.isSuccess {
-            leaseValidUntil = now + term.ttl
+            (leaseValidUntil, keySeenAt) = (now + term.ttl, now)
             try checkKey()
         } else if kept.status == 404 {
             self.lease = nil

@@ -22,15 +22,12 @@ struct CostComparison {
                 then: batch.map { .put("\(prefix)\($0)", RastValue(stringLiteral: value)) })
         }
         for _ in 0..<rounds {
-            try await BareClient.with(port: port) { bare in
-                try await measureLibrary(writer: &bare)
-                try await measureBare(&bare)
-            }
+            try await measureLibrary()
+            try await measureBare()
         }
     }
 
-    /// In both measurements of a change, the bare client writes it.
-    private func measureLibrary(writer: inout BareClient) async throws {
+    private func measureLibrary() async throws {
         try await measure("get", "library", requests) { try await client.get(key)?.value.text == value }
         try await measure("put", "library", requests) { try await client.put(key, value) > 0 }
         try await measure("list", "library", lists) { try await client.list(prefix: prefix).count == keys }
@@ -39,16 +36,15 @@ struct CostComparison {
         }
         var states = try await client.follow(prefix: prefix).makeAsyncIterator()
         _ = try await states.next()
-        try await measure("follow, one change", "library", requests) {
-            let revision = try await writer.put(key, value)
-            return try await states.next()?[key]?.revision == revision
-        }
+        try await measureChanges("library") { try await states.next()?[key]?.revision == $0 }
     }
 
-    private func measureBare(_ bare: inout BareClient) async throws {
-        try await measure("get", "bare", requests) { try await bare.get(key) == value }
-        try await measure("put", "bare", requests) { try await bare.put(key, value) > 0 }
-        try await measure("list", "bare", lists) { try await bare.list(prefix: prefix).count == keys }
+    private func measureBare() async throws {
+        try await BareClient.with(port: port) { bare in
+            try await measure("get", "bare", requests) { try await bare.get(key) == value }
+            try await measure("put", "bare", requests) { try await bare.put(key, value) > 0 }
+            try await measure("list", "bare", lists) { try await bare.list(prefix: prefix).count == keys }
+        }
         try await measure("follow, first state", "bare", lists) {
             try await BareClient.with(port: port) { watcher in
                 try await watcher.follow(prefix: prefix)
@@ -57,10 +53,18 @@ struct CostComparison {
         }
         try await BareClient.with(port: port) { watcher in
             try await watcher.follow(prefix: prefix)
-            try await measure("follow, one change", "bare", requests) {
-                let revision = try await bare.put(key, value)
+            try await measureChanges("bare") { revision in
                 try await watcher.applyEvents { $0.revision == revision }
                 return watcher.watched[key] == value
+            }
+        }
+    }
+
+    /// A bare client writes each change. It connects only now, because the node closes idle connections.
+    private func measureChanges(_ kind: String, receives: (UInt64) async throws -> Bool) async throws {
+        try await BareClient.with(port: port) { writer in
+            try await measure("follow, one change", kind, requests) {
+                try await receives(writer.put(key, value))
             }
         }
     }

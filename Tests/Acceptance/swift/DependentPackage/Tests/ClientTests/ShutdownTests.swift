@@ -31,8 +31,8 @@ struct ShutdownTests {
             }
             let runs = groups.map { group in Task { try await group.run() } }
             defer { for run in runs { run.cancel() } }
-            // The registered key, the lock, and two places in its queue.
-            try await eventually { try await client.count() == 4 }
+            // The registered key, the lock, and the standby's place in its queue.
+            try await eventually { try await client.count() == 3 }
             try await node.stop()
             let start = ContinuousClock.now
             for group in groups { await group.triggerGracefulShutdown() }

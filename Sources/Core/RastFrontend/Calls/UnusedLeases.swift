@@ -44,8 +44,9 @@ final class UnusedLeases {
     func take(_ reply: ServiceReply) {
         guard let index = revocations.firstIndex(where: { $0.ticket == reply.ticket }) else { return }
         switch LockStep.revoke(lease: revocations[index].lease).outcome(of: reply.result) {
-        case .done, .leaseNotFound, .refused: revocations.remove(at: index)
-        case .granted, .conditionFailed, .unavailable, nil: return
+        case .done, .leaseNotFound: revocations.remove(at: index)
+        // A refusal is temporary too, as that of a leader with a full disk.
+        case .refused, .unavailable, .granted, .conditionFailed, nil: return
         }
     }
 }

@@ -32,7 +32,9 @@ struct OpeningTests {
         #expect(network.members[leader].replica.raft.log.lastIndex == last)
     }
 
-    @Test("all members activate the newest format, and replace the old log", arguments: 1...8 as ClosedRange<UInt64>)
+    @Test(
+        "all members activate the newest format, and replace the old log",
+        arguments: 1...8 as ClosedRange<UInt64>)
     func activates(format: UInt64) throws {
         var network = try opening(format)
         network.losesAnnouncements = []
@@ -42,7 +44,8 @@ struct OpeningTests {
         for member in network.members {
             #expect(member.replica.activeFormat == .newest)
             #expect(member.replica.store.count == 1)
-            #expect(member.replica.snapshot?.configuration.membership.roster.format ?? .first >= .oldestServed)
+            #expect(
+                member.replica.snapshot?.configuration.membership.roster.format ?? .first >= .oldestServed)
         }
     }
 
@@ -88,6 +91,25 @@ struct OpeningTests {
         }
         #expect(holders.map(\.id) == [holder])
         #expect(holders.map(\.cause) == [cause])
+        #expect(network.members[leader].replica.logFormat == FormatVersion(5))
+    }
+
+    @Test("a leader that exits activates nothing, even if the old member has not answered its heartbeats")
+    func refusedBySilentMember() throws {
+        var network = try opening()
+        let leader = try #require(network.leader)
+        let holder = NodeID(UInt64((leader + 1) % 3 + 1))
+        network.isDown = [(leader + 1) % 3]
+        network.advance(2_000)
+        let report = NodeReport(
+            node: holder, incarnation: Incarnation(10 + holder.rawValue),
+            cluster: network.members[leader].replica.cluster, reads: FormatVersion(5),
+            allows: FormatVersion(5), urls: urls(holder.rawValue), configuration: LogIndex(1))
+        network.members[leader].replica.receivedResponse(
+            from: holder, route: .announce, body: report.encoded.span)
+        network.losesAnnouncements = []
+        network.advance(2_000)
+        #expect(network.leader == leader)
         #expect(network.members[leader].replica.logFormat == FormatVersion(5))
     }
 }

@@ -11,6 +11,8 @@ struct FormatProgress: Sendable {
     var logged = FormatVersion.first
     /// The highest one in the requests of the current leader.
     var ofLeader = FormatVersion.first
+    /// The node is exiting, and tells its operator that the old release can still open the directory.
+    var isOpeningRefused = false
 
     /// Marks the data directory before anything of a newer format is written to it. Older versions then
     /// refuse to start, and never skip entries that they do not understand.
@@ -52,6 +54,7 @@ extension Replica {
     ///
     /// A new cluster gets both in its first entry, so that its first requests can use the newest format.
     mutating func proposeRosterIfDue() {
+        if formats.isOpeningRefused { return }
         if raft.configuration.index == .zero {
             raft.initialRoster = settings.foundingFormat.map { Roster(format: $0) } ?? survey.roster()
         }

@@ -25,6 +25,7 @@ extension Replica {
     mutating func stopIfOpeningIsRefused(by report: NodeReport) {
         guard report.allows < .oldestServed, !hasServedFormat, activeFormat < .oldestServed else { return }
         let cause: FormatHolder.Obstacle = report.reads < .oldestServed ? .oldVersion : .holdFormat
+        formats.isOpeningRefused = true
         effects.append(.refuseToOpen(FormatHolder(id: report.node, cause: cause)))
     }
 

@@ -79,7 +79,8 @@ private final class PeerPipes {
             configuration: .zero)
         let body = status == 200 ? report.encoded : []
         link.pipe.written.removeAll()
-        link.pipe.unread += "HTTP/1.1 \(status) -\r\n\(field)Content-Length: \(body.count)\r\n\r\n".utf8 + body
+        link.pipe.unread +=
+            "HTTP/1.1 \(status) -\r\n\(field)Content-Length: \(body.count)\r\n\r\n".utf8 + body
         exchanges.take(link.pipe.event, of: link.number, for: &self.node.service)
     }
 

@@ -234,7 +234,8 @@ public struct Refusal: Error, Equatable, Sendable {
     public static func notReady(_ detail: String) -> Refusal { Refusal(503, .notReady, detail) }
     /// The node's data have a format that it does not serve.
     public static let opening = notReady(
-        "This node has data of an older release, and serves once a majority of the members runs this one.")
+        "This node has data of an older release, and serves once a majority, and every running member, runs this one."
+    )
 
     /// `400`.
     public static func badRequest(_ detail: String) -> Refusal { Refusal(400, .badRequest, detail) }

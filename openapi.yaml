@@ -592,8 +592,8 @@ paths:
       summary: Undo one or more revisions
       description: |
         The keys that these revisions changed are restored to their previous values, at one new revision. No other
-        key changes. Locks, and keys with a TTL or lease, are skipped as in a revert. The token needs `write` for
-        the keys of these revisions, and for a dry run also `read`.
+        key changes. Locks, and keys with a TTL or lease, are skipped as in a revert. The token needs `read` and `write`
+        for the keys of these revisions.
         Nothing changes after an error: `409` `changed_since` if another revision has written one of the keys since,
         `409` `wrong_cluster`, `410` `compacted` if the change is not known
         exactly, `400` `future_revision`, `422` `too_many_keys` above 100,000 changes, and `507` if the store is full.

@@ -172,7 +172,7 @@ extension CLI {
             shell.profile += "; export RAST_TOKEN=$(cat 'my token')"
             try shell.run("rast token create writer --grant a/:w --to writer && rast put a/b 1")
             let text = try shell.run(
-                "rast delete --prefix a/ --token-file writer", 0, "not known whether", "or read them",
+                "rast delete --prefix a/ --token-file writer", 0, "not known whether", "read and write",
                 "to try it: rast undo"
             )
             #expect(!text.contains("to undo this"))

@@ -54,10 +54,11 @@ struct HistoryRouteTests {
 
     @Test("an undo needs only the grants for its keys, takes effect once, and names a later writer")
     func undo() throws {
-        let grant = #"{"prefix":"app/a","exact":true,"write":true}"#
-        let writer = try node.createToken(#"{"name":"w","grants":[\#(grant)]}"#, as: admin)
-        for body in [#"{"revisions":[4,5]}"#, #"{"revisions":[4],"dryRun":true}"#] {
-            let response = try node.ask("POST /undo", body, as: writer)
+        let grant = #""prefix":"app/a","exact":true,"write":true"#
+        let writer = try node.createToken(#"{"name":"w","grants":[{\#(grant),"read":true}]}"#, as: admin)
+        let blind = try node.createToken(#"{"name":"b","grants":[{\#(grant)}]}"#, as: admin)
+        for (body, token) in [(#"{"revisions":[4,5]}"#, writer), (#"{"revisions":[4]}"#, blind)] {
+            let response = try node.ask("POST /undo", body, as: token)
             #expect(response.status == 403)
             #expect(!response.text.contains("app/"))
         }
@@ -90,14 +91,14 @@ struct HistoryRouteTests {
             ("DELETE /kv/app/b?history", ""), ("DELETE /kv?prefix=app/&history", ""),
             ("GET /kv/app/b?history", ""),
             ("POST /revert", #"{"prefix":"ap","partial":true,"to":3}"#),
-            ("POST /revert", #"{"key":"app/a","to":3,"dryRun":true}"#),
+            ("POST /revert", #"{"key":"app/a","to":3}"#),
         ]
         for (line, body) in requests {
             #expect(try node.ask(line, body, as: writer).status == 403, "\(line)")
         }
         #expect(try node.ask("DELETE /kv/app/b?history", as: admin).text.contains(#""deleted":1"#))
         #expect(try !node.ask("GET /kv/app/b?history", as: admin).text.contains(#""value""#))
-        #expect(try node.ask("POST /revert", #"{"prefix":"app/","to":3}"#, as: writer).status == 410)
+        #expect(try node.ask("POST /revert", #"{"prefix":"app/","to":3}"#, as: admin).status == 410)
         #expect(try node.ask("GET /kv/app/a?at=3", as: admin).text == "1")
     }
 

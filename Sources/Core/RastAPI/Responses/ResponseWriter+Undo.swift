@@ -32,7 +32,7 @@ extension Refusal {
         case .futureRevision: self.init(revertFailure: .futureRevision)
         case .forbidden:
             self = .forbidden(
-                "The token may not write all keys of that change (or read them, for a dry run). GET /token "
+                "The token may not read and write all keys of that change. GET /token "
                     + "shows its grants.")
         case .changed(let writes, let count):
             let first = writes.first.map {

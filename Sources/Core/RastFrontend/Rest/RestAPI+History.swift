@@ -11,7 +11,8 @@ extension RestAPI {
         let text = call.body.copied
         let request = try RevertRequest(reading: text.span)
         guard !call.isFromPeer, let caller = call.caller else { return request }
-        let permission = Permission(request.keys, request.isDryRun ? .readAndWrite : .write)
+        // The counts in the response tell whether a key used to have its present value.
+        let permission = Permission(request.keys, .readAndWrite)
         caller.permission = permission
         try caller.token?.require(permission)
         return request
@@ -29,7 +30,7 @@ extension RestAPI {
         if let token, token.writable.isEmpty {
             throw .forbidden("The token \"\(token.name)\" has no write access. GET /token shows its grants.")
         }
-        return Undo(request.revisions, by: token, isDryRun: request.isDryRun)
+        return Undo(request.revisions, by: token)
     }
 
     /// Of a revert or an undo.

@@ -10,9 +10,9 @@ public struct Undo: Sendable {
 
     public static let revisionsMax = 1_000
 
-    /// A dry run shows the names of keys, so its token must be able to read them too.
-    public init(_ revisions: [Revision], by token: AccessToken? = nil, isDryRun: Bool = false) {
-        let keys = token.map { isDryRun ? $0.writable.intersection($0.readable) : $0.writable }
+    /// The response reveals whether values were equal, so the token must be able to read the keys too.
+    public init(_ revisions: [Revision], by token: AccessToken? = nil) {
+        let keys = token.map { $0.writable.intersection($0.readable) }
         self.init(revisions, allowed: keys?.contains(KeyRange.all) == true ? nil : keys)
     }
 

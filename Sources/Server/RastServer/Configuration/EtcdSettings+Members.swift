@@ -56,7 +56,7 @@ extension EtcdSettings {
     }
 
     /// The URL of a member's `--etcd-listen`, or its client URL if it has none. A member that has not
-    /// reported it, because it is down or of an older release, is assumed to use this node's port.
+    /// reported it, because it is down, is assumed to use this node's port.
     private func url(of member: Status.Member, askedAt local: HostPort) -> BaseURL? {
         guard let client = try? BaseURL(member.url, for: "url") else { return nil }
         guard let place = HostPort(member.etcdAddress ?? "*:\(local.port)") else { return client }

@@ -1,6 +1,7 @@
 """Keeps a copy of a prefix current: the basis of `view` and `follow`."""
 import collections
 import math
+import os
 from collections.abc import Callable
 from typing import NoReturn
 
@@ -124,7 +125,7 @@ class Follower:
         self._cluster = cluster
         self._on_error = on_error
         self._mirror = Mirror(cluster, prefix, self._note_error, self._wake)
-        self._has_started = False
+        self._process: int | None = None
         self._errors: collections.deque[Exception] = collections.deque(maxlen=1)
         self._updated: Signal | None = None
         self._delivered: dict[str, str] | None = None
@@ -132,7 +133,8 @@ class Follower:
     async def next(self) -> dict[str, str]:
         """Returns the values once they differ from the last result, or have been confirmed after an error."""
         runtime = self._cluster.runtime
-        if not self._has_started:
+        # A forked child has no thread that updates the mirror.
+        if self._process != os.getpid():
             await self._start()
         while not runtime.is_closed:
             self._updated = updated = runtime.new_signal()
@@ -153,6 +155,7 @@ class Follower:
     async def _start(self) -> None:
         """Waits through an outage, but raises if the first read is refused."""
         has_reported = False
+        self._mirror.needs_load = True
         while self._mirror.needs_load:
             try:
                 await self._mirror.load(outage_timeout(self._cluster, has_reported))
@@ -163,7 +166,7 @@ class Follower:
                 self._on_error(error)
                 await self._cluster.runtime.sleep(1)
         self._mirror.start()
-        self._has_started = True
+        self._process = os.getpid()
 
     def _note_error(self, error: Exception) -> None:
         self._errors.append(error)

@@ -7,6 +7,7 @@ import inspect
 import os
 import pathlib
 import random
+import signal
 import socket
 import threading
 import time
@@ -493,6 +494,19 @@ class ApplicationTests(unittest.TestCase):
             async_view = asyncio.run(AsyncRast().view("forked-view"))
             in_child(write_and_read)
             asyncio.run(read_later(view))
+
+    def test_follow_keeps_working_in_a_forked_child(self):
+        def write_and_read():
+            signal.alarm(60)
+            client.put("forked-follow", "2")
+            return next(states) == {"forked-follow": "2"}
+
+        with Rast() as client:
+            client.put("forked-follow", "1")
+            states = client.follow("forked-follow")
+            next(states)
+            in_child(write_and_read)
+            self.assertEqual(next(states), {"forked-follow": "2"})
 
     def test_a_copy_of_a_view_has_one_revision(self):
         def write(value):

@@ -100,6 +100,11 @@ class Mirror:
         try:
             while not self._is_stopped:
                 event = await watcher.next_document()
+                # Keys that are not UTF-8 can have the same text, so an event does not determine its value.
+                if "keyBase64" in event:
+                    await self.load(None)
+                    self._on_update()
+                    return
                 if event["event"] != "progress":
                     is_text = event["event"] == "put" and event["encoding"] == "utf-8"
                     changes[event["key"]] = event["value"] if is_text else None

@@ -3,6 +3,7 @@
 Each test that applies to both clients runs with both. Most tests only wait, so they run concurrently.
 """
 import asyncio
+import base64
 import inspect
 import os
 import pathlib
@@ -211,6 +212,23 @@ async def a_view_reloads_when_its_cluster_is_replaced(kind, name):
         check.assertEqual(reports, [])
 
 
+async def a_view_keeps_a_key_whose_text_equals_that_of_a_deleted_one(kind, name):
+    def encoded(data):
+        return base64.b64encode(data).decode()
+
+    client = kind()
+    kept, deleted = (encoded(f"{name}/".encode() + suffix) for suffix in (b"\xfe", b"\xff"))
+    for key in (kept, deleted):
+        await client.call("POST", "/v3/kv/put", {"key": key, "value": encoded(b"x")})
+    with await client.view(f"{name}/") as view:
+        await client.call("POST", "/v3/kv/deleterange", {"key": deleted})
+        revision = await client.put(f"{name}/last", "y")
+        await until(lambda: view.revision >= revision)
+        check.assertEqual(dict(view.items()), {f"{name}/last": "y", f"{name}/\ufffd": "x"})
+    await client.delete_prefix(f"{name}/")
+    await client.close()
+
+
 async def a_quiet_view_stays_current_and_a_slow_follower_skips_to_the_latest_state(kind, name):
     client = kind()
     with await client.view(name) as view:
@@ -338,6 +356,7 @@ BOTH_CLIENTS = [
     deleting_a_lock_admits_the_next_waiter, a_token_without_grants_for_the_queue_can_lock,
     failing_calls_do_not_move_renewals_to_another_node, a_write_is_never_repeated_without_its_key,
     a_quiet_view_stays_current_and_a_slow_follower_skips_to_the_latest_state,
+    a_view_keeps_a_key_whose_text_equals_that_of_a_deleted_one,
 ]
 
 

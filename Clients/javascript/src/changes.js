@@ -70,14 +70,19 @@ export async function* events(cluster, prefix, { since, clusterId, ...persistenc
     const reply = await persist(cluster, connect, { ...persistence, problem });
     clusterId = cluster.nodes.clusterId;
     since ??= reply.revision;
+    let isEmpty = true;
     for await (const document of streamDocuments(cluster, reply, persistence.signal)) {
+      isEmpty = false;
       // After `lagging`, the stream is closed, and the next node reports whether it still has the events.
       if (!['put', 'delete', 'expire', 'progress'].includes(document.event)) continue;
       since = document.id;
       yield document;
     }
     cluster.nodes.leave(reply.endpoint);
-    problem = new RastError('unreachable', `${reply.endpoint}: the watch was interrupted`);
+    const reason = isEmpty ? 'has delivered nothing: a proxy may buffer it' : 'was interrupted';
+    problem = new RastError('unreachable', `${reply.endpoint}: the watch ${reason}`);
+    // Nodes begin each stream with an event. Reconnecting would succeed, and hide that no change can arrive.
+    if (isEmpty) persistence.onError(problem);
   }
 }
 

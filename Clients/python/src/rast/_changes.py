@@ -116,10 +116,14 @@ class Watcher:
         while True:
             if self._cluster.runtime.is_closed or self._is_interrupted:
                 raise closed_error()
-            if not self._connection:
+            if not (connection := self._connection):
                 self._connection = await self._connect()
-            elif (line := await self._connection.next_line()) is None:
+            elif (line := await connection.next_line()) is None:
+                was_empty = connection.confirmed_at == -math.inf
                 self.close()
+                # Nodes begin each stream with an event.
+                if was_empty and not (self._cluster.runtime.is_closed or self._is_interrupted):
+                    self._on_error(RastError("unreachable", "the watch has delivered nothing: a proxy may buffer it"))
                 await self._cluster.runtime.sleep(random.uniform(0.1, 0.3))
             # After `lagging`, the stream is closed, and the next node reports whether it still has the events.
             elif (document := json.loads(line))["event"] in ("put", "delete", "expire", "progress"):

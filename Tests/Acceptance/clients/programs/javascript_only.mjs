@@ -395,6 +395,21 @@ await test('a view reloads after a gap and after an outage, which it reports', a
   await assert.rejects(client.get('absent'), { code: 'closed' });
 });
 
+await test('a view is stale while its watch delivers nothing', async () => {
+  let isBuffered = true;
+  const bufferingFetch = (url, init) => isBuffered && url.includes('/watch?') ? new Response('') : fetch(url, init);
+  const reports = [];
+  const view = await new Rast({ fetch: bufferingFetch }).view('buffered/', { onError: error => reports.push(error) });
+  await rast.put('buffered/a', 'missed');
+  await until(() => reports.length);
+  assert.match(reports[0].message, /a proxy may buffer it/);
+  assert.ok(view.isStale);
+  isBuffered = false;
+  await until(() => !view.isStale);
+  assert.deepEqual([...view], [['buffered/a', 'missed']]);
+  view.close();
+});
+
 await test('a view equals a list after random changes, which it does not download again', async () => {
   let lists = 0;
   function countingFetch(url, init) {

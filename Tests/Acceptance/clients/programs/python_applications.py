@@ -212,6 +212,17 @@ async def a_view_reloads_when_its_cluster_is_replaced(kind, name):
         check.assertEqual(reports, [])
 
 
+async def a_view_reports_a_watch_that_delivers_nothing(kind, name):
+    def respond(request):
+        return 200, [b""] if request.path.startswith("/watch") else {"key": "k", "value": value, "encoding": "utf-8"}
+
+    value, reports = "old", []
+    with FakeNode(respond) as node, await kind(node.url).view("", on_error=reports.append) as view:
+        value = "new"
+        await until(lambda: view["k"] == "new")
+        check.assertIn("a proxy may buffer it", str(reports[0]))
+
+
 async def a_view_keeps_a_key_whose_text_equals_that_of_a_deleted_one(kind, name):
     def encoded(data):
         return base64.b64encode(data).decode()
@@ -356,7 +367,7 @@ BOTH_CLIENTS = [
     deleting_a_lock_admits_the_next_waiter, a_token_without_grants_for_the_queue_can_lock,
     failing_calls_do_not_move_renewals_to_another_node, a_write_is_never_repeated_without_its_key,
     a_quiet_view_stays_current_and_a_slow_follower_skips_to_the_latest_state,
-    a_view_keeps_a_key_whose_text_equals_that_of_a_deleted_one,
+    a_view_keeps_a_key_whose_text_equals_that_of_a_deleted_one, a_view_reports_a_watch_that_delivers_nothing,
 ]
 
 

@@ -37,8 +37,12 @@ struct TxnCommand: ParsableCommand {
         if response.status == 400 { throw failed(text.located(response.errorText)) }
         guard response.isApplied else { throw refused(response) }
         let revision = try revision(of: response)
-        // JSON output promises the results, which only the lost response had.
-        if output == .json, !response.isSuccess { throw refused(response) }
+        // JSON output promises the results, which only the lost response had. Status 1 would mean that
+        // nothing was applied.
+        if output == .json, !response.isSuccess {
+            printError(response.errorText)
+            throw ExitCode(3)
+        }
         try output.write(text: "\(revision)", json: response.body)
         let result = JSONValue(response.body)
         let isElse = result?["succeeded"]?.boolean == false

@@ -110,9 +110,13 @@ public struct BackupError: Error, Hashable, Sendable, CustomStringConvertible {
     public let line: UInt64
     public let problem: BackupProblem
 
+    /// Whether the file does not begin as a gzip file. Browsers and archive tools unpack backups.
+    public var isUncompressed: Bool { problem == .compression && offset < 20 && member == 0 }
+    public static let gzipAdvice = "If it is a backup that was unpacked, compress it again with `gzip`."
+
     public var description: String {
         switch problem {
-        case .compression where offset < 20 && member == 0: "not in gzip format"
+        case .compression where isUncompressed: "not in gzip format"
         case .compression: "corrupted between byte \(member) and byte \(offset), at or after line \(line)"
         case .trailer: "corrupted after byte \(offset), in the padding or the SHA-256 of etcd's API"
         case .etcdSnapshot:

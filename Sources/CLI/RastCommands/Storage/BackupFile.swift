@@ -51,6 +51,9 @@ package struct BackupFile {
             }
         } catch let error as BackupError {
             bar.clear()
+            if error.isUncompressed {
+                throw failed("\(path) is \(error). \(BackupError.gzipAdvice)\(consequence)")
+            }
             throw failed("\(path) is not a complete backup: it is \(error).\(consequence)")
         }
         let advice = errno == EISDIR ? " Specify one of its files." : ""

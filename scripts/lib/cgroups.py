@@ -21,6 +21,9 @@ def memory_limit(name: str, limit_bytes: int) -> Iterator[list[Word]]:
     group.mkdir()
     try:
         (group / limit).write_text(str(limit_bytes))
+        # Otherwise a process could stay within the limit by swapping.
+        if (group / "memory.swap.max").exists():
+            (group / "memory.swap.max").write_text("0")
         yield ["sh", "-ec", 'echo $$ >"$0/cgroup.procs"; exec "$@"', group]
     finally:
         group.rmdir()

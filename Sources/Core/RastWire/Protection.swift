@@ -20,6 +20,13 @@ public struct Protection: OptionSet, Hashable, Sendable {
 
     public var hasTokens: Bool { !isDisjoint(with: [.tokensFile, .requiresTokens]) }
 
+    /// The protection of a cluster with multiple members, which must authenticate its peers if it has tokens.
+    public func forMultipleMembers(hasTokens: Bool) -> Self {
+        let authenticatesClients = hasTokens || self.hasTokens || contains(.clientCertificates)
+        let lacksProof = isDisjoint(with: [.peerTLS, .peerSecret, .insecurePeers])
+        return authenticatesClients && lacksProof ? union(.peerSecret) : self
+    }
+
     /// The options of `rast serve`, each after a space, with placeholders for their values.
     public var serveOptions: String {
         let options: [(Self, String)] = [

@@ -92,7 +92,7 @@ struct RecoverCommand: ParsableCommand {
             """)
         if let installed = InstalledNode(data: data) { return try writeLine("  \(installed.startCommand)") }
         let protection = kept.members?.roster.protection ?? []
-        let options = protection.serveOptions
+        let options = protection.forMultipleMembers(hasTokens: kept.store.tokens != nil).serveOptions
         try writeLine(
             """
             Or start this node without --peers, and then new members with empty directories:

@@ -29,7 +29,7 @@ struct RestoreInstructions {
             let data = shellQuoted(directory(of: id))
             return
                 "  rast serve --id \(id) --data \(data) --listen \(address) --peers \(peers)"
-                + protection.serveOptions
+                + protection.forMultipleMembers(hasTokens: hasTokens).serveOptions
         }
         return """
 

@@ -265,8 +265,8 @@ struct LockRouteTests {
     }
 
     @Test(
-        "a client that only finishes sending gets the lock, or is told why it cannot wait",
-        arguments: [("ttl=1h", 201), ("wait=1m", 400)])
+        "a client that may only have finished sending gets the lock for at most 10 s, or is told why not",
+        arguments: [("ttl=10s", 201), ("ttl=11s", 400), ("wait=1m", 400)])
     func halfClosed(query: String, status: Int) throws {
         let client = LocalClient(node)
         client.pipe.hasClientEnded = true

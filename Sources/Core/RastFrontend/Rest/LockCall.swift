@@ -235,15 +235,15 @@ final class LockCall: CallHandler {
     /// Ends the call if its client may have left, so that the lock is not taken for nobody.
     ///
     /// TCP does not tell a client that has left from one that has only finished sending, as `nc -N` does.
-    /// Such a client is served like that of any write, unless it asks to wait or its request is delayed.
+    /// Such a client is served like that of any write, unless it asks to wait, its request is delayed, or
+    /// its TTL would block the lock for longer than a departed waiter may.
     private func endsWithoutClient(_ call: borrowing CallContext) -> Bool {
         if call.hasClientLeft {
             call.close()
             return true
         }
-        guard call.hasClientEnded, waits || call.now > arrivedAt + FrontendTimes.halfClosedLock else {
-            return false
-        }
+        let isDelayed = call.now > arrivedAt + FrontendTimes.halfClosedLock
+        guard call.hasClientEnded, waits || isDelayed || needsWaitingLease else { return false }
         if hasLastingWrite { call.fail(.timedOut(.unknown)) } else { call.refuse(.lockRequestAbandoned) }
         return true
     }

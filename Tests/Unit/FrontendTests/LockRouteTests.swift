@@ -323,6 +323,22 @@ struct LockRouteTests {
         #expect(try clients.map { try $0.response()?.status } == [409, 201])
     }
 
+    @Test("in format 9, a token without a grant on the queue is refused before it joins")
+    func keyGrantInFormat9() throws {
+        var settings = FrontendSettings(node: NodeID(1))
+        settings.access.isAudited = true
+        let held = try LocalNode(settings, configure: { $0.heldFormat = FormatVersion(9) })
+        held.wait(for: .milliseconds(5_000))
+        try #require(held.service.state.format == FormatVersion(9))
+        let admin = try held.createToken(#"{"name":"root","admin":true}"#, as: "")
+        let key = #"{"prefix":"lock/a","exact":true,"read":true,"write":true}"#
+        let queue = #"{"prefix":"lock-queue/a/","read":true,"write":true}"#
+        let partial = try held.createToken(#"{"name":"partial","grants":[\#(key)]}"#, as: admin)
+        let full = try held.createToken(#"{"name":"full","grants":[\#(key),\#(queue)]}"#, as: admin)
+        #expect(try held.ask("POST /lock/a", "", as: partial).status == 403)
+        #expect(try held.ask("POST /lock/a", "", as: full).status == 201)
+    }
+
     @Test("a token cannot use another lock or a foreign lease, and its revocation ends its wait")
     func tokens() throws {
         let admin = try node.createToken(#"{"name":"root","admin":true}"#, as: "")

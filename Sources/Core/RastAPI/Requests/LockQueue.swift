@@ -7,7 +7,8 @@ public import RastKeyValue
 /// of their places. Nodes and clients of 0.9.0 use the same keys, but keep the place while they hold the lock.
 public struct LockQueue: Sendable {
     public let key: [UInt8]
-    private let prefix: [UInt8]
+    /// The prefix of the places.
+    public let prefix: [UInt8]
 
     private static let slash = UInt8(ascii: "/")
 

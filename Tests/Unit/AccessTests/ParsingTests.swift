@@ -63,7 +63,7 @@ struct ParsingTests {
         }
         let (one, two) = ("0123456789abcdef", "fedcba9876543210")
         #expect(read("\u{FEFF}\(one) \r\n") == [one])
-        let savedByWindows = [0xFF, 0xFE] + "\(one)\r\n".utf8.flatMap { [$0, 0] }
+        let savedByWindows: [UInt8] = [0xFF, 0xFE] + "\(one)\r\n".utf8.flatMap { [$0, 0] }
         #expect(PeerSecrets(file: savedByWindows)?.all == [Array(one.utf8)])
         let random = [0xFF, 0xFE] + Array(one.utf8)
         #expect(PeerSecrets(file: random)?.all == [random])

@@ -77,7 +77,8 @@ extension Failures {
                 #expect(try ProgramRun(TestCluster.program, key).end == 0)
                 #expect(put(cluster, next, "b", value)?.status == 201)
                 #expect(
-                    delete(cluster, next, "/kv/a1") == 200 && delete(cluster, next, "/kv?prefix=a2&partial") == 200)
+                    delete(cluster, next, "/kv/a1") == 200
+                        && delete(cluster, next, "/kv?prefix=a2&partial") == 200)
                 #expect(put(cluster, next, "c", value)?.status == 201)
                 let isOver = Clock.poll(seconds: 10) {
                     cluster.status(next, "store", "full") as? Bool == false

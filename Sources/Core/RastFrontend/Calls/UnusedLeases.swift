@@ -8,7 +8,8 @@ internal import RastService
 ///
 /// A lock request usually fails because there is no leader, which is also when a revocation fails. Its lease
 /// may hold the lock nevertheless, if the outcome of the last write is unknown, and its TTL may be a day.
-/// Generated ids are never reused, so a late revocation is harmless.
+/// Generated ids are never reused, so a late revocation is harmless. Even a removed node keeps trying,
+/// because it may become a member again.
 final class UnusedLeases {
     private struct Revocation {
         let lease: UInt64
@@ -30,7 +31,7 @@ final class UnusedLeases {
         } else if calls.service.isLeader {
             revocation.ticket = calls.writeForNode(.revoke(lease: lease, within: nil, nil))
         }
-        if !calls.service.isRemoved { revocations.append(revocation) }
+        revocations.append(revocation)
     }
 
     func repeatDue(_ calls: inout CallTable) {

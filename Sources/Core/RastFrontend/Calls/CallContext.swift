@@ -107,7 +107,7 @@ internal import RastWire
     func revokeUnused(_ lease: UInt64) { calls.unusedLeases.revoke(lease, &calls) }
 
     /// Has the request begin again when this node has all tokens that the leader has. Returns false if it has
-    /// done so before, or if the cluster can have none.
+    /// done so before, or if there is no leader to ask.
     func askForTokens() -> Bool {
         guard calls.mayAskForTokens(after: .unknownToken, id) else { return false }
         calls.askForTokens(id)

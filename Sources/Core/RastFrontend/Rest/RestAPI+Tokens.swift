@@ -22,6 +22,8 @@ private final class TokenCreation: RestHandler {
 
 extension RestAPI {
     static func changeTokens(_ call: borrowing CallContext) throws(Refusal) {
+        // Without a leader, this node cannot know whether the cluster has tokens.
+        guard call.service.hasLeader else { return call.ask(.requireLeader) }
         if isTokenUpdate(call) { return try updateToken(call) }
         guard call.request.route == .tokens else { return revokeToken(call) }
         let wanted = try AccessToken.wanted(in: call.body)

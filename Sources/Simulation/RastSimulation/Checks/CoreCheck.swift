@@ -255,6 +255,7 @@ final class CoreCheck {
             world.now - max(term.since, stageBegan) >= Self.calmTime
             && core.allSatisfy { world.now - excusedAt[$0.index] < 2_000 * millisecond }
             && leader.map(limit.isReplacing) != true
+            && leader?.process?.replica.raft.leadership?.isTransferring != true
         let mayStillMove = nodes.contains {
             $0.flags.leaderPriority > leader?.flags.leaderPriority ?? 0
         }

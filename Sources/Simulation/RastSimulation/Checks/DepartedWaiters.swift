@@ -23,7 +23,7 @@ struct DepartedWaiters {
     /// By lease.
     private var places: [UInt64: Place] = [:]
 
-    /// Takes the leases of the departed waiters that have a place, `interval` nanoseconds after the last call.
+    /// Takes the leases of the departed waiters that have a place, `interval` ns after the last call.
     mutating func check(_ leases: [UInt64], at leader: Machine, after interval: UInt64) throws(Violation) {
         guard let process = leader.process else { return }
         let (current, progress, hasBegun) = process.leaderProgress

@@ -8,8 +8,8 @@ internal import RastReplica
 /// Compares each acquisition with the committed log, and watches the queues for waiters that have left.
 ///
 /// Acquisitions, and the time for which a departed waiter keeps its place, are checked under all faults. The
-/// other limits apply only while the cluster is *calm*: the faults have ended, and all nodes follow one leader.
-/// A new leader restarts all TTLs, so each limit counts from its election.
+/// other limits apply only while the cluster is *calm*: the faults have ended, and all nodes follow one
+/// leader. A new leader restarts all TTLs, so each limit counts from its election.
 final class LockCheck {
     /// By their marks.
     var attempts: [String: LockAttempt] = [:]

@@ -76,12 +76,13 @@ extension FaultInjector {
 
     private static let activation = Array("\"format\":\(FormatVersion.newest),\"records\":".utf8)
 
-    /// No client's write may be logged in a format that the release does not serve.
+    /// No client's write may be applied in a format that the release does not serve.
     func checkServedFormat(on node: Machine) throws(Violation) {
-        guard let replica = node.process?.replica, replica.logFormat < .oldestServed,
-            replica.store.revision > .empty || replica.backlog.writes > 0
-        else { return }
-        throw Violation("format: node \(node.id) serves a write in format \(replica.logFormat)")
+        guard let replica = node.process?.replica, replica.store.revision > .empty else { return }
+        let configuration = replica.raft.configuration(at: replica.applied)
+        let format = configuration.membership.roster.format
+        guard plan.foundingFormat != nil, configuration.index > .zero, format < .oldestServed else { return }
+        throw Violation("format: node \(node.id) has applied a write in format \(format)")
     }
 }
 

@@ -147,6 +147,8 @@ extension SimulatedNetwork {
             guard case .response(let response) = end, response.status != 401, response.status != 403 else {
                 return
             }
+            // A node that is opening refuses a request before it reads the keys in its body.
+            if plan.foundingFormat != nil, JSONMembers(response.body).text("code") == "not_ready" { return }
             // A node that knows no token cannot judge one.
             if response.status >= 500, lacksTokensFile(connection) { return }
             throw Violation("access: \(line) gets \(response.status) without the right")

@@ -70,9 +70,12 @@ extension FuzzTarget {
             try expect(
                 salvage.gaps.isEmpty && salvage.store.count == valid.store.count, "a valid snapshot has gaps")
         }
+        // As in a recovered directory.
+        var members = Membership(voters: [NodeID(1)])
+        members.roster.format = .oldestServed
         let metadata = SnapshotMetadata(
             cluster: ClusterID(high: 1, low: 2), last: id,
-            configuration: ClusterConfiguration(index: .zero, membership: Membership(voters: [NodeID(1)])))
+            configuration: ClusterConfiguration(index: .zero, membership: members))
         var encoder = SnapshotEncoder(metadata, of: salvage.store.forNewCluster())
         var again: [UInt8] = []
         while let chunk = encoder.next() { again += chunk }

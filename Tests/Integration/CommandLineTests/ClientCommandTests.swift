@@ -159,7 +159,7 @@ extension CLI {
                     text.split(separator: "\"lease\":\"").last?.split(separator: "\"").first)
                 let revoked = try ProgramRun(
                     "curl", ["-sL", "-X", "DELETE", "\(cluster[1].url)/leases/\(id)"])
-                try #require(revoked.end == 0 && revoked.output.contains("\"deleted\":2"), "\(revoked)")
+                try #require(revoked.end == 0 && revoked.output.contains("\"deleted\":1"), "\(revoked)")
                 try #require(lost.wait(seconds: 20) == 3)
             }
         }

@@ -122,7 +122,7 @@ extension CLI {
             try shell.run(command.replacing("//", with: "//ann:secret@"), 2, "use --etcd-user")
             try shell.run("ETCDCTL_PASSWORD= \(command) --etcd-user ann", 2, "needs --etcd-password-file")
             try shell.run("\(command) --etcd-password-file x", 2, "needs --etcd-user")
-            try shell.run("\(command) --etcd-cacert missing.pem", 2, "missing.pem")
+            try shell.run("\(command) --etcd-cacert missing.pem", 2, "the CA file cannot be read")
         }
     }
 }

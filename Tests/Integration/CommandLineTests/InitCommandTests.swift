@@ -15,7 +15,7 @@ extension CLI {
                 dir="it's \$(new)"
                 rast init "$dir" \#(hosts.joined(separator: " ")) --install-to . --name 'my "prod"' >steps
                 grep '^rast context' steps | sh >/dev/null
-                ask() { curl -s -o /dev/null -w '%{http_code}\n' --cacert "$dir/admin/ca.pem" \
+                ask() { curl -s -o response -w '%{http_code}\n' --cacert "$dir/admin/ca.pem" \
                     --retry 30 --retry-delay 1 --retry-connrefused "https://\#(hosts[0])$@"; }
                 start() {
                     eval "$(grep '^(cd' steps)"; ask /kv/a -X PUT -d 1

@@ -12,7 +12,7 @@ extension CLI {
             defer { service.end() }
             try withProgramShell { shell, _ in
                 try shell.start(
-                    "env RAST_TOKEN=hunter2 rast register s/a up --check '\(service.url)/ok?a=1' -- sleep 600",
+                    "env RAST_TOKEN=hunter2 rast register s/a up --check '\(service.url)/ok?a=1' -- sleep 90",
                     until: "is being removed, because its health check fails")
                 #expect(service.requests.count >= 7)
                 try shell.run("await grep 'is registered again' output-0")

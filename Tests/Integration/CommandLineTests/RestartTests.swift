@@ -137,7 +137,7 @@ extension CLI {
             is() { [ "$(cat $1.state)" = $2 ]; }
             start() {
                 rast exec e/ $1/ --restart --one-at-a-time --settle 0s --min-uptime 200ms "${@:2}" \
-                    -- sh server $1 >>$1.log 2>&1 &
+                    --no-fail-if-empty -- sh server $1 >>$1.log 2>&1 &
                 echo $! >$1.pid
             }
             pause() { kill -$2 $(pgrep -P $(cat $1.pid) exec-runner); }

@@ -37,7 +37,6 @@ extension Failures {
                 let cases: [(String, String, Int)] = [
                     ("vote", head(cluster: other, term: "\(term + 9)") + vote, 409),
                     ("vote", head(to: 3, term: "\(term + 9)") + vote, 409),
-                    ("vote", head(from: 9, term: "\(term + 9)") + vote, 409),
                     ("vote", head(from: 1, term: "\(term + 9)") + vote, 409),
                     ("vote", head(term: big) + vote, 400),
                     ("vote", head(term: "-1") + vote, 400),

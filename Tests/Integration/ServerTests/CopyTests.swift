@@ -168,7 +168,6 @@ struct CopyTests {
             let seen = StoreTranscript(restored, asking: [])
             var expected = StoreTranscript(grown.store, asking: [])
             expected.events = ["after \(revision), whole: true", "readable from \(revision)"]
-            expected.counters = expected.counters.map { $0.replacing(/,"updates":\d+/, with: "") }
             expected.counters[0] = "revision \(revision)"
             expected.counters[3] = "\(grown.store.leaseCount) leases, 0 answers"
             expected.counters[6] = "entry \(restored.appliedIndex), hash \(grown.store.hash)"

@@ -143,10 +143,10 @@ import Testing
             try #require(Int(try TestClient($0.port).ask("GET", "/livez").field("Rast-Node") ?? ""))
         }
         func propose(
-            _ cluster: Substring, from: Int, to: Int, _ request: String, format: String = ""
+            _ cluster: Substring, from: Int, to: Int, _ request: String
         ) throws -> Response {
             let body =
-                "{\"cluster\":\"\(cluster)\",\"from\":\(from),\"boot\":1,\"to\":\(to),\"term\":1\(format)}\n"
+                "{\"cluster\":\"\(cluster)\",\"from\":\(from),\"boot\":1,\"to\":\(to),\"term\":1}\n"
                 + request
             return try TestClient(follower.port).ask(
                 "POST", "/raft/propose", Array(body.utf8), "Content-Type: application/x-ndjson\r\n")
@@ -155,8 +155,6 @@ import Testing
         let refused = try propose(cluster, from: ids[2], to: ids[0], put)
         #expect(refused.status == 200 && refused.text.hasPrefix("HTTP/1.1 503 "))
         #expect(refused.text.contains("\"reason\":\"not_leading\"") && !refused.text.contains("Rast-Node"))
-        let released = try propose(cluster, from: ids[2], to: ids[0], put, format: ",\"format\":5")
-        #expect(released.text.hasPrefix("HTTP/1.1 503 "))
         let zeros = Substring(repeating: "0", count: 32)
         #expect(try propose(zeros, from: ids[2], to: ids[0], put).status == 409)
         #expect(try propose(cluster, from: ids[2], to: ids[1], put).status == 409)

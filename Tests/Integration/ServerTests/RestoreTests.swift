@@ -80,9 +80,9 @@ private final class RestoreFolder {
         let found = try SnapshotReader.decode(.snapshot(ids[0]), from: directory)
         let source = try whole(keys)
         #expect(found.head.cluster == newCluster && found.head.last == ids[0])
-        #expect(
-            found.head.configuration
-                == ClusterConfiguration(index: .zero, membership: Membership(voters: [NodeID(4)])))
+        var members = Membership(voters: [NodeID(4)])
+        members.roster.format = .oldestServed
+        #expect(found.head.configuration == ClusterConfiguration(index: .zero, membership: members))
         #expect(found.store.revision == Revision(1_000_000) && found.store.count == keys)
         #expect(found.store.hash == source.store.hash && found.store.clusterTime == source.store.clusterTime)
         let (_, recovered) = try Journal.recover(node: NodeID(4), snapshot: ids[0], from: directory) {

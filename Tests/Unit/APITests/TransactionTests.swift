@@ -268,9 +268,9 @@ struct TransactionTests {
             return request.listing?.range
         }
         #expect(try range("prefix=a%2F") == KeyRange(start: key("a/"), end: key("a0")))
-        #expect(try range("start=b&end=d") == KeyRange(start: key("b"), end: key("d")))
+        #expect(try range("start=b&end=d&timeout=1s") == KeyRange(start: key("b"), end: key("d")))
         #expect(try range("start=b&all=true") == KeyRange(start: key("b")))
-        #expect(try range("prefix=a&start=ab&timeout=1s") == KeyRange(start: key("ab"), end: key("b")))
+        #expect(try range("prefix=a&partial&start=ab") == KeyRange(start: key("ab"), end: key("b")))
         #expect(try range("prefix=&all=true") == .all)
         #expect(try range("all=true") == .all)
         #expect(try range("all&start=") == .all)

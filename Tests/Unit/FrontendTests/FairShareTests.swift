@@ -170,7 +170,7 @@ struct FairShareTests {
         "other requests are served while the leader searches for the keys of an undo", .needsOptimisation,
         arguments: [200, 403])
     func oldUndo(status: Int) throws {
-        let own = Grant(prefix: [0x74], mayRead: false, mayWrite: true)
+        let own = Grant(prefix: [0x74], mayRead: true, mayWrite: true)
         let node = try LocalNode(credentials: MemoryHost().credentials([("root", nil), ("t", own)])) {
             $0.store = Store.HistoryLimits(historyEvents: 10, historyBytes: 1 << 20)
         }

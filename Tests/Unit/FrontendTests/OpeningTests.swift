@@ -16,18 +16,24 @@ struct OpeningTests {
         cluster.holdsAppends = true
         for _ in 0..<500 where opening == nil { cluster.run(milliseconds: 10) }
         let node = try #require(opening)
+        func ask(_ line: String) throws -> ReceivedResponse {
+            let client = LocalClient(node)
+            client.send(line, line.hasPrefix("PUT") ? "1" : nil)
+            cluster.run(milliseconds: 50)
+            return try #require(try client.response(), "\(line)")
+        }
 
         for line in ["PUT /kv/a", "GET /kv/a?consistency=local", "GET /watch?key=a", "GET /readyz"] {
-            let response = try LocalClient(node).ask(line)
+            let response = try ask(line)
             #expect(response.status == 503, "\(line)")
             #expect(response.text.contains("older release"), "\(line)")
         }
         for line in ["GET /status", "GET /livez", "GET /backup?consistency=local"] {
-            #expect(try LocalClient(node).ask(line).status == 200, "\(line)")
+            #expect(try ask(line).status == 200, "\(line)")
         }
 
         cluster.holdsAppends = false
         cluster.run(milliseconds: 5_000)
-        #expect(try LocalClient(node).ask("GET /kv/a?consistency=local").status == 404)
+        #expect(try ask("GET /kv/a?consistency=local").status == 404)
     }
 }

@@ -16,7 +16,7 @@ private final class PeerPipes {
     typealias Link = (number: Int, pipe: MemoryPipe)
 
     init() throws {
-        node = try LocalNode(of: 3)
+        node = try ThreeNodes().nodes[0]
         exchanges.assign(0, to: NodeID(2), at: "two")
     }
 
@@ -72,20 +72,18 @@ private final class PeerPipes {
     /// With status 200, this is the response to an announcement. Only node 2 is of the same cluster.
     func respond(on link: Link, as node: Int? = 2, status: Int = 200) {
         let field = node.map { "Rast-Node: \($0)\r\n" } ?? ""
-        let report = NodeReport(
-            node: NodeID(2), incarnation: Incarnation(1),
-            cluster: node == 2 ? self.node.service.replica.cluster : ClusterID(high: 1, low: 1),
-            reads: .newest, allows: .newest, urls: MemberURLs(client: "http://2", peer: "http://2"),
-            configuration: .zero)
-        let body = status == 200 ? report.encoded : []
+        var report = self.node.service.replica.contacts[NodeID(2)]?.report
+        report?.etcdAddress = "two:2379"
+        if node != 2 { report?.cluster = ClusterID(high: 1, low: 1) }
+        let body = status == 200 ? report?.encoded ?? [] : []
         link.pipe.written.removeAll()
         link.pipe.unread +=
             "HTTP/1.1 \(status) -\r\n\(field)Content-Length: \(body.count)\r\n\r\n".utf8 + body
         exchanges.take(link.pipe.event, of: link.number, for: &self.node.service)
     }
 
-    /// The format that the replica has learned from the peer's responses.
-    var knownFormat: FormatVersion? { node.service.replica.contacts[NodeID(2)]?.reads }
+    /// Whether the replica has got one of those responses.
+    var hasReport: Bool { node.service.replica.contacts[NodeID(2)]?.report?.etcdAddress != nil }
 
     func loseAnnouncement() throws {
         let link = try connect(.announcements, .announce)
@@ -162,9 +160,9 @@ private final class PeerPipes {
         peer.announce()
         try #require(!votes.pipe.written.isEmpty)
         peer.respond(on: votes)
-        #expect(peer.knownFormat == nil)
+        #expect(!peer.hasReport)
         peer.respond(on: announcements)
-        #expect(peer.knownFormat == .newest)
+        #expect(peer.hasReport)
     }
 
     @Test("a vote may wait for its syncs, unless the next request does not arrive", arguments: [true, false])

@@ -326,8 +326,8 @@ struct SourceTextTests {
             do {
                 #expect(try entries(bytes).allSatisfy { $0.line > 0 })
             } catch {
-                #expect(
-                    "\(error)".hasPrefix("f, line ") || "\(error)".contains("UTF-16"), "\(bytes): \(error)")
+                let isOfWholeFile = ["UTF-16", "f: this may be a .env"].contains { "\(error)".contains($0) }
+                #expect("\(error)".hasPrefix("f, line ") || isOfWholeFile, "\(bytes): \(error)")
             }
         }
     }

@@ -166,7 +166,7 @@ struct AdmissionTests {
         }
     }
 
-    @Test("thesis §4.1 a node follows a leader that --peers names, even if its log does not name it yet")
+    @Test("thesis §4.1 a node follows a leader even if its log does not name it yet")
     func laterMember() throws {
         var member = Member(
             3, of: [1, 2, 3], store: Restored.store,
@@ -177,9 +177,6 @@ struct AdmissionTests {
         let exchange = member.request(by: 2, term: 5, .heartbeat(commit: .zero, round: 1))
         #expect(try member.takeEffects().answer(to: exchange, .heartbeat) == .heard(round: 1))
         #expect(member.replica.view.leader == NodeID(2))
-        let other = member.request(by: 7, term: 6, .heartbeat(commit: .zero, round: 1))
-        #expect(try member.takeEffects().answer(to: other, .heartbeat) == nil)
-        #expect(member.replica.raft.term == Term(5))
     }
 
     @Test("a node that is neither a member nor named is never admitted")

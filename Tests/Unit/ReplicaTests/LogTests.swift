@@ -221,7 +221,7 @@ struct LogTests {
         }
     }
 
-    @Test("messages from another cluster, to another node, or from an unknown sender are refused")
+    @Test("messages from another cluster, to another node, or from this node itself are refused")
     func strangers() {
         func refusal(_ cluster: ClusterID, from: UInt64, to: UInt64) -> PeerRefusal? {
             var member = Member(1, of: [1, 2, 3])
@@ -239,7 +239,7 @@ struct LogTests {
         }
         #expect(refusal(cluster, from: 2, to: 1) == nil)
         for (cluster, from, to) in [
-            (ClusterID(high: 8, low: 9), 2, 1), (cluster, 2, 3), (cluster, 4, 1), (cluster, 1, 1),
+            (ClusterID(high: 8, low: 9), 2, 1), (cluster, 2, 3), (cluster, 1, 1),
         ] as [(ClusterID, UInt64, UInt64)] {
             guard case .wrongCluster = refusal(cluster, from: from, to: to) else {
                 Issue.record("from \(from) to \(to) was not refused")

@@ -171,8 +171,9 @@ struct SnapshotTests {
         var (member, snapshot) = try sender()
         let term = member.replica.raft.term.rawValue
         var next: UInt64 = 0
+        var effects: [Effect] = []
         for expected in [1_000, 1_000, 500] {
-            var effects = member.takeEffects()
+            effects += member.takeEffects()
             if wanted(effects) == nil {
                 member.advance(50)
                 effects = member.takeEffects()
@@ -183,7 +184,8 @@ struct SnapshotTests {
             member.replica.loadedChunk(
                 Array(repeating: 1, count: count), of: snapshot, offset: offset, for: NodeID(3))
             member.endIteration()
-            let peerRequest = try #require(member.takeEffects().peerRequests(to: 3, .snapshot).first)
+            effects = member.takeEffects()
+            let peerRequest = try #require(effects.peerRequests(to: 3, .snapshot).first)
             #expect(peerRequest.channel == .snapshots)
             #expect(
                 try chunk(peerRequest)
@@ -383,10 +385,11 @@ struct SnapshotTests {
             createdRevision: Revision(6), version: 1)
         #expect(isTaken)
         let store = restoration.finish()
+        var members = Membership(voters: [NodeID(1), NodeID(2), NodeID(3)])
+        members.roster.format = .newest
         let metadata = SnapshotMetadata(
             cluster: cluster, last: last,
-            configuration: ClusterConfiguration(
-                index: LogIndex(1), membership: Membership(voters: [NodeID(1), NodeID(2), NodeID(3)])))
+            configuration: ClusterConfiguration(index: LogIndex(1), membership: members))
         let head = SnapshotHead(metadata, of: store)
         return OpenedSnapshot(head: head, store: store, sum: sum, bytes: bytes)
     }

@@ -104,7 +104,9 @@ struct BackupTests {
             let file = backup(store)
             for size in [100_000, 1 << 20, file.count] {
                 let decoded = try restored(file, chunkBytes: size)
-                let head = SnapshotHead(store.metadata(jointMembership), of: store.forNewCluster())
+                var members = jointMembership
+                members.roster.format = .oldestServed
+                let head = SnapshotHead(store.metadata(members), of: store.forNewCluster())
                 #expect(decoded.head == head)
                 #expect(decoded.store.rows() == store.rows())
                 #expect(decoded.store.hash == store.hash)

@@ -25,13 +25,7 @@ import Testing
         #expect(found == forwarding && request == bytes.count)
     }
 
-    @Test("the member with which 0.4.0 asks for the commit index is accepted")
-    func releasedHeader() throws {
-        let bytes = Array(line.replacing("}", with: #","format":5}"#).utf8)
-        #expect(try read(bytes) == (forwarding, bytes.count))
-    }
-
-    @Test("a header of format 6 has the number of the request")
+    @Test("a header has the number of the request")
     func number() throws {
         var (numbered, bytes) = (forwarding, [UInt8]())
         numbered.number = 17

@@ -170,7 +170,7 @@ let package = Package(
         target(.system, "RastSystem", ["CRastLinux", "RastCollections", "RastTLS"]),
         target(
             .system, "RastProgramSupport",
-            ["RaftCore", "RastClientCore", "RastJSON", "RastSystem", "RastSnapshot", "RastTLS"]),
+            ["RaftCore", "RastJSON", "RastSystem", "RastSnapshot", "RastTLS"]),
         target(
             .server, "RastStorage",
             [
@@ -351,7 +351,7 @@ if Context.environment["RAST_SERVER_ONLY", default: ""].isEmpty {
         target(
             .client, "RastClient",
             [
-                "RastClientCore",
+                "RastClientCore", "RastJSON",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),

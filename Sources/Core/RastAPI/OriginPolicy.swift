@@ -57,8 +57,8 @@ public final class OriginPolicy: Sendable {
             throw Refusal(
                 403, .crossOrigin,
                 """
-                The Host header "\(OriginPolicy.text(bytes.extracting(host)))" is not a name of this node. To \
-                accept it, add that name to the node's --allow-host.
+                The Host header "\(OriginPolicy.text(bytes.extracting(host)))" is not a name of this node. \
+                To accept it, add that name to the node's --allow-host.
                 """)
         }
     }

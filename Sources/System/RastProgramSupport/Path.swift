@@ -63,7 +63,7 @@ package enum Path {
         let parent = parent(of: path)
         let above = parent == path ? [] : try createFolders(parent, mode: mode)
         if mkdir(path, mode) == 0 { return above + [path] }
-        let reason = String(cString: strerror(errno))
+        let reason = String(cString: strerror(errno == EEXIST ? ENOTDIR : errno))
         // Another process may have been faster.
         guard isFolder(path) else { throw StartFailure("Cannot create the folder \(path): \(reason).") }
         return above

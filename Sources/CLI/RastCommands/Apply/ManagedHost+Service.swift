@@ -30,7 +30,7 @@ extension ManagedHost {
     func hasStoppedWhileNeeded(_ invocation: String) throws(StartFailure) -> Bool {
         try shell.words(
             """
-            journalctl _SYSTEMD_INVOCATION_ID=\(scriptQuoted(invocation)) --lines 200 --output cat --no-pager |
+            journalctl _SYSTEMD_INVOCATION_ID=\(scriptQuoted(invocation)) -n 200 --output cat --no-pager |
                 grep -q 'this node stops though the quorum needs this node' && echo needed || true
             """) == ["needed"]
     }

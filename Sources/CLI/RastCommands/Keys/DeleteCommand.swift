@@ -22,8 +22,8 @@ struct DeleteCommand: ParsableCommand {
               rast delete --prefix flags/ --dry-run     preview the keys to be deleted
               rast delete --prefix flags/               delete a whole folder
 
-            EXIT STATUS: 0 success, 1 condition failed, KEY is a folder or request rejected, 2 invalid usage, \
-            3 cluster unavailable or outcome unknown.
+            EXIT STATUS: 0 success, 1 condition failed, KEY is a folder or request rejected, 2 invalid \
+            usage, 3 cluster unavailable or outcome unknown.
             """)
 
     @Argument(help: .value("key", "The key, or a key prefix with --prefix."))

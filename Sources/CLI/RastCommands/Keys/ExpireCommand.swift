@@ -47,7 +47,7 @@ struct ExpireCommand: ParsableCommand {
             if let lease = known["lease"]?.string {
                 throw failed(
                     "nothing was changed: \(quoted(key)) belongs to lease \(lease), and expires with it. To "
-                        + "detach the key, write it again with `rast put --ttl`.")
+                        + "extend it, renew the lease.")
             }
             var request = ClientRequest.write(.post, keyPath(key))
             request.add("ttl", ttl)

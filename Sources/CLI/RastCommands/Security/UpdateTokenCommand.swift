@@ -111,8 +111,8 @@ struct UpdateTokenCommand: ParsableCommand {
     private func withRemovals(_ update: TokenUpdate, from token: AccessToken?) throws -> TokenUpdate {
         if isPartial, token?.isAdmin == true, admin == nil {
             throw StartFailure(
-                "Grants do not restrict an admin token. Add --no-admin to remove its admin rights, or --admin "
-                    + "to keep them. Nothing was changed.")
+                "Grants do not restrict an admin token. Add --no-admin to remove its admin rights, or "
+                    + "--admin to keep them. Nothing was changed.")
         }
         if removeGrant.isEmpty, removeLock.isEmpty { return update }
         var update = update

@@ -48,8 +48,8 @@ struct ServeMemberOptions: ParsableArguments {
         }
         if let holdFormat, FormatVersion(holdFormat) < .oldestServed {
             throw UsageError(
-                "--hold-format must be at least \(FormatVersion.oldestServed), because this release serves no "
-                    + "older format. Raise or remove it, or keep running the release that wrote the data.")
+                "--hold-format must be at least \(FormatVersion.oldestServed), because this release serves "
+                    + "no older format. Raise or remove it, or keep running the release that wrote the data.")
         }
         configuration.heldFormat = holdFormat.map { FormatVersion($0) }
         if !LeadershipReport.priorities.contains(leaderPriority) {

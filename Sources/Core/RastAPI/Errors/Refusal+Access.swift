@@ -25,7 +25,8 @@ extension Refusal {
         403, .nodeClosed,
         """
         This node has no tokens, so it serves only its own loopback address. To open it, create a token on \
-        its machine with `rast token create root --admin`, or restart it with --tokens FILE. To serve anyone \
+        its machine with `rast token create root --admin`, or restart it with --tokens FILE after \
+        `rast token create root --admin --file FILE`. To serve anyone \
         without a token, restart it with --insecure. With Docker, create the token with \
         `docker exec $(docker ps -qf label=rast) rast token create root --admin`, or replace the container \
         with `docker run --rm -p 127.0.0.1:8001:8001 -v rast:/data rast serve --insecure`.

@@ -234,7 +234,8 @@ public struct Refusal: Error, Equatable, Sendable {
     public static func notReady(_ detail: String) -> Refusal { Refusal(503, .notReady, detail) }
     /// The node's data have a format that it does not serve.
     public static let opening = notReady(
-        "This node has data of an older release, and serves once a majority, and every running member, runs this one."
+        "This node has data of an older release. It serves once a majority runs this release, and no member "
+            + "runs an older one."
     )
 
     /// `400`.

@@ -4,7 +4,7 @@ public import RastKeyValue
 /// The key of a lock, and the places of its waiters.
 ///
 /// For `lock/a`, the waiter with lease 7 has the place `lock-queue/a/7`. Waiters are ordered by the creation
-/// of their places. Nodes and clients of 0.9.0 use the same keys, but keep the place while they hold the lock.
+/// of their places. Nodes and clients of 0.9.0 use the same keys, but holders keep their place.
 public struct LockQueue: Sendable {
     public let key: [UInt8]
     /// The prefix of the places.

@@ -15,7 +15,7 @@ internal import RastWire
 /// one waiter.
 ///
 /// The place of a waiter whose node has failed stays until its lease expires. So if the client asks for a TTL
-/// above 10 s, the place gets a *waiting lease* of 10 s, and the requested lease is granted only for the take.
+/// above 10 s, the place gets a *waiting lease* of 10 s, and the requested lease is granted at the take.
 ///
 /// Any step can fail with an unknown outcome, and a client with its own lease may repeat its request on
 /// another node while this one is still open. The call therefore does not remember how far it has come.
@@ -70,8 +70,8 @@ final class LockCall: CallHandler {
         let (body, bytes) = (call.body, call.body.bytes)
         let lock = try LockRequest(
             call.request, key: call.key.copied, value: bytes.span.extracting(body.range))
-        // A leader of 0.9.0 would let a token without this grant join the queue, but neither take the lock nor
-        // revoke its lease.
+        // A leader of 0.9.0 would let a token without this grant join the queue, but neither take the lock
+        // nor revoke its lease.
         if call.service.format == FormatVersion(9) {
             try call.caller?.token?.require(.prefix(lock.queue.prefix, .readAndWrite))
         }

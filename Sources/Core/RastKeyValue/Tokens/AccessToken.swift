@@ -22,7 +22,7 @@ public struct Grant: Equatable, Sendable {
 
     fileprivate var keys: KeyRange { isExact ? KeyRange(key: prefix) : KeyRange(prefix: prefix) }
 
-    /// The start of the places in the queues of the locks that begin with `keys`: `lock-queue/a` for `lock/a`.
+    /// The start of the queues of the locks that begin with `keys`: `lock-queue/a` for `lock/a`.
     package static func queuePrefix(of keys: [UInt8]) -> [UInt8] {
         let folder = keys.prefix { $0 != UInt8(ascii: "/") }
         return Array(folder) + "-queue".utf8 + keys.dropFirst(folder.count)

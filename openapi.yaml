@@ -1396,7 +1396,7 @@ paths:
       operationId: getLock
       summary: Show the holder and the waiters of a lock
       description: Any node serves this request without a redirect, with the state of the leader.
-      parameters: *leaseParameters
+      parameters: [{ $ref: '#/components/parameters/Timeout' }, { $ref: '#/components/parameters/Redirect' }]
       responses: &lockStateResponses
         '200':
           description: The state of the lock, also if it is free.
@@ -1419,7 +1419,7 @@ paths:
       tags: [locks]
       operationId: headLock
       summary: The headers of a lock's state
-      parameters: *leaseParameters
+      parameters: [{ $ref: '#/components/parameters/Timeout' }, { $ref: '#/components/parameters/Redirect' }]
       responses: &lockHeadResponses
         '200': { description: The state of the lock., headers: *leaseHeaders }
         default: { description: 'As for `GET`, without a body.' }
@@ -1507,13 +1507,13 @@ paths:
       tags: [locks]
       operationId: getElection
       summary: Show the leader and the candidates of an election
-      parameters: *leaseParameters
+      parameters: [{ $ref: '#/components/parameters/Timeout' }, { $ref: '#/components/parameters/Redirect' }]
       responses: *lockStateResponses
     head:
       tags: [locks]
       operationId: headElection
       summary: The headers of an election's state
-      parameters: *leaseParameters
+      parameters: [{ $ref: '#/components/parameters/Timeout' }, { $ref: '#/components/parameters/Redirect' }]
       responses: *lockHeadResponses
     post:
       tags: [locks]

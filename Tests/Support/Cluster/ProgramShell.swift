@@ -3,7 +3,10 @@
 /// Runs `body` in a shell whose `await` repeats a command until it succeeds, within the limit of
 /// `run`.
 package func withProgramShell(nodes: Int = 1, _ body: (ShellSession, TestCluster) throws -> Void) throws {
-    try withCluster(of: nodes) { cluster in
+    try withCluster(of: nodes, isStarted: false) { cluster in
+        if nodes > 1 { try cluster.authenticatePeers() }
+        try cluster.start()
+        try cluster.ready()
         _ = try cluster.newLeader()
         let shell = try ShellSession()
         shell.profile = """

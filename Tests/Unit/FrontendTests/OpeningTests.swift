@@ -8,7 +8,7 @@ import Testing
 
 @Suite("A node that is opening")
 struct OpeningTests {
-    @Test("clients get not_ready, while the status and local backups work")
+    @Test("clients get not_ready, while the status and the metrics work")
     func refusesClients() throws {
         let cluster = try ThreeNodes(waits: false) { $0.foundingFormat = FormatVersion(5) }
         var opening: LocalNode? { cluster.nodes.first { $0.service.state.isOpening } }
@@ -28,7 +28,7 @@ struct OpeningTests {
             #expect(response.status == 503, "\(line)")
             #expect(response.text.contains("older release"), "\(line)")
         }
-        for line in ["GET /status", "GET /livez", "GET /backup?consistency=local"] {
+        for line in ["GET /status", "GET /livez", "GET /metrics"] {
             #expect(try ask(line).status == 200, "\(line)")
         }
 

@@ -23,7 +23,7 @@ extension CLI {
             let top = String(try shell.run("touch file; pwd").dropLast())
             #expect(try Path.createFolders("\(top)/a/b/", mode: 0o700) == ["\(top)/a", "\(top)/a/b/"])
             #expect(try Path.createFolders("\(top)/a/b", mode: 0o700) == [])
-            #expect(throws: StartFailure("Cannot create the folder \(top)/file: File exists.")) {
+            #expect(throws: StartFailure("Cannot create the folder \(top)/file: Not a directory.")) {
                 try Path.createFolders("\(top)/file/c", mode: 0o700)
             }
         }

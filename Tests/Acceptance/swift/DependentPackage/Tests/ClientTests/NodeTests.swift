@@ -37,7 +37,7 @@ struct NodeTests {
                 "heartbeat expects": { $0.heartbeat = .seconds(-1) }, "id expects": { $0.id = 0 },
                 "fixed port": { $0.peers = [1: node.url] }, "join expects": { $0.join = [""] },
                 "maxConnections": { $0.maxConnections = .max }, "needs join": { $0.joinsAsLearner = true },
-                "missing": { $0.tokensFile = secret("missing") },
+                "--tokens cannot be read": { $0.tokensFile = secret("missing") },
             ]
             for (words, change) in changes {
                 var configuration = quickConfiguration()

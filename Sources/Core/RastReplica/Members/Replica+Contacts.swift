@@ -19,6 +19,8 @@ public struct ContactList: Sendable {
     var nextRoundAt = Instant(nanoseconds: 0)
     /// Whether this node knows that it is no longer a member.
     public internal(set) var isRemoved = false
+    /// Stored, because each iteration publishes it several times.
+    fileprivate var isOnlyMember = false
 
     /// Unknown nodes become contacts only below this number.
     static let countMax = 2 * MemberRequest.membersMax
@@ -67,9 +69,7 @@ extension Replica {
     public var isRemoved: Bool { contacts.isRemoved }
 
     /// Whether the cluster has no other voter and no learner.
-    public var isOnlyMember: Bool {
-        isAlone && latestMembership.learners.isEmpty && latestMembership.outgoing.isEmpty
-    }
+    public var isOnlyMember: Bool { contacts.isOnlyMember }
 
     /// The nodes in `--peers`, without those that were removed since.
     var namedPeers: [NodeID] {
@@ -98,6 +98,7 @@ extension Replica {
             all.append(contact)
         }
         contacts.all = all
+        contacts.isOnlyMember = latest.all == [settings.node]
         reviewStoreLimit()
         contacts.probe(addressesToProbe, in: bootstrap.cluster)
         updateFormerAddress()

@@ -5,6 +5,7 @@ The kind `command` runs the `rast` in LOCK_PROGRAM. Prints the seconds that all 
 """
 import asyncio
 import contextlib
+import functools
 import json
 import os
 import sys
@@ -34,8 +35,8 @@ class Connection:
         return json.loads(content)
 
     @contextlib.asynccontextmanager
-    async def route(self) -> AsyncIterator[int]:
-        lock = await self.ask("POST /lock/bench?ttl=60s&wait=5m")
+    async def route(self, ttl: str) -> AsyncIterator[int]:
+        lock = await self.ask(f"POST /lock/bench?ttl={ttl}&wait=5m")
         yield lock["revision"]
         await self.ask(f"DELETE /leases/{lock['lease']}?redirect=no")
 
@@ -101,7 +102,9 @@ async def main(kind: str, waiters: int, turns: int, ports: list[int]) -> None:
         while kind != "command" and len(locks) < waiters:
             connection = Connection(*await asyncio.open_connection("127.0.0.1", ports[len(locks) % len(ports)]))
             stack.callback(connection.writer.close)
-            locks.append(connection.route if kind == "route" else connection.etcd)
+            # Above 10 s, the node waits on a lease of its own.
+            ttl = "60s" if kind == "long-route" else "10s"
+            locks.append(connection.etcd if kind == "etcd" else functools.partial(connection.route, ttl))
         start = time.monotonic()
         await (run_commands(waiters, turns) if kind == "command" else pass_lock(locks, turns))
         print(time.monotonic() - start)

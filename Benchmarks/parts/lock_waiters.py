@@ -102,9 +102,11 @@ async def main(kind: str, waiters: int, turns: int, ports: list[int]) -> None:
         while kind != "command" and len(locks) < waiters:
             connection = Connection(*await asyncio.open_connection("127.0.0.1", ports[len(locks) % len(ports)]))
             stack.callback(connection.writer.close)
-            # Above 10 s, the node waits on a lease of its own.
-            ttl = "60s" if kind == "long-route" else "10s"
-            locks.append(connection.etcd if kind == "etcd" else functools.partial(connection.route, ttl))
+            if kind == "etcd":
+                locks.append(connection.etcd)
+            else:
+                # With a TTL above 10 s, the node waits on a second lease.
+                locks.append(functools.partial(connection.route, "60s" if kind == "long-route" else "10s"))
         start = time.monotonic()
         await (run_commands(waiters, turns) if kind == "command" else pass_lock(locks, turns))
         print(time.monotonic() - start)

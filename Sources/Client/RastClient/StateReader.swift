@@ -80,6 +80,17 @@ actor StateReader {
     }
 }
 
+/// An event together with the entry that it stores, so that each line is parsed only once.
+private struct ChangeDocument: Decodable {
+    let event: EventDocument
+    let entry: EntryDocument?
+
+    init(from decoder: any Decoder) throws {
+        event = try EventDocument(from: decoder)
+        entry = event.event == "put" && event.keyBase64 == nil ? try EntryDocument(from: decoder) : nil
+    }
+}
+
 /// Applies the events of one connection, each revision as a whole.
 ///
 /// The current keys come first, and a `progress` event ends them. After that, the events of revision 11 have
@@ -99,11 +110,12 @@ private struct StateAssembler {
 
     mutating func append(_ lines: [Data]) throws {
         for line in lines {
-            let document = try CallResponse.decode(EventDocument.self, from: line)
+            let change = try CallResponse.decode(ChangeDocument.self, from: line)
+            let document = change.event
             switch document.event {
             case "put", "delete", "expire":
                 if let key = document.key, document.keyBase64 == nil {
-                    pending.append((key, document.event == "put" ? try Self.entry(in: line) : nil))
+                    pending.append((key, try change.entry.map { try RastEntry($0) }))
                 }
                 if !isLoading, !document.id.contains(".") { commit(at: document.revision) }
             case "progress":
@@ -113,10 +125,6 @@ private struct StateAssembler {
             default: continue
             }
         }
-    }
-
-    private static func entry(in line: Data) throws -> RastEntry {
-        try RastEntry(CallResponse.decode(EntryDocument.self, from: line))
     }
 
     private mutating func commit(at revision: UInt64) {

@@ -5,7 +5,7 @@ from parts import programs
 
 Transport = Literal["gRPC", "HTTP/2", "HTTP/1.1", "ZooKeeper", "NATS", "Valkey"]
 Shape = Literal["short", "registry"]
-# The numbers of `requests` that succeeded and of failures, and the `microseconds`, `p50` and `p99` that they took.
+# The numbers of `requests` that succeeded and of failures, the total `microseconds`, and `p50`, `p99` and `max`.
 Result = dict[str, int]
 # The length of a short key.
 KEY_BYTES = 24

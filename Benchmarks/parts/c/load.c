@@ -194,6 +194,7 @@ int main(int count, char **arguments) {
     }
     printf("{\"requests\":%ld,\"microseconds\":%ld,\"p50\":%ld,\"p99\":%ld,\"refused\":%ld,\"shortest\":%ld,",
            succeeded, now_us() - began, percentile(50), percentile(99), refused, shortest);
-    printf("\"writes\":%ld,\"conflicts\":%ld,\"client_cpu\":%ld}\n", writes, conflicts, (long)clock());
+    printf("\"max\":%ld,\"writes\":%ld,\"conflicts\":%ld,\"client_cpu\":%ld}\n",
+           percentile(100), writes, conflicts, (long)clock());
     return 0;
 }

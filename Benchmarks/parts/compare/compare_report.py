@@ -9,8 +9,8 @@ COLOURS = {
     "rast": "#d9480f", "rast-no-versions": "#ffa94d", "etcd": "#1c7ed6", "nginx": "#adb5bd", "ZooKeeper": "#2f9e44",
     "NATS": "#0c8599", "Valkey": "#7048e8"}
 COLUMNS = {
-    "rate": "Requests/s", "p50_ms": "p50 (ms)", "p99_ms": "p99 (ms)", "cpu_us": "CPU per request (µs)",
-    "memory_mb": "Memory (MB)"}
+    "rate": "Requests/s", "p50_ms": "p50 (ms)", "p99_ms": "p99 (ms)", "slowest_ms": "Slowest (ms)",
+    "cpu_us": "CPU per request (µs)", "memory_mb": "Memory (MB)"}
 RATIOS = {"rate": "Throughput ratio", "p99_ms": "p99 ratio", "cpu_us": "CPU ratio"}
 
 

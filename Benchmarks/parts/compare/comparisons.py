@@ -17,6 +17,7 @@ class Figures(NamedTuple):
     rate: float
     p50_ms: float
     p99_ms: float
+    slowest_ms: float
     cpu_us: float
     memory_mb: float
     write_rate: float
@@ -26,8 +27,8 @@ class Figures(NamedTuple):
     problems: list[str]
 
     def summary(self) -> str:
-        parts = [f"{self.rate:,.0f}/s", f"p99 {self.p99_ms:.1f} ms", f"{self.cpu_us:.1f} µs of CPU"]
-        parts.append(f"{self.memory_mb:,.0f} MB")
+        parts = [f"{self.rate:,.0f}/s", f"p99 {self.p99_ms:.1f} ms", f"slowest {self.slowest_ms:.0f} ms"]
+        parts += [f"{self.cpu_us:.1f} µs of CPU", f"{self.memory_mb:,.0f} MB"]
         if self.conflict_rate:
             parts += [f"{self.write_rate:,.0f} updates/s", f"{self.conflict_rate:,.0f} conflicts/s"]
         if self.client_load:
@@ -80,8 +81,9 @@ def measure(target: Target, is_write: bool) -> Figures:
             problems.append(f"{writes} writes acknowledged, but {applied} applied")
     seconds = result["microseconds"] / 1e6
     return Figures(
-        rate=requests / seconds, p50_ms=result["p50"] / 1e3, p99_ms=result["p99"] / 1e3, cpu_us=cpu / requests * 1e6,
-        memory_mb=memory / 1e6, write_rate=writes / seconds, conflict_rate=conflicts / seconds,
+        rate=requests / seconds, p50_ms=result["p50"] / 1e3, p99_ms=result["p99"] / 1e3,
+        slowest_ms=result["max"] / 1e3, cpu_us=cpu / requests * 1e6, memory_mb=memory / 1e6,
+        write_rate=writes / seconds, conflict_rate=conflicts / seconds,
         client_load=result.get("client_cpu", 0) / result["microseconds"], problems=problems)
 
 

@@ -45,6 +45,7 @@ def load(url: str, connections: int, seconds: float, options: list[str], body: b
         "microseconds": milliseconds * 1_000,
         "p50": latencies[len(latencies) // 2],
         "p99": latencies[len(latencies) * 99 // 100],
+        "max": latencies[-1],
         "refused": count("3xx") + count("4xx") + count("5xx"),
         "broken": count("errored"),
         "late": count("timeout"),

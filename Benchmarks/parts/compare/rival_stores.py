@@ -60,8 +60,9 @@ class ZooKeeper(Rival):
     # The first file lists its own dependencies, and the second disables logging.
     files = [pathlib.Path("/usr/share/java", name) for name in ("zookeeper.jar", "slf4j-nop.jar")]
     # By default, ZooKeeper writes all keys to a snapshot at least every 100,000 writes, which dominates a large store.
+    # It draws the actual interval between snapCount / 2 and snapCount, so a run of under 10 million writes has none.
     SETTINGS = [
-        "tickTime=2000", "initLimit=10", "syncLimit=5", "snapCount=2000000", "admin.enableServer=false",
+        "tickTime=2000", "initLimit=10", "syncLimit=5", "snapCount=20000000", "admin.enableServer=false",
         "clientPortAddress=127.0.0.1"]
     # When the nodes share few cores, handing requests to worker threads costs more than it gains.
     JAVA_OPTIONS = [

@@ -135,6 +135,16 @@ class StoreInUse:
             lacks_value = load.operation == "get" and server is not self.nginx and result["shortest"] < keys.value_bytes
             return result | {"without the value": int(lacks_value)}
 
+        def run_and_check_snapshots(rast: contenders.Rast) -> Result:
+            before = rast.snapshot_names(rast.leader)
+            result = run()
+            if rast.snapshot_names(rast.leader) == before:
+                say(f"the next result includes no snapshot of {rast.name}")
+            return result
+
+        if isinstance(server, contenders.Rast) and load.operation != "get":
+            rast = server
+            return Target(rast.name, rast, lambda: run_and_check_snapshots(rast))
         # A single writer replaces too few revisions to justify a compaction in every round.
         needs_compaction = load.operation != "get" and load.in_flight > 1 and not self.arguments.no_compaction
         if isinstance(server, contenders.Etcd) and needs_compaction:

@@ -49,7 +49,7 @@ class PythonClient:
         self.name, self.document = file.stem, document
         settings = folder / f"{self.name}-settings.yaml"
         # As in the manual. Formatting the code would only take time.
-        page = (ROOT / "docs/guide/http-api.md").read_text()
+        page = (ROOT / "docs/guide/writing-a-client.md").read_text()
         settings.write_text(page[page.index("content_type_overrides"):].split("```")[0] + "post_hooks: []\n")
         generate("openapi-python-client", "--path", file, "--config", settings, "--meta", "none",
                  "--output-path", folder / self.name, "--fail-on-warning")

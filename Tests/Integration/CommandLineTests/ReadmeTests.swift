@@ -47,7 +47,7 @@ extension CLI {
         @Test(
             "every command runs, in order, and prints what the page shows",
             arguments: [
-                (["README.md"], 5), (["docs/guide/http-api.md"], 25),
+                (["README.md"], 5), (["docs/guide/http-api.md", "docs/guide/writing-a-client.md"], 25),
                 (["docs/guide/cli.md", "docs/operations/recovery.md"], 15),
             ])
         func pages(_ pages: [String], commandsMin: Int) throws {

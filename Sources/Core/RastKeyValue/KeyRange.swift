@@ -28,6 +28,9 @@ public struct KeyRange: Hashable, Sendable {
         }
     }
 
+    /// Whether it is the range of one key.
+    var isOneKey: Bool { end?.last == 0 && end?.dropLast().elementsEqual(start) == true }
+
     /// Whether the key is in this range.
     public func contains(_ key: Span<UInt8>) -> Bool {
         if compareBytes(key, start.span) < 0 { return false }
@@ -43,26 +46,12 @@ public struct KeyRange: Hashable, Sendable {
     }
 }
 
-/// The prefix of the innermost folder that has this key; empty outside of folders.
-func folder(of key: some BidirectionalCollection<UInt8>) -> [UInt8] {
-    key.lastIndex(of: UInt8(ascii: "/")).map { Array(key[...$0]) } ?? []
-}
-
-/// The same, but at most `depthMax` levels deep.
-func folder(of key: [UInt8], depthMax: Int) -> [UInt8] {
-    var (depth, count) = (0, 0)
-    for index in key.indices where key[index] == UInt8(ascii: "/") && depth < depthMax {
-        (depth, count) = (depth + 1, index + 1)
-    }
-    return Array(key[..<count])
-}
-
 extension KeyRange {
-    /// The prefix of the innermost folder that has the whole range.
-    var enclosingFolder: [UInt8] {
+    /// The prefix of the innermost folder that has the whole range. `folder` returns that of a key.
+    func enclosingFolder(by folder: (ArraySlice<UInt8>) -> [UInt8]) -> [UInt8] {
         guard let end else { return [] }
         let shared = zip(start, end).prefix { $0 == $1 }.count
-        let wider = folder(of: start.prefix(shared + 1))
-        return KeyRange(prefix: wider).end == end ? wider : folder(of: start.prefix(shared))
+        let wider = folder(start.prefix(shared + 1))
+        return KeyRange(prefix: wider).end == end ? wider : folder(start.prefix(shared))
     }
 }

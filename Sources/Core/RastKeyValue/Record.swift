@@ -3,8 +3,8 @@
 /// A key in the store, with its value, content type, revisions, version and expiry.
 ///
 /// A record never changes: each write creates a new one. So copies of the store, and other threads, may hold
-/// it. The conformance is unchecked because `ManagedBuffer` is not `Sendable`. Its memory is written only in
-/// `init`.
+/// it. The conformance is unchecked because `ManagedBuffer` is not `Sendable`. Its memory is written only
+/// before its revision is committed.
 public struct Record: @unchecked Sendable {
     @usableFromInline let storage: RecordStorage
 
@@ -19,6 +19,9 @@ public struct Record: @unchecked Sendable {
     @inlinable public var revision: Revision { header.revision }
     /// The number of writes since the key was created. The first one counts.
     @inlinable public var version: UInt64 { header.version }
+    /// The number of keys that an undo of its revision must restore or delete; 0 if that revision has only
+    /// one change. Any surviving record can thus tell an undo that it has missed a key.
+    public var revisionSize: Int { header.revisionSize }
     /// The leader's time of the last write, in seconds since 1970; 0 if it is not known (rule 40).
     public var time: UInt32 { header.stamp.seconds }
     /// The exact time of the last write, and its writer.
@@ -47,13 +50,14 @@ public struct Record: @unchecked Sendable {
     public init(
         key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>,
         revision: Revision, createdRevision: Revision, version: UInt64, expiry: KeyExpiry = .none,
-        stamp: WriteStamp = .unknown
+        stamp: WriteStamp = .unknown, revisionSize: Int = 0
     ) {
         precondition(key.count <= Command.keyBytesMax + 8, "a key is too long")
-        let header = RecordHeader(
-            createdRevision: createdRevision, revision: revision, version: version, expiry: expiry,
+        var header = RecordHeader(
+            createdRevision: createdRevision, revision: revision, versionAndSize: version, expiry: expiry,
             stamp: stamp, valueCount: UInt32(value.count), keyCount: UInt16(key.count),
             contentTypeCount: UInt8(contentType.count))
+        header.revisionSize = revisionSize
         let byteCount = key.count + contentType.count + value.count
         let buffer = RecordStorage.create(minimumCapacity: byteCount) { _ in header }
         unsafe storage = unsafeDowncast(buffer, to: RecordStorage.self)
@@ -61,6 +65,20 @@ public struct Record: @unchecked Sendable {
             unsafe Record.copy(key, to: start)
             unsafe Record.copy(contentType, to: start + key.count)
             unsafe Record.copy(value, to: start + key.count + contentType.count)
+        }
+    }
+
+    /// Completes a record of the revision that is being committed. No other thread can have it yet.
+    func setRevisionSize(_ size: Int) {
+        unsafe storage.withUnsafeMutablePointerToHeader { unsafe $0.pointee.revisionSize = size }
+    }
+
+    /// Whether both records have the same value and content type.
+    func hasContent(of other: Record) -> Bool {
+        guard valueCount == other.valueCount, contentTypeCount == other.contentTypeCount else { return false }
+        let count = contentTypeCount + valueCount
+        return withBytes(from: keyCount, count: count) { content in
+            other.withBytes(from: other.keyCount, count: count) { compareBytes(content, $0) == 0 }
         }
     }
 
@@ -128,10 +146,24 @@ public struct Record: @unchecked Sendable {
 @usableFromInline struct RecordHeader {
     @usableFromInline let createdRevision: Revision
     @usableFromInline let revision: Revision
-    @usableFromInline let version: UInt64
+    /// The version is in the low bits. The others hold a part of ``revisionSize``, which so takes no memory.
+    @usableFromInline var versionAndSize: UInt64
     @usableFromInline let expiry: KeyExpiry
     @usableFromInline let stamp: WriteStamp
     @usableFromInline let valueCount: UInt32
     @usableFromInline let keyCount: UInt16
     @usableFromInline let contentTypeCount: UInt8
+    var sizeLowByte: UInt8 = 0
+
+    @inlinable static var versionBits: UInt64 { 55 }
+    @inlinable var version: UInt64 { versionAndSize & (1 &<< Self.versionBits &- 1) }
+
+    /// It has 17 bits, which suffice for ``Transaction/rangeChangesMax``.
+    var revisionSize: Int {
+        get { Int(versionAndSize &>> Self.versionBits) &<< 8 | Int(sizeLowByte) }
+        set {
+            versionAndSize = version | UInt64(newValue &>> 8) &<< Self.versionBits
+            sizeLowByte = UInt8(truncatingIfNeeded: newValue)
+        }
+    }
 }

@@ -32,6 +32,7 @@ extension Service {
         continueQueue()
         replica.iterationEnded()
         replica.takeEffects(into: &effects)
+        if let merge = replica.takeMerge() { tasks.append(.mergeVersions(merge)) }
     }
 
     /// The replies are complete afterwards.

@@ -30,8 +30,11 @@ public struct SnapshotEncoder: Sendable {
         case answers(after: UInt64)
         /// Continue with the events after this one.
         case events(after: EventID)
-        /// Continue with the versions of the keys in this range, after some of the first key.
-        case versions(KeyRange, skipping: Int)
+        case gaps
+        /// Continue with the lists of format 9 in this range, after some versions of the first key.
+        case lists(KeyRange, skipping: Int)
+        /// Continue with this one of the versions in the archive and the buffers.
+        case versions(from: Int)
         case end, complete
     }
 
@@ -70,7 +73,9 @@ public struct SnapshotEncoder: Sendable {
         if case .keys(let range) = phase { appendKeys(range, to: &chunk) }
         if case .answers(let index) = phase { appendAnswers(after: index, to: &chunk) }
         if case .events(let id) = phase { appendEvents(after: id, to: &chunk) }
-        if case .versions(let range, let count) = phase { appendVersions(range, skipping: count, to: &chunk) }
+        if case .gaps = phase { appendGaps(to: &chunk) }
+        if case .lists(let range, let count) = phase { appendLists(range, skipping: count, to: &chunk) }
+        if case .versions(let index) = phase { appendVersions(from: index, to: &chunk) }
         chunk.endBlock()
         blocks += chunk.blocks
         if case .end = phase {
@@ -113,9 +118,9 @@ public struct SnapshotEncoder: Sendable {
 
     private mutating func appendKeys(_ range: KeyRange, to chunk: inout ChunkBuilder) {
         var last: Record?
-        let hasTimes = store.versions.summary != nil
+        let hasVersions = store.versions.summary != nil
         store.forEach(in: range) { record in
-            chunk.append { SnapshotRow.append("{\"key\":", record, hasTime: hasTimes, to: &$0) }
+            chunk.append { SnapshotRow.append(key: record, hasVersions: hasVersions, to: &$0) }
             if chunk.isFull { last = record }
             return last == nil
         }
@@ -146,25 +151,41 @@ public struct SnapshotEncoder: Sendable {
             if chunk.isFull { last = event.id }
             return last == nil
         }
-        phase = last.map { .events(after: $0) } ?? .versions(.all, skipping: 0)
+        phase = last.map { .events(after: $0) } ?? .gaps
     }
 
-    private mutating func appendVersions(_ range: KeyRange, skipping count: Int, to chunk: inout ChunkBuilder)
-    {
+    /// Begins the versions. The gaps have a limit of a few MiB, so they all go into one chunk.
+    private mutating func appendGaps(to chunk: inout ChunkBuilder) {
         phase = .end
         guard let summary = store.versions.summary else { return }
-        if range == .all {
-            chunk.append { SnapshotRow.append(summary, of: store.versions, to: &$0) }
-            for mark in store.versions.vanishedMarks {
-                chunk.append { SnapshotRow.append("{\"vanished\":", mark, to: &$0) }
-            }
-            for gap in store.versions.gapRecords {
-                chunk.append { SnapshotRow.append("{\"gap\":", gap, to: &$0) }
-            }
-            appendSizes(to: &chunk)
+        chunk.append { SnapshotRow.append(summary, of: store.versions, to: &$0) }
+        for mark in store.versions.lists.vanishedMarks {
+            chunk.append { SnapshotRow.append("{\"vanished\":", mark, to: &$0) }
         }
+        for gap in store.versions.lists.gapRecords {
+            chunk.append { SnapshotRow.append("{\"gap\":", gap, to: &$0) }
+        }
+        appendSizes(to: &chunk)
+        for gap in store.versions.runs.archive.gapRecords {
+            chunk.append { SnapshotRow.append("{\"archivedGap\":", gap, to: &$0) }
+        }
+        phase = store.rules.keepsSortedRuns ? .versions(from: 0) : .lists(.all, skipping: 0)
+    }
+
+    private mutating func appendVersions(from index: Int, to chunk: inout ChunkBuilder) {
+        let runs = store.versions.runs
+        var next = index
+        while next < runs.count, !chunk.isFull {
+            let (part, version) = runs[next]
+            chunk.append { SnapshotRow.append(version, in: part, to: &$0) }
+            next += 1
+        }
+        phase = next < runs.count ? .versions(from: next) : .end
+    }
+
+    private mutating func appendLists(_ range: KeyRange, skipping count: Int, to chunk: inout ChunkBuilder) {
         var (next, rest) = (count, EncodingPhase.end)
-        store.versions.forEachList(in: range) { list in
+        store.versions.lists.forEachList(in: range) { list in
             let entries = list.entries
             while next < entries.count, !chunk.isFull {
                 chunk.append { SnapshotRow.append("{\"versionOf\":", entries[next], to: &$0) }
@@ -174,7 +195,7 @@ public struct SnapshotEncoder: Sendable {
                     chunk.append { $0 += "{\"condemned\":true}\n".utf8 }
                 }
             }
-            if chunk.isFull { rest = .versions(KeyRange(start: entries[0].key), skipping: next) }
+            if chunk.isFull { rest = .lists(KeyRange(start: entries[0].key), skipping: next) }
             next = 0
             return !chunk.isFull
         }
@@ -182,7 +203,7 @@ public struct SnapshotEncoder: Sendable {
     }
 
     private func appendSizes(to chunk: inout ChunkBuilder) {
-        var (rest, last) = (store.versions.sizes.all[...], store.versions.sizes.floor)
+        var (rest, last) = (store.versions.lists.sizes.all[...], store.versions.lists.sizes.floor)
         guard !rest.isEmpty || last > .empty else { return }
         repeat {
             let row = rest.prefix(256)

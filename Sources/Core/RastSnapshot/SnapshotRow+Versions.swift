@@ -17,6 +17,7 @@ extension SnapshotRow {
     /// {"older":true}
     /// ```
     /// From format 6 on, the first row is `kept`, with the same numbers, and `{"condemned":true}` may follow.
+    /// From format 10 on, it is `runs`. Its gaps are `archivedGap`, and its versions have rows of their own.
     static func append(_ summary: Versions.Summary, of versions: Versions, to out: inout [UInt8]) {
         let row = versions.rules.versionsRow
         let unit: UInt64 = row.hasExactTimes ? 1 : 1_000
@@ -28,6 +29,27 @@ extension SnapshotRow {
         out += "{\"\(row.rawValue)\":[".utf8
         out.append(separated: numbers) { $1.append(decimal: $0) }
         out.append(literal: "]}\n")
+    }
+
+    /// Appends a version, and a newline. The row begins with its part, and continues as that of a key:
+    /// ```
+    /// {"sealed":"a","value":"x",…,"time":1800000000,"until":[end,revision,milliseconds,writer,size]}
+    /// ```
+    /// `"repeated":true` follows if writes of the same value were dropped.
+    static func append(_ version: KeptVersion, in part: VersionRuns.Part, to out: inout [UInt8]) {
+        switch part {
+        case .archived: out.append(literal: "{\"archived\":")
+        case .sealed: out.append(literal: "{\"sealed\":")
+        case .open: out.append(literal: "{\"open\":")
+        }
+        appendMembers(of: version.record, to: &out)
+        append(stampAndSizeOf: version.record, to: &out)
+        out.append(",\"until\":[", UInt64(version.end.rawValue))
+        out.append(",", version.moment.revision.rawValue)
+        out.append(",", version.moment.stamp.milliseconds)
+        out.append(",", version.moment.stamp.writer)
+        out.append(",", UInt64(version.revisionSize))
+        out.append(literal: version.hasRepeats ? "],\"repeated\":true}\n" : "]}\n")
     }
 
     /// Appends a row of format 6 with some ``RevisionSizes``: `{"sizes":[7,2,10,1,3]}`.
@@ -55,7 +77,17 @@ extension SnapshotRowReader {
     ) throws(WireError) -> Bool {
         let start = offset
         let isAdded: Bool
-        if accept("{\"versions\":[", bytes) {
+        if accept("{\"archived\":", bytes) {
+            isAdded = try version(bytes) { restoration.add($0, to: .archived) }
+        } else if accept("{\"sealed\":", bytes) {
+            isAdded = try version(bytes) { restoration.add($0, to: .sealed) }
+        } else if accept("{\"open\":", bytes) {
+            isAdded = try version(bytes) { restoration.add($0, to: .open) }
+        } else if accept("{\"archivedGap\":", bytes) {
+            isAdded = try record(bytes) { restoration.add(archivedGap: $0) }
+        } else if accept("{\"runs\":[", bytes) {
+            isAdded = try summary(bytes, in: .runs, into: &restoration)
+        } else if accept("{\"versions\":[", bytes) {
             isAdded = try summary(bytes, in: .versions, into: &restoration)
         } else if accept("{\"past\":[", bytes) {
             isAdded = try summary(bytes, in: .past, into: &restoration)
@@ -120,14 +152,36 @@ extension SnapshotRowReader {
         return restoration.add(sizes: sizes, after: after)
     }
 
-    private mutating func record(_ bytes: Span<UInt8>, _ add: (Record) -> Bool) throws(WireError) -> Bool {
-        try rest(bytes, of: try key(bytes)) { key, value, type, numbers in
+    private mutating func version(
+        _ bytes: Span<UInt8>, _ add: (KeptVersion) -> Bool
+    ) throws(WireError) -> Bool {
+        var found: Record?
+        let isValid = try record(bytes, endingWith: ",\"until\":[") {
+            found = $0
+            return true
+        }
+        let end = KeptVersion.End(rawValue: UInt8(clamping: try number(bytes)))
+        let revision = Revision(try number(",", bytes))
+        let stamp = WriteStamp(milliseconds: try number(",", bytes), writer: try number(",", bytes))
+        try expect(",", bytes)
+        let size = try revisionSize(bytes)
+        let hasRepeats = accept("],\"repeated\":true}\n", bytes)
+        if !hasRepeats { try expect("]}\n", bytes) }
+        guard isValid, let found, let end else { return false }
+        let moment = WriteMoment(revision, stamp)
+        return add(KeptVersion(found, end, at: moment, revisionSize: size, hasRepeats: hasRepeats))
+    }
+
+    private mutating func record(
+        _ bytes: Span<UInt8>, endingWith ending: StaticString = "}\n", _ add: (Record) -> Bool
+    ) throws(WireError) -> Bool {
+        try rest(bytes, of: try key(bytes), endingWith: ending) { key, value, type, numbers in
             key.count <= Command.keyBytesMax && type.count <= Command.contentTypeBytesMax
                 && add(
                     Record(
                         key: key, value: value, contentType: type, revision: numbers.revision,
                         createdRevision: numbers.created, version: numbers.version, expiry: numbers.expiry,
-                        stamp: numbers.stamp))
+                        stamp: numbers.stamp, revisionSize: numbers.revisionSize))
         }
     }
 }

@@ -18,11 +18,33 @@ internal import RastKeyValue
 /// A key has `base64` instead of `value` if that is shorter, or if the value is not UTF-8. Without `type`,
 /// the content type is `application/octet-stream`. Instead of `lease`, a key may have `end`: the cluster time
 /// at which it expires. From format 3 on, a key that is not UTF-8 is `{"base64":"…"}`. While versions are
-/// kept, the row ends with `time`, and from format 5 on with `ms` and the writer's number `by`.
+/// kept, the row ends with `time`, and from format 5 on with `ms` and the writer's number `by`. From
+/// format 10 on, `of` is the size of a revision with several changes.
 enum SnapshotRow {
     /// Appends a row for a record. The row begins with `name`, and the key follows.
-    static func append(_ name: StaticString, _ record: Record, hasTime: Bool = true, to out: inout [UInt8]) {
+    static func append(_ name: StaticString, _ record: Record, to out: inout [UInt8]) {
         out.append(literal: name)
+        appendMembers(of: record, to: &out)
+        append(record.stamp, to: &out)
+        out.append(literal: "}\n")
+    }
+
+    /// Appends the row of a key. Its stamp and the size of its revision belong to the versions.
+    static func append(key record: Record, hasVersions: Bool, to out: inout [UInt8]) {
+        out.append(literal: "{\"key\":")
+        appendMembers(of: record, to: &out)
+        if hasVersions { append(stampAndSizeOf: record, to: &out) }
+        out.append(literal: "}\n")
+    }
+
+    @inline(__always)
+    static func append(stampAndSizeOf record: Record, to out: inout [UInt8]) {
+        append(record.stamp, to: &out)
+        if record.revisionSize > 0 { out.append(",\"of\":", UInt64(record.revisionSize)) }
+    }
+
+    /// Appends the key, and the members up to the expiry.
+    static func appendMembers(of record: Record, to out: inout [UInt8]) {
         record.withKey { Command.append(bytes: $0, to: &out) }
         record.withValue { Command.append(value: $0, to: &out) }
         if record.contentTypeCount > 0 {
@@ -40,8 +62,6 @@ enum SnapshotRow {
         } else if let end = record.expiry.end {
             out.append(",\"end\":", end.milliseconds)
         }
-        if hasTime { append(record.stamp, to: &out) }
-        out.append(literal: "}\n")
     }
 
     /// Appends the members of a stamp that are not 0. In format 4, that is only `time`.

@@ -26,7 +26,7 @@ struct SnapshotRowReader {
             restoration.add(
                 key: key, value: value, contentType: type, revision: numbers.revision,
                 createdRevision: numbers.created, version: numbers.version, expiry: numbers.expiry,
-                stamp: numbers.stamp)
+                stamp: numbers.stamp, revisionSize: numbers.revisionSize)
         }
         guard isAdded else { throw WireError(offset: start, problem: .order) }
     }
@@ -64,11 +64,12 @@ struct SnapshotRowReader {
         let version: UInt64
         let expiry: KeyExpiry
         let stamp: WriteStamp
+        let revisionSize: Int
     }
 
     /// Reads the rest of a row after its key, and passes key, value and content type to `add`.
     mutating func rest(
-        _ bytes: Span<UInt8>, of key: RowKey,
+        _ bytes: Span<UInt8>, of key: RowKey, endingWith ending: StaticString = "}\n",
         _ add: (Span<UInt8>, Span<UInt8>, Span<UInt8>, RecordNumbers) -> Bool
     ) throws(WireError) -> Bool {
         let isBase64 = !accept(",\"value\":", bytes)
@@ -80,8 +81,8 @@ struct SnapshotRowReader {
         let version = try number(",\"version\":", bytes)
         let numbers = RecordNumbers(
             revision: revision, created: created, version: version, expiry: try expiry(bytes),
-            stamp: try stamp(bytes))
-        try expect("}\n", bytes)
+            stamp: try stamp(bytes), revisionSize: accept(",\"of\":", bytes) ? try revisionSize(bytes) : 0)
+        try expect(ending, bytes)
         guard isBase64 || key.isEscaped || value.isEscaped || type?.isEscaped ?? false else {
             return add(
                 bytes.extracting(key.range), bytes.extracting(value.range),
@@ -119,6 +120,12 @@ struct SnapshotRowReader {
         let fraction = accept(",\"ms\":", bytes) ? try digits(bytes, max: 3) : 0
         let writer = accept(",\"by\":", bytes) ? try number(bytes) : 0
         return WriteStamp(milliseconds: seconds * 1_000 + fraction, writer: writer)
+    }
+
+    mutating func revisionSize(_ bytes: Span<UInt8>) throws(WireError) -> Int {
+        let size = Int(try number(bytes))
+        guard size <= Transaction.rangeChangesMax else { throw WireError(offset: offset, problem: .number) }
+        return size
     }
 
     /// Reads the next row if it is the name of a writer, and returns whether it is. Throws as
@@ -299,7 +306,7 @@ extension SnapshotRowReader {
 
     /// Reads the name of a member, and its number.
     @inline(__always)
-    private mutating func number(_ name: StaticString, _ bytes: Span<UInt8>) throws(WireError) -> UInt64 {
+    mutating func number(_ name: StaticString, _ bytes: Span<UInt8>) throws(WireError) -> UInt64 {
         try expect(name, bytes)
         return try number(bytes)
     }

@@ -140,7 +140,7 @@ private final class Root {
             let plan = MemoryPlan(memory: megabytes << 20, for: usual)
             #expect(plan.storeBytes > 0 && plan.storeBytes >= before)
             if megabytes >= 256 {
-                let past = plan.history.memoryBytes + plan.versionBytes + plan.evictionIndexBytes
+                let past = plan.history.memoryBytes + plan.versionBytes + plan.versionBufferBytes
                 let copy = plan.storeBytes + past + plan.replyBytes
                 #expect(2 * copy + plan.connectionBytes + plan.logCacheBytes + 32 << 20 < memory)
                 #expect((plan.history == usual.store) == (megabytes > 512))

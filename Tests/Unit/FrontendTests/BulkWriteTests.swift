@@ -1,4 +1,4 @@
-// Writes that change many keys wait for the eviction of versions, and other writes pass them (rule 50).
+// Writes that change many keys wait for each other, and other writes pass them (rule 50).
 import RaftCore
 import RastFrontend
 import RastKeyValue
@@ -20,8 +20,9 @@ struct BulkWriteTests {
 
     init() throws { try self.init(budget: 10_000) }
 
-    private init(budget: Int, hasLeases: Bool = false) throws {
+    private init(budget: Int, hasLeases: Bool = false, heldFormat: FormatVersion? = nil) throws {
         cluster = try ThreeNodes {
+            $0.heldFormat = heldFormat
             ($0.versionBytesMax, $0.evictionSlackBytes, $0.bulkKeysMax) = (budget, 4_000, Self.keysPerFolder)
         }
         cluster.run(milliseconds: 3_000)
@@ -104,16 +105,17 @@ struct BulkWriteTests {
         #expect(test.store.count == 0)
     }
 
-    @Test("the next one waits for the eviction, which takes few round trips, while small writes continue")
+    @Test("in format 9, the next one waits for a short eviction, while small writes continue")
     func awaitsEviction() throws {
-        let clients = removeAll(.prefix)
-        cluster.isCut = { [leader] in leader.service.replica.isEvictionBehind }
-        cluster.run(milliseconds: 100)
-        try #require(store.count == 5 * Self.keysPerFolder)
+        let test = try Self(budget: 10_000, heldFormat: FormatVersion(9))
+        let (clients, leader) = (test.removeAll(.prefix), test.leader)
+        test.cluster.isCut = { leader.service.replica.isEvictionBehind }
+        test.cluster.run(milliseconds: 100)
+        try #require(test.store.count == 5 * Self.keysPerFolder)
         #expect(try leader.metric("rast_writes_waiting") == 5)
-        #expect(lastIndex == leader.service.replica.applied + 16)
-        send("PUT /kv/small", "1")
-        #expect(lastIndex == leader.service.replica.applied + 17)
+        #expect(test.lastIndex == leader.service.replica.applied + 16)
+        test.send("PUT /kv/small", "1")
+        #expect(test.lastIndex == leader.service.replica.applied + 17)
         withExtendedLifetime(clients) {}
     }
 
@@ -136,10 +138,11 @@ struct BulkWriteTests {
         withExtendedLifetime(clients) {}
     }
 
-    @Test("expired leases create no versions, so their expiry need not wait")
+    @Test("expired leases leave only marks in the buffers, so their expiry need not wait")
     func expiry() throws {
         let test = try Self(budget: 10_000, hasLeases: true)
-        #expect((0..<3).map { _ in test.peakVersionBytes() }.max() == 0)
+        for _ in 0..<3 { #expect(test.peakVersionBytes() < 30_000) }
+        #expect(test.store.versions.runs.archive.bytes == 0)
         #expect(test.store.count == 0)
     }
 

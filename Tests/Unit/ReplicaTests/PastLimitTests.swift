@@ -119,14 +119,16 @@ struct PastLimitTests {
             try net.put("a")
             net.advance(100)
             let store = net.members[leader].replica.store
-            return store.historyLimits.memoryBytes + (store.versions.summary?.bytesMax ?? 0)
+            let budget = store.versions.summary?.bytesMax ?? 0
+            return store.historyLimits.memoryBytes + budget + Versions.bufferBytes(beside: budget)
         }
-        let standard = Store.HistoryLimits.standard.memoryBytes + Versions.defaultBytesMax
+        let standard = Store.HistoryLimits.standard.memoryBytes + Versions.defaultBytesMax / 2 * 3
         #expect(try limits(withCapacity: 64 << 20, at: leader + 1) == standard)
         #expect(((12 << 20)...(16 << 20)).contains(try limits(withCapacity: 64 << 20, at: leader + 2)))
         #expect(try limits(withCapacity: 10 << 30, at: leader + 1) == standard)
         #expect(((12 << 20)...(16 << 20)).contains(try limits(withCapacity: 0, at: leader)))
-        #expect(try limits(withCapacity: 0, at: leader + 2) == 2 << 20)
+        // The budget is rounded down to an even number of bytes.
+        #expect(((2 << 20) - 2...2 << 20).contains(try limits(withCapacity: 0, at: leader + 2)))
     }
 
     @Test("a leader's small disk shortens the past only once another voter is gone, and all members name it")
@@ -156,8 +158,8 @@ struct PastLimitTests {
         let leader = try #require(net.leader)
         for at in 0..<3 { net.members[at].replica.diskCapacity(0) }
         net.advance(2_500)
-        for _ in 0..<5 {
-            try net.put("a", String(repeating: "x", count: 600_000))
+        for number in 0..<6 {
+            try net.put("a", String(repeating: "\(number)", count: 600_000))
             net.advance(100)
         }
         net.advance(1_500)

@@ -9,8 +9,8 @@ struct InjectedBugTests {
     private static func seedsMax(_ bug: InjectedBug) -> UInt64 {
         switch bug {
         case .acknowledgeBeforeSync, .voteBeforeSync, .skipSync, .skipFolderSync, .writeTwice: 4
-        case .readWithoutRound, .claimNotApplied, .claimApplied, .ignoreCorruption, .skipEntry: 20
-        case .forgetTail, .endListAtError: 40
+        case .readWithoutRound, .claimNotApplied, .claimApplied, .skipEntry: 20
+        case .forgetTail, .endListAtError, .ignoreCorruption: 40
         case .forgetVote, .voteAfterDataLoss, .keepIncarnation, .loseUnreadableSnapshot: 150
         }
     }

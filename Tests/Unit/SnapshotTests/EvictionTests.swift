@@ -1,4 +1,4 @@
-// The work of an entry grows with its request, and not with the store (rule 40).
+// In formats 6 to 9, the work of an entry grows with its request, and not with the store.
 import RastKeyValue
 import RastSnapshot
 import TestSupport
@@ -8,7 +8,7 @@ import Testing
 struct EvictionTests {
     @Test("small writes continue a large eviction in small steps, and alike in a copy from a snapshot")
     func smallSteps() throws {
-        var model = Modelled(events: 1, budget: 1 << 20)
+        var model = Modelled(events: 1, budget: 1 << 20, format: 9)
         // One revision, whose writes are not in the order of their keys.
         let keys = (0..<200).map { "jobs/\($0 * 77 % 200)/state" }
         for _ in 0..<2 { model.put(keys, "x") }
@@ -27,7 +27,7 @@ struct EvictionTests {
 
     @Test("a write frees as much as it adds, and no more")
     func steadyWrites() {
-        var model = Modelled(events: 1, budget: 100_000)
+        var model = Modelled(events: 1, budget: 100_000, format: 9)
         model.hasUpkeep = false
         for number in 0..<400 { for value in ["1", "2"] { model.put("jobs/\(number)/state", value) } }
         for _ in 0..<2 { model.put("large", String(repeating: "x", count: 30_000)) }
@@ -36,29 +36,29 @@ struct EvictionTests {
 
     @Test("the index of eviction grows with the folders, and not with their keys", arguments: [500, 2_000])
     func indexSize(keyCount: Int) throws {
-        var model = Modelled(events: 1, budget: 100 * keyCount)
+        var model = Modelled(events: 1, budget: 100 * keyCount, format: 9)
         for number in 0..<keyCount {
             for value in ["1", "2"] { model.put("team-\(number % 10)/\(number)", value) }
         }
         #expect(model.store.versions.displacedCount > keyCount / 2)
-        #expect(model.store.versions.peakEvictionLeafCount == 10)
+        #expect(model.store.versions.lists.peakEvictionLeafCount == 10)
         try model.reload()
-        #expect(model.store.versions.peakEvictionLeafCount == 10, "also in a copy from a snapshot")
+        #expect(model.store.versions.lists.peakEvictionLeafCount == 10, "also in a copy from a snapshot")
     }
 
     @Test("the memory plan covers the index of the smallest lists, each with a leaf of its own")
     func indexMemory() {
         let budget = 200_000
-        var model = Modelled(events: 1, budget: budget)
+        var model = Modelled(events: 1, budget: budget, format: 9)
         let keys = (0..<690).map { "\($0)" }
         for _ in 0..<2 { model.put(keys, "") }
-        let planned = Versions.evictionIndexBytesMax(beside: budget)
-        #expect((planned / 10 * 9...planned).contains(model.store.versions.evictionIndexBytes))
+        let planned = Versions.bufferBytes(beside: budget)
+        #expect((planned / 10 * 9...planned).contains(model.store.versions.lists.evictionIndexBytes))
     }
 
     @Test("the leader's entries finish an eviction, 2,000 steps at a time")
     func upkeep() {
-        var model = Modelled(events: 1, budget: 1 << 20)
+        var model = Modelled(events: 1, budget: 1 << 20, format: 9)
         for part in [0, 0, 1, 1, 2, 2] { model.put((0..<500).map { "\(part)/\($0)" }, "x") }
         let index = model.store.appliedIndex
         model.setClock(1_800_000_000_000, budget: 0)
@@ -83,7 +83,7 @@ struct EvictionTests {
 
     @Test("a dry run knows which versions the next entries evict")
     func dryRun() {
-        var model = Modelled(events: 1, budget: 1 << 20)
+        var model = Modelled(events: 1, budget: 1 << 20, format: 9)
         let keys = (0..<100).map { "a/\($0)" }
         model.put(keys, "old")
         let old = model.present
@@ -98,7 +98,7 @@ struct EvictionTests {
 
     @Test("a key with large values keeps its last ones, and displaces no small key beside it")
     func largeKey() {
-        var model = Modelled(events: 1, budget: 300_000)
+        var model = Modelled(events: 1, budget: 300_000, format: 9)
         for value in ["1", "2"] { model.put("app/small", value) }
         for number in 0..<8 { model.put("app/large", String(repeating: "\(number)", count: 80_000)) }
         #expect(model.values(of: "app/large").map(\.first) == ["7", "6", "5", "4"])
@@ -107,7 +107,7 @@ struct EvictionTests {
 
     @Test("a tiny folder is spared among many larger ones with similar names")
     func tinyFolder() {
-        var model = Modelled(events: 1, budget: 400_000)
+        var model = Modelled(events: 1, budget: 400_000, format: 9)
         for value in ["1", "2"] { model.put("t/50a/key", value) }
         for number in 0..<300 {
             for _ in 0..<2 { model.put("t/\(number * 37 % 300)/key", String(repeating: "x", count: 4_000)) }
@@ -118,7 +118,7 @@ struct EvictionTests {
 
     @Test("among folders of similar size, the versions go exactly in the order of their age")
     func oldestFirst() {
-        var model = Modelled(events: 1, budget: 100_000)
+        var model = Modelled(events: 1, budget: 100_000, format: 9)
         let keys = (0..<500).map { "jobs/\($0 * 37 % 500)/state" }
         for (number, key) in keys.enumerated() {
             for _ in 0..<2 { model.put(key, String(repeating: "x", count: number * number % 400)) }
@@ -131,7 +131,7 @@ struct EvictionTests {
     @Test(
         "a copy from a snapshot continues the eviction of a change with the same keys", arguments: [150, 600])
     func condemnedLists(count: Int) throws {
-        var model = Modelled(events: 1, budget: 100_000)
+        var model = Modelled(events: 1, budget: 100_000, format: 9)
         model.hasUpkeep = false
         let keys = (0..<count).map { "logs/\($0 * 77 % count)" }
         for value in ["1", "2"] { model.put(keys, value) }
@@ -150,7 +150,9 @@ struct EvictionTests {
         model.put((0..<100).map { "s/m\($0)" }, "x", .ttl(milliseconds: 1_000))
         model.put("s/n", "without a TTL")
         for _ in 0..<2 { model.put((0..<300).map { "s/z\($0)" }, "x", .ttl(milliseconds: 1_000)) }
-        let first = model.store.versions.gapRecords.first.map { String(decoding: $0.value, as: UTF8.self) }
+        let first = model.store.versions.lists.gapRecords.first.map {
+            String(decoding: $0.value, as: UTF8.self)
+        }
         #expect(first == (format == 5 ? "s/a" : "s/z99"))
     }
 
@@ -219,8 +221,8 @@ extension Modelled {
     }
 
     fileprivate var versionsDigest: UInt64 {
-        var records = store.versions.gapRecords
-        store.versions.forEachList(in: .all) {
+        var records = store.versions.lists.gapRecords
+        store.versions.lists.forEachList(in: .all) {
             records += $0.entries
             return true
         }

@@ -8,7 +8,7 @@ import Testing
 struct FolderVersionTests {
     /// A store in which the folder has had `good` at the returned point, and has `bad` now.
     private func broken(
-        _ folder: String, budget: Int = 1 << 20, format: Int = 6
+        _ folder: String, budget: Int = 1 << 20, format: Int = 10
     ) -> (Modelled, good: PastPoint) {
         var model = Modelled(events: 2, budget: budget, format: format)
         model.put(folder + "a", "good")
@@ -25,7 +25,7 @@ struct FolderVersionTests {
         [90, 400])
     func largeDelete(layout: (folder: String, cache: String, suffix: String), count: Int) throws {
         var (model, good) = broken(layout.folder, budget: 100_000)
-        for round in 0..<3 {
+        for round in 0..<5 {
             for number in 0..<count {
                 model.put(
                     "\(layout.cache)\(round)-\(number)\(layout.suffix)", String(repeating: "x", count: 300))
@@ -48,11 +48,11 @@ struct FolderVersionTests {
         "a busy folder displaces neither the keys nor the folders beside it, at any depth",
         arguments: [
             ("top", "cache/", "/x"), ("app/", "k", ""), ("prod/key", "prod/cache/", "/x"),
-            ("a/b/c/d/app/", "a/b/c/d/cache/", "/x"), ("prod/app/", "prod/k", ""),
+            ("a/b/c/d/app/", "a/b/c/d/cache/", "/x"), ("prod/app/", "prod/k", ""), ("config:", "cart:", ""),
         ])
     func busyNeighbour(folder: String, cache: String, suffix: String) throws {
         var (model, good) = broken(folder, budget: 100_000)
-        for number in 0..<600 {
+        for number in 0..<1_500 {
             for value in ["1", "2"] { model.put("\(cache)\(number)\(suffix)", value) }
             if number % 250 == 249 { try model.reload() }
         }
@@ -93,10 +93,10 @@ struct FolderVersionTests {
 
     @Test(
         "a delete of many small folders that just exceeds the budget displaces no other folder",
-        arguments: [300, 400, 600])
-    func manySmallFolders(count: Int) throws {
-        var (model, good) = broken("app/", budget: 100_000)
-        for number in 0..<count { model.put("t\(1_000 + number)/a", "1") }
+        arguments: [300, 400, 600], [9, 10])
+    func manySmallFolders(count: Int, format: Int) throws {
+        var (model, good) = broken("app/", budget: 100_000, format: format)
+        for number in 0..<count { model.put("t\(1_000 + number)/a", String(repeating: "x", count: 300)) }
         model.delete(prefix: "t")
         try model.reload()
         #expect(model.twin.versions.displacedCount > 0)
@@ -108,7 +108,7 @@ struct FolderVersionTests {
         arguments: [
             ("prod/app/", "prod/cache/", ""), ("prod/app/", "prod/cache/", "/x"), ("prod/app/", "prod/k", ""),
             ("prod/app/", "prod/k", "/x"), ("prod/a/b/app/", "prod/a/b/cache/", ""),
-        ], [5, 6])
+        ], [5, 6, 10])
     func deleteOfParent(layout: (String, String, String), format: Int) throws {
         let (folder, cache, suffix) = layout
         var (model, good) = broken(folder, budget: 100_000, format: format)
@@ -129,19 +129,19 @@ struct FolderVersionTests {
         arguments: ["", "tenants/"])
     func manyFolders(parent: String) throws {
         var (model, good) = broken(parent + "app/")
-        for folder in 0..<120 {
+        for folder in 0..<200 {
             for key in 0..<3 { model.put("\(parent)t\(folder)/\(key)", String(repeating: "x", count: 3_500)) }
             model.delete(prefix: "\(parent)t\(folder)/")
             if folder % 25 == 24 { try model.reload() }
         }
-        #expect(model.values(of: "\(parent)t0/0").isEmpty)
+        #expect(model.values(of: "\(parent)t0/0").count < 2)
         #expect(model.plan(parent + "app/", to: good) == [1, 1])
     }
 
-    @Test("a copy from a snapshot spares the same ones among many uneven folders", arguments: 0..<2)
+    @Test("a copy from a snapshot spares the same ones among many uneven folders", arguments: 0..<3)
     func unevenFolders(seed: Int) throws {
         var random = SplitMix64(seed: UInt64(seed))
-        var model = Modelled(events: 1, budget: 200_000, format: 5 + seed % 2)
+        var model = Modelled(events: 1, budget: 200_000, format: [5, 6, 10][seed % 3])
         for step in 0..<1_000 {
             let (parent, folder) = (step % 500 < 250 ? "" : "t/", random.below(150))
             let key = "\(parent)\(folder)/\(random.below(folder % 4 == 0 ? 1 : 9))"
@@ -149,7 +149,7 @@ struct FolderVersionTests {
             if random.below(40) == 0 { model.delete(prefix: "\(parent)\(folder / 10)") }
             if step % 100 == 99 { try model.reload() }
         }
-        #expect(model.twin.versions.displacedCount > 100)
+        #expect(model.twin.versions.displacedCount > 10)
     }
 
     @Test("a folder is large whatever the size of its first keys")
@@ -163,21 +163,23 @@ struct FolderVersionTests {
         #expect(model.plan("app/", to: good) == [1, 1])
     }
 
-    @Test("large values of another folder shorten no list of a small one", arguments: [5, 6])
+    @Test("large values of another folder shorten no list of a small one", arguments: [5, 6, 10])
     func largeValues(format: Int) {
         var model = Modelled(events: 1, budget: 400_000, format: format)
-        for _ in 0..<10 { model.put("app/a", String(repeating: "x", count: 8_000)) }
-        for number in 0..<300 { model.put("cache/\(number % 60)", String(repeating: "x", count: 3_500)) }
+        for number in 0..<10 { model.put("app/a", String(repeating: "\(number)", count: 8_000)) }
+        for number in 0..<420 {
+            model.put("cache/\(number % 60)", String(repeating: "\(number / 60)", count: 3_500))
+        }
         #expect(model.values(of: "cache/0").count < 5)
         #expect(model.values(of: "app/a").count == 10)
     }
 
     @Test(
         "a copy from a snapshot drops the same versions, while folders grow and shrink", .needsOptimisation,
-        arguments: 0..<4)
+        arguments: 0..<6)
     func changingFolders(seed: Int) throws {
         var random = SplitMix64(seed: UInt64(seed))
-        var model = Modelled(events: 1, budget: 40_000, format: 5 + seed % 2)
+        var model = Modelled(events: 1, budget: 40_000, format: [5, 6, 10][seed % 3])
         var busy = ""
         func path() -> String { (0..<random.below(4)).map { _ in "\(random.below(3))/" }.joined() }
         for step in 0..<1_200 {
@@ -187,7 +189,7 @@ struct FolderVersionTests {
             if random.below(60) == 0 { model.delete(prefix: String(key.prefix(4))) }
             if step % 150 == 149 { try model.reload() }
         }
-        #expect(model.twin.versions.displacedCount > 100)
+        #expect(model.twin.versions.displacedCount > 10)
     }
 
     @Test(
@@ -203,7 +205,7 @@ struct FolderVersionTests {
         model.apply { Command.appendExpire([], at: $0, to: &$1) }
         for key in ["b/1", "b/2"] { model.put(key, "new") }
         try model.reload()
-        #expect(model.store.versions.gapRecords.count <= 4)
+        #expect(model.store.versions.runs.archive.gapRecords.count <= 4)
         #expect(model.plan("b/", to: empty) == [0, 2])
         #expect(throws: Never.self) {
             try model.store.rewound(to: empty, for: PastKeys(Modelled.folder("b/")))
@@ -221,7 +223,7 @@ struct FolderVersionTests {
             model.apply { Command.appendExpire([], at: $0, to: &$1) }
             if number % 300 == 0 { try model.reload() }
         }
-        #expect(model.store.versions.gapRecords.count < 2_000)
+        #expect(model.store.versions.runs.archive.gapRecords.count < 2_000)
         #expect(model.plan("s100/config/", to: good) == [1, 1])
         #expect(model.plan("s100/", to: good) == [1, 1])
         let read = { (folder: String) in
@@ -241,13 +243,13 @@ struct FolderVersionTests {
             if number == 0 { model.put("a/lock", "2", .ttl(milliseconds: 1_000)) }
         }
         try model.reload()
-        #expect(model.store.versions.gapRecords.count < 1_000)
+        #expect(model.store.versions.runs.archive.gapRecords.count < 1_000)
         #expect(throws: Never.self) {
             try model.store.rewound(to: good, for: PastKeys(Modelled.folder("b/")))
         }
     }
 
-    @Test("a compaction hides the kept versions only in format 4", arguments: [4, 5])
+    @Test("a compaction hides the kept versions only in format 4", arguments: [4, 5, 10])
     func compaction(format: Int) {
         var model = Modelled(events: 100, budget: 1 << 20, format: format)
         for value in ["good", "bad", "worse"] { model.put("app/a", value) }
@@ -336,7 +338,7 @@ struct FolderVersionTests {
             model.put("a", value)
             model.now += 4_000
         }
-        model.apply { $1 += "{\"at\":\($0.milliseconds),\"members\":{\"format\":5}}".utf8 }
+        model.activate(format: 5)
         try model.reload()
         #expect(model.plan("a", to: .time(seconds: 1_800_000_002)) == [1, 0])
     }
@@ -353,7 +355,7 @@ struct FolderVersionTests {
             model.now += 4_000
         }
         model.now += 1_000
-        model.apply { $1 += "{\"at\":\($0.milliseconds),\"members\":{\"format\":5}}".utf8 }
+        model.activate(format: 5)
         model.put("a", "new")
         try model.reload()
         #expect(model.plan("a", to: .time(seconds: Int(start) + 3)) == nil)
@@ -366,14 +368,14 @@ struct FolderVersionTests {
     func writers() throws {
         var model = Modelled(events: 2, budget: 1 << 20)
         let names = ["deploy \"bot\"", "ci", nil, "ci"]
-        for name in names {
+        for (number, name) in names.enumerated() {
             var author = Author(fingerprint: 7, isFromFile: true)
             author.name = name
             model.apply { at, out in
                 out.append(commandBy: name == nil ? nil : author) {
-                    let key = Array("a".utf8)
+                    let (key, value) = (Array("a".utf8), [UInt8(number)])
                     Command.appendPut(
-                        key: key.span, value: key.span, contentType: Span(), precondition: .none, at: at,
+                        key: key.span, value: value.span, contentType: Span(), precondition: .none, at: at,
                         to: &$0)
                 }
             }

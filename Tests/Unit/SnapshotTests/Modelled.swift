@@ -14,10 +14,15 @@ struct Modelled {
     /// Whether it adds entries until the versions fit, as a leader does.
     var hasUpkeep = true
 
-    var isOverBudget: Bool { store.versions.bytes > store.versions.summary?.bytesMax ?? .max }
+    /// The buffers do not count towards the budget.
+    var isOverBudget: Bool {
+        let runs = store.versions.runs
+        return store.versions.bytes - runs.sealed.bytes - runs.open.bytes > store.versions.summary?.bytesMax
+            ?? .max
+    }
 
-    init(events: Int, budget: Int, format: Int = 6) {
-        apply { $1 += "{\"at\":\($0.milliseconds),\"members\":{\"format\":\(format)}}".utf8 }
+    init(events: Int, budget: Int, format: Int = 10) {
+        activate(format: format)
         apply {
             Command.append(Store.HistoryLimits(historyEvents: events, historyBytes: 1 << 30), at: $0, to: &$1)
         }
@@ -29,12 +34,23 @@ struct Modelled {
         var command: [UInt8] = []
         encode(ClusterTime(milliseconds: now), &command)
         _ = twin.apply(command.span, index: store.appliedIndex + 1)
+        // Only the twin's merges are computed before it needs them.
+        twin.takeMerge()?.run()
         let reply = store.apply(command.span, index: store.appliedIndex + 1)
         if store.count < 100 { states[store.revision] = Self.keys(of: store, in: .all) }
         if hasUpkeep, store.rules.evictsIncrementally, isOverBudget {
             apply { [limits = store.historyLimits] in Command.append(limits, at: $0, to: &$1) }
         }
         return reply
+    }
+
+    mutating func activate(format: Int) {
+        apply { $1 += "{\"at\":\($0.milliseconds),\"members\":{\"format\":\(format)}}".utf8 }
+    }
+
+    @discardableResult
+    mutating func undo(_ revisions: [Revision]) -> Reply {
+        apply { Command.append(Undo(revisions), at: $0, to: &$1) }
     }
 
     mutating func setClock(_ milliseconds: UInt64, budget: Int) {

@@ -30,7 +30,7 @@ struct RecentChangeTests {
         var records = Array(Modelled.keys(of: store, in: Modelled.folder(prefix)).values)
         // The marks of a deletion and of an expiry, as in the storage format.
         let removals = [Revision(2), Revision(3)]
-        store.versions.forEachList(in: Modelled.folder(prefix)) { list in
+        store.versions.view(of: Modelled.folder(prefix)).forEachList { list in
             records += list.entries.filter { $0.version > 0 || removals.contains($0.createdRevision) }
             return true
         }
@@ -45,10 +45,10 @@ struct RecentChangeTests {
 
     @Test(
         "they equal those of a scan, also in a copy from a snapshot", .needsOptimisation,
-        arguments: [0, 40_000, 1 << 20])
-    func model(budget: Int) throws {
+        arguments: [0, 40_000, 1 << 20], [9, 10])
+    func model(budget: Int, format: Int) throws {
         var random = SplitMix64(seed: UInt64(budget))
-        var model = Modelled(events: 1, budget: budget, format: 8)
+        var model = Modelled(events: 1, budget: budget, format: format)
         for step in 0..<1_200 {
             model.now += 10
             let key = "\(random.below(4))/\(random.below(100))"

@@ -1,14 +1,11 @@
 // Undos of several writers against a model, within the events and beyond them, and across snapshots.
 import RastKeyValue
+import TestSupport
 import Testing
 
 @Suite("Undo")
 struct UndoTests {
     private static let keys = (0..<8).map { "f\($0 % 2)/\($0)" }
-
-    private static func undo(_ revisions: [Revision], in model: inout Modelled) -> Reply {
-        model.apply { Command.append(Undo(revisions), at: $0, to: &$1) }
-    }
 
     /// The revisions that have written a key, oldest first.
     private static func writes(of key: [UInt8], in model: Modelled) -> [Revision] {
@@ -19,14 +16,15 @@ struct UndoTests {
 
     @Test(
         "an undo changes only the keys of its revisions, and refuses only after a later write of one",
-        arguments: [1, 7, 10_000], 1...2 as ClosedRange<UInt64>)
-    func randomWriters(events: Int, seed: UInt64) throws {
-        var (model, random) = (Modelled(events: events, budget: 1 << 20), SplitMix64(seed: seed))
+        arguments: [1, 7, 10_000], [6, 10])
+    func randomWriters(events: Int, format: Int) throws {
+        var model = Modelled(events: events, budget: 1 << 20, format: format)
+        var random = SplitMix64(seed: UInt64(format))
         var (undone, refused) = (0, 0)
         for step in 0..<250 {
             let some = Self.keys.shuffled(using: &random).prefix(.random(in: 1...3, using: &random))
             switch step < 5 ? 0 : Int.random(in: 0..<10, using: &random) {
-            case 0..<4: model.put(Array(some), "\(Int.random(in: 0..<3, using: &random))")
+            case 0..<4: model.put(Array(some), "\(format < 10 ? random.below(3) : step)")
             case 4: model.delete(prefix: step % 3 == 0 ? "f0/" : some[0])
             case 5: model.put("busy", "\(step)")
             case _:
@@ -53,7 +51,7 @@ struct UndoTests {
             if !since.allSatisfy(revisions.contains) { conflicts.insert(key) }
             if since.count >= 10 { hasLostVersions = true }
         }
-        let reply = Self.undo(revisions, in: &model)
+        let reply = model.undo(revisions)
         let after = try #require(model.states[model.store.revision])
         switch reply {
         case .reverted:
@@ -62,7 +60,7 @@ struct UndoTests {
             #expect(after.allSatisfy { before[$0]?.value != $1.value || before[$0] == $1 })
             return true
         case .undoRefused(.changed(let writes, _)): #expect(conflicts.isSuperset(of: writes.map(\.key)))
-        case .undoRefused(.unknown): #expect(hasLostVersions)
+        case .undoRefused(.unknown), .undoRefused(.notFound): #expect(hasLostVersions)
         default: Issue.record("\(revisions): \(reply)")
         }
         #expect(after == before)
@@ -76,17 +74,17 @@ struct UndoTests {
         model.put(["a", "b"], "1")
         for count in 0..<20 { model.put("busy", "\(count)") }
         try model.reload()
-        #expect(Self.undo([Revision(2)], in: &model) == .undoRefused(.unknown(Revision(2))))
-        _ = Self.undo([Revision(3)], in: &model)
+        #expect(model.undo([Revision(2)]) == .undoRefused(.unknown(Revision(2))))
+        model.undo([Revision(3)])
         #expect(model.store.count == 2)
     }
 
-    @Test("a key with a TTL is treated the same within the events and beyond them")
-    func expiringKeys() {
+    @Test("a key with a TTL is treated the same within the events and beyond them", arguments: [7, 10])
+    func expiringKeys(format: Int) {
         var comparedCount = 0
         // All sequences of four changes: a put, a put with a TTL, or a delete.
         for sequence in 0..<81 {
-            var models = [1, 100].map { Modelled(events: $0, budget: 1 << 20, format: 7) }
+            var models = [1, 100].map { Modelled(events: $0, budget: 1 << 20, format: format) }
             for index in models.indices {
                 for place in [1, 3, 9, 27] {
                     let kind = sequence / place % 3
@@ -105,8 +103,8 @@ struct UndoTests {
                 let places: [Int] = (0..<4).filter { !(subset >> $0).isMultiple(of: 2) }
                 let revisions: [Revision] = places.map { Revision(UInt64($0) + 2) }
                 var (beyond, within) = (models[0], models[1])
-                if case .undoRefused(.unknown) = Self.undo(revisions, in: &beyond) { continue }
-                _ = Self.undo(revisions, in: &within)
+                if case .undoRefused(.unknown) = beyond.undo(revisions) { continue }
+                within.undo(revisions)
                 // Without a version before it, a change from a TTL can also be refused as a conflict.
                 if beyond.store.revision == models[0].store.revision,
                     within.values(of: "t") == models[1].values(of: "t")
@@ -122,7 +120,9 @@ struct UndoTests {
         #expect(comparedCount > 500)
     }
 
-    @Test("a later delete is a conflict, although its event has lost the previous record", arguments: [6, 7])
+    @Test(
+        "a later delete is a conflict, although its event has lost the previous record",
+        arguments: [6, 7, 10])
     func deleteWithoutPrevious(format: Int) throws {
         var model = Modelled(events: 100, budget: 1 << 20, format: format)
         let limits = Store.HistoryLimits(historyEvents: 100, historyBytes: 1_000)
@@ -132,7 +132,7 @@ struct UndoTests {
         for key in ["a", "large"] { model.delete(prefix: key) }
         try #require(model.store.history.floor < Revision(4))
         try #require(model.store.oldestReadable > Revision(5))
-        guard case .undoRefused(.changed(let writes, 1)) = Self.undo([Revision(4)], in: &model) else {
+        guard case .undoRefused(.changed(let writes, 1)) = model.undo([Revision(4)]) else {
             Issue.record("the delete is no conflict")
             return
         }
@@ -146,7 +146,7 @@ struct UndoTests {
         model.put("b/t", "1", .ttl(milliseconds: 60_000))
         model.delete(prefix: "b/")
         model.put("b/t", "2")
-        _ = Self.undo([Revision(4), Revision(5)], in: &model)
+        model.undo([Revision(4), Revision(5)])
         #expect(model.store.count == keyCount)
     }
 
@@ -168,8 +168,8 @@ struct UndoTests {
         model.put(["a", "b"], "1")
         model.put("b", "2", .ttl(milliseconds: 60_000))
         model.put("other", "1")
-        guard case .undoRefused(.changed(let writes, 1)) = Self.undo([Revision(2)], in: &model),
-            case .reverted(let result) = Self.undo([Revision(2), Revision(3)], in: &model)
+        guard case .undoRefused(.changed(let writes, 1)) = model.undo([Revision(2)]),
+            case .reverted(let result) = model.undo([Revision(2), Revision(3)])
         else {
             Issue.record("the lock is no conflict, or prevents the undo")
             return

@@ -8,11 +8,11 @@ import Testing
 struct VersionTests {
     @Test(
         "a past state is exact or refused, also in a copy from a snapshot", .needsOptimisation,
-        arguments: 0..<12 as Range<UInt64>, [4, 5, 6, 8]
+        arguments: 0..<12 as Range<UInt64>, [4, 5, 6, 8, 10]
     )
     func model(seed: UInt64, format: Int) throws {
         var random = SplitMix64(seed: seed)
-        let budget = [format == 8 ? 0 : 1_500, 6_000, 1 << 20][Int(seed % 3)]
+        let budget = [format >= 8 ? 0 : 1_500, 6_000, 1 << 20][Int(seed % 3)]
         var model = Modelled(events: 1 + random.below(8), budget: budget, format: format)
         var (times, fromVersions) = ([Revision: Int](), 0)
         for step in 0..<300 {
@@ -51,11 +51,18 @@ struct VersionTests {
             for (point, revision) in [(PastPoint.revision(past), past), (.time(seconds: time), byTime)] {
                 guard let then = try? model.store.rewound(to: point, for: PastKeys(range)) else { continue }
                 let expected = model.states[revision]?.filter { range.contains($0.key.span) }
-                #expect(Modelled.keys(of: then, in: range) == expected, "step \(step), \(point)")
-                #expect(model.states[then.revision]?.filter { range.contains($0.key.span) } == expected)
+                let found = Modelled.keys(of: then, in: range)
+                #expect(found.mapValues(\.value) == expected?.mapValues(\.value), "step \(step), \(point)")
+                for (key, record) in found where record != expected?[key] {
+                    #expect(format == 10, "only a repeated value has the revision that introduced it")
+                    #expect(record.revision < revision && model.states[record.revision]?[key] == record)
+                }
+                let stated = model.states[then.revision]?.filter { range.contains($0.key.span) }
+                #expect(stated?.mapValues(\.value) == expected?.mapValues(\.value))
+                if format < 10 { #expect(stated == expected) }
                 if revision < model.store.oldestReadable { fromVersions += 1 }
             }
-            #expect(model.store.versions.bytes <= budget)
+            #expect(!model.isOverBudget)
             checkEarliestStates(of: range, in: model.store)
             if step % 25 == 24 { try model.reload() }
         }
@@ -97,7 +104,7 @@ struct VersionTests {
 
     @Test(
         "expiring keys and a few large, busy ones displace no versions", .needsOptimisation,
-        arguments: [4, 5, 6])
+        arguments: [4, 5, 6, 10])
     func neighbours(format: Int) {
         var model = Modelled(events: 10, budget: 200_000, format: format)
         for number in 1...12 { model.put("config", "\(number)") }
@@ -111,7 +118,7 @@ struct VersionTests {
 
     @Test(
         "beyond the events, a revert is refused where a key with a TTL has ended, not where it is renewed",
-        arguments: [4, 5, 6]
+        arguments: [4, 5, 6, 10]
     )
     func endedKey(format: Int) throws {
         var model = Modelled(events: 1, budget: 1 << 20, format: format)

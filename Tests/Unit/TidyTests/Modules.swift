@@ -33,6 +33,8 @@ struct Module: Equatable {
         // Atomic counters that I/O threads share. With one thread they are deterministic.
         "RastService": ["Synchronization"], "RastFrontend": ["Synchronization"],
         "RastCollections": ["Synchronization"],
+        // The lock of a merge, whose result is the same on any thread.
+        "RastKeyValue": ["Synchronization"],
     ]
 }
 

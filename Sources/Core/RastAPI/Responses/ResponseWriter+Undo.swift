@@ -44,9 +44,20 @@ extension Refusal {
         case .unknown(let revision):
             self.init(
                 410, .compacted,
-                "The values from before revision \(revision) are not all known. The keys have changed more "
-                    + "than 10 times since, have lost their versions, or had a TTL or lease. Nothing was "
-                    + "changed. \(revert)")
+                "The values from before revision \(revision) are not all known. Some of its keys have "
+                    + "changed more than 10 times since, had a TTL or lease, or have lost their versions to "
+                    + "a purge or to --versions-bytes. Nothing was changed. \(revert)")
+        case .notFound(let revision):
+            self.init(
+                410, .compacted,
+                "No key and no kept version has revision \(revision). It only repeated values or changed "
+                    + "keys with a TTL or lease, or its versions were dropped. Nothing was changed. "
+                    + revert)
+        case .beforeVersions(let revision):
+            self.init(
+                410, .compacted,
+                "Revision \(revision) is from before the cluster was restored, was upgraded, or imported "
+                    + "keys from etcd, so it cannot be undone. Nothing was changed. \(revert)")
         case .tooManyScans(let revision):
             self.init(
                 422, .tooManyKeys,

@@ -40,8 +40,14 @@ extension Store {
             case .deletion(let ranges): ranges.reduce(0) { $0 + tree.count(in: $1) }
             case .revocation(let id): lease(id)?.keyCount ?? 0
             case .revert(let range): keyAndListCount(in: range)
-            case .undo(let revisions): revisions.reduce(0) { $0 + (versions.sizes.keyCount(of: $1) ?? 1) }
+            case .undo(let revisions): revisions.reduce(0) { $0 + changeCountMax(of: $1) }
             }
         return min(count, Transaction.rangeChangesMax)
+    }
+
+    /// Beyond the events, only a search of the whole store would tell the number.
+    private func changeCountMax(of past: Revision) -> Int {
+        guard past > oldestReadable else { return Transaction.rangeChangesMax }
+        return history.eventCount(at: past)
     }
 }

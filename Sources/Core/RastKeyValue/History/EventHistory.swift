@@ -244,6 +244,14 @@ extension EventHistory {
         return low > floor.rawValue ? Revision(low) : nil
     }
 
+    /// The number of events with this revision. O(log n).
+    func eventCount(at revision: Revision) -> Int {
+        let at = firstChunk(after: .end(of: revision))
+        let next = Self.index(after: .end(of: revision), in: chunk(at))
+        let last = next > 0 ? chunk(at)[next - 1] : at > 0 ? chunk(at - 1).last : nil
+        return last.map { $0.revision == revision ? Int($0.index) + 1 : 0 } ?? 0
+    }
+
     /// The number of the open chunk.
     var lastChunk: Int { fullChunks.count }
 

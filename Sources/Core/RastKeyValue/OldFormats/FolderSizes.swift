@@ -85,7 +85,7 @@ struct FolderSizes: Sendable {
     ///
     /// - Parameter forEachList: visits the lists of a range.
     /// - Returns: the number of visits.
-    mutating func divide(by forEachList: (KeyRange, (VersionList) -> Void) -> Void) -> Int {
+    mutating func divide(by forEachList: (KeyRange, (EvictableList) -> Void) -> Void) -> Int {
         for index in divided.indices.dropFirst().reversed() where divided[index].bytes <= smallBytesMax / 4 {
             let folder = divided.remove(at: index)
             for part in undivided.all(in: KeyRange(prefix: folder.prefix)) {

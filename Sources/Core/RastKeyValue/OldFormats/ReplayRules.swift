@@ -43,6 +43,13 @@ public struct ReplayRules: Hashable, Sendable {
     /// With a budget of 0, a write creates no list of versions.
     var skipsListsWithoutBudget: Bool { format >= 8 }
 
+    /// Versions are kept in ``VersionRuns``, a record tells the size of its revision, and an undo ignores
+    /// the writes that repeat a value.
+    public var keepsSortedRuns: Bool { format >= 10 }
+
+    /// The most keys and lists of versions among which an undo searches for an old revision.
+    var undoScansMax: Int { keepsSortedRuns ? .max : 2_000_000 }
+
     /// An addition gives its TTL or lease to an existing counter that has neither.
     var expiresPermanentCounters: Bool { format >= 10 }
 
@@ -56,7 +63,7 @@ public struct ReplayRules: Hashable, Sendable {
 extension ReplayRules {
     /// The name of the snapshot row that begins the versions. It identifies their eviction algorithm.
     public enum VersionsRow: String, Sendable {
-        case versions, past, kept
+        case versions, past, kept, runs
 
         /// Whether its times are in milliseconds and not in seconds, and repeated periods follow them.
         public var hasExactTimes: Bool { self != .versions }
@@ -64,7 +71,8 @@ extension ReplayRules {
 
     /// The row with which a snapshot of this format begins its versions.
     public var versionsRow: VersionsRow {
-        evictsIncrementally ? .kept : keepsVersionsPerFolder ? .past : .versions
+        if keepsSortedRuns { return .runs }
+        return evictsIncrementally ? .kept : keepsVersionsPerFolder ? .past : .versions
     }
 
     /// The rules for versions that begin with this row. They differ if a salvage has lost the header.
@@ -74,6 +82,7 @@ extension ReplayRules {
         case .versions: return Self(format: 4)
         case .past: return Self(format: 5)
         case .kept: return Self(format: 6)
+        case .runs: return Self(format: 10)
         }
     }
 }

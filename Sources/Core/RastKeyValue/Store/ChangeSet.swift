@@ -26,6 +26,16 @@ struct ChangeSet {
             case .delete(let record), .expire(let record): record
             }
         }
+
+        /// Whether the key has no TTL or lease, before and after it.
+        var isBetweenKeptStates: Bool {
+            if case .put(let record, _) = self, record.expiry != .none { return false }
+            return previous.map { $0.expiry == .none } ?? true
+        }
+
+        var isRepeat: Bool {
+            if case .put(let record, let replaced?) = self { record.repeats(replaced) } else { false }
+        }
     }
 
     /// The store's trees, while the changes are made.

@@ -10,7 +10,7 @@ enum MemoryUse {
 
     /// The offset of a record's bytes, after the object's header (16 bytes) and ``RecordHeader``.
     ///
-    /// The true one is 63. Replayed entries need the number of format 4, because it decides which versions
+    /// The true one is 64. Replayed entries need the number of format 4, because it decides which versions
     /// are dropped. ``nodeBytesPerRecord`` has enough margin for the difference.
     private static let recordHeadBytes = 59
 
@@ -27,6 +27,10 @@ enum MemoryUse {
     /// An entry in a key's list of versions, whose array is half full; and the list itself.
     static let versionBytes = 16
     static let versionListBytes = 80
+
+    /// A ``KeptVersion`` or a ``KeyGap``, without its records.
+    static let keptVersionBytes = 32
+    static let keyGapBytes = 40
 }
 
 extension Record {

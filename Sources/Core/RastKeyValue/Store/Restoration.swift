@@ -2,9 +2,9 @@
 
 /// A store that is being rebuilt from a snapshot's rows.
 public struct Restoration: ~Copyable {
-    private var store = Store()
+    var store = Store()
     private var tree = TreeBuilder()
-    private let keepsRecords: Bool
+    let keepsRecords: Bool
     /// The keys that stay in the tree although records are not kept.
     public var selection: KeyRange?
     /// The previous record, if records are not kept.
@@ -25,8 +25,8 @@ public struct Restoration: ~Copyable {
     /// For each key, the record that its next event replaces: that of an earlier event, or of a `previous`
     /// row.
     private var replaced = Tree()
-    private var lastVersion: Record?
-    private var isLastListOlder = false
+    var lastVersion: Record?
+    var isLastListOlder = false
 
     /// Creates a store without keys, with the metadata of a snapshot's header.
     ///
@@ -112,7 +112,7 @@ public struct Restoration: ~Copyable {
     public mutating func add(
         key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>,
         revision: Revision, createdRevision: Revision, version: UInt64, expiry: KeyExpiry = .none,
-        stamp: WriteStamp = .unknown
+        stamp: WriteStamp = .unknown, revisionSize: Int = 0
     ) -> Bool {
         guard !isTreeComplete, revision <= store.revision, Command.isValidKey(key),
             Self.areValid(value, contentType, revision, createdRevision, version)
@@ -122,7 +122,7 @@ public struct Restoration: ~Copyable {
         let record = Record(
             key: key, value: value, contentType: contentType, revision: revision,
             createdRevision: createdRevision, version: version, expiry: expiry,
-            stamp: isNamed ? stamp : WriteStamp(milliseconds: stamp.milliseconds))
+            stamp: isNamed ? stamp : WriteStamp(milliseconds: stamp.milliseconds), revisionSize: revisionSize)
         // A lease with more keys could never end, because no revision changes so many.
         guard expiry.lease == 0 || store.lease(expiry.lease).map({ $0.keyCount < Lease.keysMax }) ?? false,
             keepsRecords ? tree.append(record) : follows(record)
@@ -161,7 +161,7 @@ public struct Restoration: ~Copyable {
     public consuming func finish() -> Store {
         endRecords()
         endLastList()
-        store.versions.sortLists()
+        store.versions.lists.sortLists()
         store.tokens = tokens.map(TokenSet.init(tokens:))
         store.quotas = QuotaSet(quotas)
         let areDistinct = store.storedReplies.indexKeys()
@@ -170,7 +170,7 @@ public struct Restoration: ~Copyable {
     }
 
     /// Builds the tree. No further records may follow.
-    private mutating func endRecords() {
+    mutating func endRecords() {
         guard !isTreeComplete else { return }
         isTreeComplete = true
         var builder = TreeBuilder()
@@ -299,78 +299,27 @@ extension Restoration {
         count == 0 && number == store.writers.names.count + 1 && store.writers.number(of: name) == number
     }
 
-    public mutating func add(gap record: Record) -> Bool {
+    /// Adds the next gap of the archive.
+    public mutating func add(archivedGap record: Record) -> Bool {
+        guard store.rules.keepsSortedRuns, let (gap, cause) = validGap(record) else { return false }
+        return store.versions.runs.restore(gap, of: cause)
+    }
+
+    func validGap(_ record: Record) -> (VersionGap, GapCause)? {
         let gap = VersionGap(stored: record)
-        guard store.versions.summary != nil, store.rules.keepsVersionsPerFolder, gap.isValid,
-            gap.moment.revision <= store.revision, let cause = gap.cause
+        guard store.versions.summary != nil, gap.isValid, gap.moment.revision <= store.revision else {
+            return nil
+        }
+        return gap.cause.map { (gap, $0) }
+    }
+
+    /// Adds the next version of the archive, or of a buffer.
+    public mutating func add(_ version: KeptVersion, to part: VersionRuns.Part) -> Bool {
+        let record = version.record
+        guard store.rules.keepsSortedRuns, store.versions.summary != nil, record.withKey(Command.isValidKey),
+            record.expiry == .none, record.version > 0 || record.mark == .lost || record.mark == .expiring,
+            record.revision <= version.moment.revision, version.moment.revision <= store.revision
         else { return false }
-        return store.versions.gaps[Int(cause.rawValue)].restore(gap)
-    }
-
-    /// Adds the next sizes, which follow the revision `after`. Returns false if the row is invalid here.
-    public mutating func add(sizes: [RevisionSizes.Size], after: Revision) -> Bool {
-        guard store.versions.summary != nil, store.rules.evictsIncrementally, after <= store.revision else {
-            return false
-        }
-        if store.versions.sizes.last == .empty { store.versions.sizes.floor = after }
-        guard store.versions.sizes.last == after else { return false }
-        for size in sizes {
-            guard size.revision > store.versions.sizes.last, size.revision <= store.revision else {
-                return false
-            }
-            store.versions.sizes.append(size)
-        }
-        return true
-    }
-
-    /// The versions that were added last have left the newer half of the budget.
-    public mutating func markOlder() -> Bool {
-        guard store.rules.keepsVersionsPerFolder, lastVersion != nil else { return false }
-        isLastListOlder = true
-        return true
-    }
-
-    /// No more versions of the last key follow. An older list must not change until the index is built.
-    private mutating func endLastList() {
-        guard isLastListOlder, let slot = lastVersion?.withKey({ store.versions.slots.record($0) }) else {
-            return
-        }
-        store.versions.makeOlderWithoutIndex(Int(slot.version))
-    }
-
-    /// The versions that were added last are evicted before all others.
-    public mutating func markCondemned() -> Bool {
-        guard store.rules.evictsIncrementally, let lastVersion else { return false }
-        if let slot = lastVersion.withKey({ store.versions.slots.record($0) }) {
-            store.versions.condemn(Int(slot.version))
-        }
-        return true
-    }
-
-    public mutating func add(vanished mark: Record) -> Bool {
-        guard store.versions.summary != nil, mark.revision <= store.revision else { return false }
-        if mark.mark == .expired {
-            store.versions.ended.add(mark.key, at: mark.moment)
-        } else {
-            store.versions.vanished.add(mark.key, at: mark.moment)
-        }
-        return true
-    }
-
-    /// Adds the next entry, in the order of keys, and then of revisions.
-    public mutating func add(version entry: Record) -> Bool {
-        let order = lastVersion.map { unsafe $0.keyBytes.compare(entry.keyBytes) } ?? -1
-        guard store.versions.summary != nil, entry.withKey(Command.isValidKey), entry.expiry == .none,
-            entry.revision <= store.revision, entry.version > 0 || entry.mark != nil,
-            order < 0
-                || order == 0 && entry.mark != .lost && lastVersion?.revision ?? .empty <= entry.revision
-        else { return false }
-        if order < 0 { endLastList() }
-        isLastListOlder = false
-        lastVersion = entry
-        endRecords()
-        let current = entry.mark ?? .lost == .lost ? entry.withKey { store.record($0) } : nil
-        if keepsRecords { store.versions.append(entry, at: (current ?? entry).revision) }
-        return true
+        return !keepsRecords || store.versions.runs.restore(version, to: part)
     }
 }

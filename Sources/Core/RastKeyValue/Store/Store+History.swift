@@ -34,7 +34,9 @@ extension Store {
         advance(to: at)
         history.limits = settings
         history.trim()
-        if rules.evictsIncrementally { effort += versions.evict(steps: Versions.upkeepSteps, beside: tree) }
+        if rules.evictsIncrementally {
+            effort += versions.lists.evict(steps: VersionLists.upkeepSteps, beside: tree)
+        }
         stateHash.mix(.settings, index: appliedIndex, at: clusterTime)
         stateHash.mix(UInt64(settings.historyEvents))
         stateHash.mix(UInt64(settings.historyBytes))

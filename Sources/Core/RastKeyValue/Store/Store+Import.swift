@@ -64,9 +64,7 @@ extension Store {
             versions = kept
             for key in keys { versions.endPast(of: key.key.span, at: start) }
             // Only a gap records the import for watches.
-            if keys.isEmpty, case let least = [UInt8(0)] {
-                versions.addGap(.imported, of: least.span, at: start)
-            }
+            if keys.isEmpty, case let least = [UInt8(0)] { versions.noteImport(of: least.span, at: start) }
         } else {
             (summary.start, summary.floor) = (start, start)
             versions.summary = summary

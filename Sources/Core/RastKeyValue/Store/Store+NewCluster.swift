@@ -22,12 +22,8 @@ extension Store {
     /// An expiry does not count, because it needs no client. It leaves an event and a gap, but no version.
     /// O(1), plus the expiries at the beginning of the history.
     public var recallsClientWrite: Bool {
+        if versions.hasLists { return true }
         var isFound = false
-        versions.forEachList(in: .all) { _ in
-            isFound = true
-            return false
-        }
-        if isFound { return true }
         history.forEach(after: .end(of: history.floor)) { event in
             isFound = event.kind != .expire
             return !isFound

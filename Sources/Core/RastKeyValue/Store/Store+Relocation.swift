@@ -91,7 +91,8 @@ extension Record {
             return Record(
                 key: bytes.extracting(0..<keyCount), value: bytes.extracting(typeEnd..<bytes.count),
                 contentType: bytes.extracting(keyCount..<typeEnd), revision: revision,
-                createdRevision: createdRevision, version: version, expiry: expiry, stamp: stamp)
+                createdRevision: createdRevision, version: version, expiry: expiry, stamp: stamp,
+                revisionSize: revisionSize)
         }
     }
 }

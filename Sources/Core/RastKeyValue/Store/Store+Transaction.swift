@@ -122,25 +122,26 @@ extension Store {
         revision = changeSet.revision
         stateHash.mix(revision.rawValue)
         bytes += changeSet.bytes
-        versions.noteSize(of: changeSet)
+        let size = versions.noteSize(of: changeSet)
         let moment = WriteMoment(revision, changeSet.stamp)
         for change in changeSet.changes {
             switch change {
             case .put(let record, let replaced):
                 stateHash.mix(StateHash.EntryEffect.put.rawValue)
                 stateHash.mix(record)
+                record.setRevisionSize(size)
                 history.append(record, previous: replaced)
                 if let replaced { versions.keep(replaced, replacedBy: record) }
             case .delete(let record):
                 stateHash.mix(StateHash.EntryEffect.delete.rawValue)
                 record.withKey { stateHash.mix($0) }
                 record.withKey { history.append(.delete, key: $0, previous: record, at: moment) }
-                versions.keep(record, .deleted, at: moment)
+                versions.keep(record, .deleted, at: moment, revisionSize: size)
             case .expire(let record):
                 stateHash.mix(StateHash.EntryEffect.expire.rawValue)
                 record.withKey { stateHash.mix($0) }
                 record.withKey { history.append(.expire, key: $0, previous: record, at: moment) }
-                versions.keep(record, .expired, at: moment)
+                versions.keep(record, .expired, at: moment, revisionSize: size)
             }
         }
     }

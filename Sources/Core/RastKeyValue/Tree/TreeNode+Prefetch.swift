@@ -26,7 +26,7 @@ extension TreeNode {
 
 /// Reads the reference as a plain address, because a retain would already wait for the object.
 @inline(__always)
-private func prefetchObject(referencedAt reference: UnsafeRawPointer, bytes: Int) {
+func prefetchObject(referencedAt reference: UnsafeRawPointer, bytes: Int) {
     let cacheLineBytes = 64
     let object = unsafe reference.load(as: UnsafeRawPointer.self)
     for line in 0..<(bytes + cacheLineBytes - 1) / cacheLineBytes {

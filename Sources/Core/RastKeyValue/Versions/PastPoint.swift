@@ -49,12 +49,24 @@ extension Record {
 
     func precedes(_ other: Record) -> Bool { unsafe keyBytes.compare(other.keyBytes) < 0 }
 
+    func hasKey(of other: Record) -> Bool { unsafe keyBytes.compare(other.keyBytes) == 0 }
+
+    /// Whether it has replaced `previous` with the same content, and neither has a TTL or lease.
+    func repeats(_ previous: Record) -> Bool {
+        version > 0 && previous.version > 0 && createdRevision == previous.createdRevision
+            && expiry == .none && previous.expiry == .none && hasContent(of: previous)
+    }
+
+    /// The mark that stands for it once its value is gone.
+    var lost: Record { mark == .lost ? self : marked(.lost, at: creation) }
+
     /// A mark for the same key.
-    func marked(_ mark: VersionMark, at moment: WriteMoment) -> Record {
+    func marked(_ mark: VersionMark, at moment: WriteMoment, revisionSize: Int = 0) -> Record {
         withKey {
             Record(
                 key: $0, value: Span(), contentType: Span(), revision: moment.revision,
-                createdRevision: Revision(mark.rawValue), version: 0, stamp: moment.stamp)
+                createdRevision: Revision(mark.rawValue), version: 0, stamp: moment.stamp,
+                revisionSize: revisionSize)
         }
     }
 }

@@ -44,22 +44,23 @@ extension Store {
             let state = EarliestState(moment: WriteMoment(oldestReadable))
             return (state, state)
         }
+        let view = versions.view(of: range)
         var revert = EarliestState(moment: summary.start)
-        revert.raise(to: versions.latest(.imported, in: range, or: summary.start), .imported)
-        var floor = versions.latest(.displaced, in: range, or: summary.floor)
-        if range == KeyRange(key: range.start),
-            let first = versions.list(of: range.start.span).entries.first ?? record(range.start.span),
+        revert.raise(to: view.latest(.imported, or: summary.start), .imported)
+        var floor = view.latest(.displaced, or: summary.floor)
+        if range.isOneKey,
+            let first = view.list(of: range.start.span).entries.first ?? record(range.start.span),
             first.revision < floor.revision
         {
             floor = first.moment
         }
         revert.raise(to: floor, .dropped)
         var read = revert
-        let losses = latestLosses(in: range, from: revert.moment.revision.next, effort: &effort)
+        let losses = latestLosses(in: view, from: revert.moment.revision.next, effort: &effort)
         if let loss = losses.read { read.raise(to: loss.next.moment, loss.cause, key: loss.next) }
         if let loss = losses.revert { revert.raise(to: loss.next.moment, loss.cause, key: loss.next) }
-        read.raise(to: versions.latest(.vanished, in: range, or: summary.start), .expiring)
-        for gap in versions.gaps(.ended, in: range) where gap.last.revision > revert.moment.revision {
+        read.raise(to: view.latest(.vanished, or: summary.start), .expiring)
+        for gap in view.gaps(.ended).reversed() where gap.last.revision > revert.moment.revision {
             var isBlocking = !rules.keepsVersionsPerFolder
             tree.forEach(in: gap.keys) { record in
                 isBlocking = isBlocking || record.expiry == .none && record.withKey { range.contains($0) }
@@ -74,12 +75,12 @@ extension Store {
 
     /// The latest losses in a range from a revision on: among all keys, and among those that a revert writes.
     private func latestLosses(
-        in range: KeyRange, from first: Revision, effort: inout Int
+        in view: VersionView, from first: Revision, effort: inout Int
     ) -> (read: VersionLoss?, revert: VersionLoss?) {
         var read: VersionLoss?
         var revert: VersionLoss?
         // The first version of a key has no predecessor to lose.
-        forEachChangedKey(in: range, kind: .updated, from: first, effort: &effort) { current, list in
+        forEachChangedKey(in: view, kind: .updated, from: first, effort: &effort) { current, list in
             if let loss = VersionLoss(lastOf: list, current: current) {
                 if loss.isPreferred(to: read) { read = loss }
                 if loss.isPreferred(to: revert), !isLock(current, withUnknownPast: list.entries) {

@@ -1,8 +1,9 @@
 // Shows by the kept versions that some keys had none of the events that the history has dropped (rule 24).
 
 extension Store {
-    /// A range with more keys, or with the versions of more keys, is not examined.
+    /// A range with more keys, or whose versions take more visits, is not examined.
     private static let quietKeysMax = 10_000
+    private static let quietScansMax = 8 * quietKeysMax
 
     /// The position at which a watcher can continue, although the history does not reach its cursor.
     ///
@@ -23,21 +24,25 @@ extension Store {
         guard let summary = versions.summary,
             known >= max(summary.start.revision, summary.floor.revision, versions.lastImport)
         else { return nil }
-        let (keyCount, listCount) = (tree.count(in: range), versions.slots.count(in: range))
-        guard max(keyCount, listCount) <= Self.quietKeysMax,
-            !versions.hasGap(in: range, after: known, effort: &effort)
-        else { return nil }
-        effort += keyCount + listCount
+        let keyCount = tree.count(in: range)
+        guard keyCount <= Self.quietKeysMax else { return nil }
+        let view = versions.view(of: range)
+        effort += view.effort
+        guard view.scanCount <= Self.quietScansMax, !view.hasGap(after: known, effort: &effort) else {
+            return nil
+        }
+        effort += keyCount + view.scanCount / 8
         var next = revision.next
-        func isQuiet(_ versions: [Record]) -> Bool {
-            next = min(next, Self.nextChange(in: versions, after: known))
+        func isQuiet(_ list: VersionList, current: Record?) -> Bool {
+            if list.repeatsEnd > known { next = known.next }
+            next = min(next, Self.nextChange(in: list.entries + [current].compactMap(\.self), after: known))
             return next > history.floor
         }
         tree.forEach(in: range) { record in
-            record.revision <= known || isQuiet(record.withKey { versions.list(of: $0) }.entries + [record])
+            record.revision <= known || isQuiet(record.withKey { view.list(of: $0) }, current: record)
         }
-        versions.forEachList(in: range) { list in
-            list.entries[0].withKey { tree.record($0) } != nil || isQuiet(list.entries)
+        view.forEachMarkedList { list in
+            list.entries[0].withKey { tree.record($0) } != nil || isQuiet(list, current: nil)
         }
         return next > history.floor ? .end(of: Revision(next.rawValue - 1)) : nil
     }

@@ -64,8 +64,9 @@ extension Store {
     ) -> [RevisionChanges] {
         let kind: RecordKind = includesExpiring ? .all : .permanent
         // Two passes, so that the memory depends on the limit, and not on the number of keys.
+        let view = versions.view(of: range)
         var latest = LatestRevisions(limit: limit)
-        forEachChange(in: range, kind: kind, from: latest.first, effort: &effort) { record in
+        forEachChange(in: view, kind: kind, from: latest.first, effort: &effort) { record in
             latest.add(record.revision)
             return latest.first.next
         }
@@ -73,7 +74,7 @@ extension Store {
         guard let first = revisions.last else { return [] }
         var changes = revisions.map { RevisionChanges($0) }
         let places = Dictionary(uniqueKeysWithValues: zip(revisions, revisions.indices))
-        forEachChange(in: range, kind: kind, from: first, effort: &effort) { record in
+        forEachChange(in: view, kind: kind, from: first, effort: &effort) { record in
             if let place = places[record.revision] { changes[place].add(record) }
             return first
         }
@@ -83,11 +84,11 @@ extension Store {
     /// Calls `body` with the current records of a kind, and with the kept values and removals. It returns the
     /// first revision that it still needs.
     private func forEachChange(
-        in range: KeyRange, kind: RecordKind, from first: Revision, effort: inout Int,
+        in view: VersionView, kind: RecordKind, from first: Revision, effort: inout Int,
         _ body: (Record) -> Revision
     ) {
         var first = first
-        forEachChangedKey(in: range, kind: kind, from: first, effort: &effort) { current, list in
+        forEachChangedKey(in: view, kind: kind, from: first, effort: &effort) { current, list in
             if let current, current.revision >= first, kind.includes(current) { first = body(current) }
             var before: VersionMark?
             for entry in list.entries {

@@ -49,8 +49,7 @@ public struct RevertPlan: Sendable {
             switch key.past {
             case _ where store.isLock(current), .expiring: skip(key.name)
             case .unknown:
-                let entries = key.name.withKey { store.versions.list(of: $0).entries }
-                guard store.isLock(current, withUnknownPast: entries) else { throw .compacted }
+                guard store.isLock(current, withUnknownPast: key.entries) else { throw .compacted }
                 skip(key.name)
             case .record(let past) where store.isLock(past): skip(key.name)
             case .record, .absent: give(current, key.past)
@@ -98,11 +97,6 @@ extension Record {
         }
         return false
     }
-
-    fileprivate func hasContent(of other: Record) -> Bool {
-        contentType == other.contentType
-            && withValue { value in other.withValue { compareBytes(value, $0) == 0 } }
-    }
 }
 
 extension Store {
@@ -124,15 +118,6 @@ extension Store {
         current == nil ? versions.contains { isLock($0) } : isLock(current)
     }
 
-    /// The store once its versions fit their budget. A dry run must not promise an undo from versions that
-    /// the next entries evict.
-    public var afterEviction: Store {
-        guard rules.evictsIncrementally, versions.bytes > versions.bytesMax else { return self }
-        var store = self
-        _ = store.versions.evict(steps: .max, beside: tree)
-        return store
-    }
-
     /// The store after `rast delete --prefix`, which takes several steps for many keys. It tells beforehand
     /// whether a revert can undo that.
     public func afterDeleting(_ range: KeyRange) -> Store {
@@ -147,11 +132,11 @@ extension Store {
                 }
                 step.end = last.map { $0.key + [0] }
             }
-            let newer = store.versions.newerBytes
+            let newer = store.versions.lists.newerBytes
             guard case .deleted = store.apply(step, clusterTime) else { break }
-            _ = store.versions.trim(beside: store.tree, newerBytesBefore: newer)
+            _ = store.versions.endEntry(beside: store.tree, newerBytesBefore: newer)
             store = store.afterEviction
-            _ = store.versions.mergeGaps(beside: store.tree)
+            _ = store.versions.lists.mergeGaps(beside: store.tree)
         }
         return store
     }

@@ -10,6 +10,11 @@ private struct KeyChange {
     var isBetweenKeptStates: Bool { before.isKept && after.isKept }
     /// Only the events know a change in which the key has a TTL or lease whenever it exists.
     var leavesNoVersion: Bool { before.isUnversioned && after.isUnversioned }
+
+    var isRepeat: Bool {
+        guard case .record(let old) = before, case .record(let new) = after else { return false }
+        return new.repeats(old)
+    }
 }
 
 extension KeyChange {
@@ -48,18 +53,19 @@ extension RevertPlan {
     /// The writes that give the keys of some revisions their states before these.
     ///
     /// An undo names only revisions, so it must first find their keys. The events have them, as far as the
-    /// history reaches. For an older revision, it searches all keys and all lists of versions, up to two
-    /// million together. An evicted version leaves no trace of its revision. So the undo compares the number
-    /// of keys that it has found with ``RevisionSizes``, and is refused if one is missing.
+    /// history reaches. For an older revision, it searches all keys and all versions. A dropped version
+    /// leaves no trace of its revision. So the undo compares the number of keys that it has found with
+    /// their ``Record/revisionSize``, and is refused if one is missing.
     ///
-    /// A change leaves no version if the key is absent or has a TTL or lease, both before and after it. The
-    /// undo ignores such changes in the events too, so that its result does not depend on their age.
+    /// A change leaves no version if it repeats a value, or if the key is absent or has a TTL or lease, both
+    /// before and after it. The undo ignores such changes in the events too, so that its result does not
+    /// depend on their age.
     public init(_ undo: Undo, in store: Store) throws(UndoRefusal) {
         guard undo.revisions.last ?? .empty <= store.revision else { throw .futureRevision }
         let found = try store.changes(for: undo)
         var keys: [(key: [UInt8], first: KeyChange, last: KeyChange)] = []
         var positions: [[UInt8]: Int] = [:]
-        for change in found.joined() {
+        for change in found.joined() where !store.ignoresAsRepeat(change) {
             let key = change.name.key
             if let position = positions[key] {
                 if store.ignores(change) { continue }
@@ -93,7 +99,7 @@ extension RevertPlan {
             throw .changed(Array(first.prefix(Self.namedWritesMax)), count: later.count)
         }
         for (revision, changes) in zip(undo.revisions, found) where !store.areAll(changes, of: revision) {
-            throw .unknown(revision)
+            throw changes.isEmpty && store.rules.keepsSortedRuns ? .notFound(revision) : .unknown(revision)
         }
         if let lost, store.rules.hasBoundedUndo { throw .unknown(lost) }
         guard count <= Transaction.rangeChangesMax else { throw .tooManyKeys }
@@ -104,9 +110,6 @@ extension RevertPlan {
 }
 
 extension Store {
-    /// Beyond the events, an undo visits each key and each list of versions.
-    private static let undoScansMax = 2_000_000
-
     mutating func undo(_ undo: Undo, _ at: ClusterTime) -> Reply {
         guard revision < .largest else { return malformed() }
         advance(to: at)
@@ -121,7 +124,7 @@ extension Store {
     func isBeyondEvents(_ revisions: [Revision]) -> Bool { revisions.first ?? revision <= oldestReadable }
 
     private func searchEffort(for undo: Undo) -> Int {
-        isBeyondEvents(undo.revisions) ? (tree.count + versions.slots.count) / 8 : 0
+        isBeyondEvents(undo.revisions) ? keyAndListCount(in: .all) / 8 : 0
     }
 
     func forEachChangedKey(
@@ -131,7 +134,11 @@ extension Store {
     }
 
     /// The result of an undo must not depend on whether the events still reach its revisions.
-    fileprivate func ignores(_ change: KeyChange) -> Bool { rules.hasBoundedUndo && change.leavesNoVersion }
+    fileprivate func ignores(_ change: KeyChange) -> Bool {
+        rules.hasBoundedUndo && change.leavesNoVersion || ignoresAsRepeat(change)
+    }
+
+    fileprivate func ignoresAsRepeat(_ change: KeyChange) -> Bool { rules.keepsSortedRuns && change.isRepeat }
 
     /// Whether one of the revisions gave the key its present TTL or lease.
     fileprivate func expires(_ key: [UInt8], by undone: Set<Revision>) -> Bool {
@@ -160,7 +167,8 @@ extension Store {
 
     /// Calls `body` with each known change of these ascending revisions, and the index of its revision.
     ///
-    /// A search may take the kept versions range by range. All events follow the range without an end.
+    /// A search for keys may take the store range by range. All versions come with the first range, and all
+    /// events with the last one.
     private func forEachChange(
         at revisions: [Revision], in range: KeyRange, _ body: (Int, KeyChange) throws(UndoRefusal) -> Void
     ) throws(UndoRefusal) {
@@ -178,15 +186,22 @@ extension Store {
         }
     }
 
+    /// Refuses a revision that the kept versions cannot show.
+    private func checkSearch(from first: Revision) throws(UndoRefusal) {
+        // Imported keys have the revisions of their source, which mean other changes here.
+        guard rules.evictsIncrementally, let start = versions.summary?.start.revision,
+            first > max(start, versions.lists.sizes.floor, versions.lastImport)
+        else { throw rules.keepsSortedRuns ? .beforeVersions(first) : .unknown(first) }
+        guard tree.count + versions.lists.slots.count <= rules.undoScansMax else {
+            throw .tooManyScans(first)
+        }
+    }
+
     private func forEachKeptChange(
         at revisions: [Revision], in range: KeyRange, _ body: (Int, KeyChange) throws(UndoRefusal) -> Void
     ) throws(UndoRefusal) {
         let (first, last) = (revisions[0], revisions[revisions.count - 1])
-        // Imported keys have the revisions of their source, which mean other changes here.
-        guard rules.evictsIncrementally, let start = versions.summary?.start.revision,
-            first > max(start, versions.sizes.floor, versions.lastImport)
-        else { throw .unknown(first) }
-        guard tree.count + versions.slots.count <= Self.undoScansMax else { throw .tooManyScans(first) }
+        try checkSearch(from: first)
         let places = Dictionary(uniqueKeysWithValues: zip(revisions, revisions.indices))
         func place(of record: Record) -> Int? {
             record.revision < first || record.revision > last ? nil : places[record.revision]
@@ -199,7 +214,8 @@ extension Store {
             let before = record.version == 1 ? .absent : known ?? .unknown
             try body(place, KeyChange(name: record, before: before, after: PastState(record)))
         }
-        try versions.forEachList(in: range) { list throws(UndoRefusal) in
+        let view = range.start.isEmpty ? versions.view(of: .all) : nil
+        try view?.forEachList(around: first...last) { list throws(UndoRefusal) in
             for (index, entry) in list.entries.enumerated() {
                 guard let place = place(of: entry) else { continue }
                 try add(entry, after: index > 0 ? list.entries[index - 1] : nil, at: place)
@@ -208,7 +224,7 @@ extension Store {
         }
         try tree.forEach(in: range) { record throws(UndoRefusal) in
             if let place = place(of: record) {
-                try add(record, after: record.withKey { versions.list(of: $0) }.entries.last, at: place)
+                try add(record, after: record.withKey { view?.list(of: $0) }?.entries.last, at: place)
             }
             return true
         }
@@ -220,8 +236,10 @@ extension Store {
         let isEachKnown = changes.allSatisfy {
             if case .unknown = $0.before { isLock($0.after) } else { true }
         }
-        let keptCount = changes.count(where: \.isBetweenKeptStates)
-        return !changes.isEmpty && isEachKnown && keptCount >= versions.sizes.keyCount(of: revision) ?? 0
+        let kept = changes.filter(\.isBetweenKeptStates)
+        return !changes.isEmpty && isEachKnown
+            && kept.count { !$0.isRepeat } >= changes.lazy.map(\.name.revisionSize).max() ?? 0
+            && kept.count >= versions.lists.sizes.keyCount(of: revision) ?? 0
     }
 
     /// The last write of each key after its revision in `since`, without those of the `revisions`. Both
@@ -244,16 +262,18 @@ extension Store {
         // Without its previous record, the event of a deletion looks like a change that is ignored.
         let eventsFloor = rules.hasBoundedUndo ? oldestReadable : history.floor
         // A key loses its oldest versions first, so a list that has a revision has all later ones.
+        let range = KeyRange(start: lowest, end: highest + [0])
+        let view = first < eventsFloor ? versions.view(of: range) : nil
         for (key, revision) in since where revision < eventsFloor {
             var before = PastState.unknown
-            for entry in versions.list(of: key.span).entries where entry.mark != .lost {
+            for entry in view?.list(of: key.span).entries ?? [] where entry.mark != .lost {
                 let change = KeyChange(name: entry, before: before, after: PastState(entry))
                 if !ignores(change) { note(entry, of: key) }
                 before = change.after
             }
             if let current = record(key.span) { note(current, of: key) }
         }
-        history.forEach(after: .end(of: first), in: KeyRange(start: lowest, end: highest + [0])) { event in
+        history.forEach(after: .end(of: first), in: range) { event in
             let key = event.record.key
             if !ignores(KeyChange(event)) || record(key.span)?.revision == event.revision {
                 note(event.record, of: key)

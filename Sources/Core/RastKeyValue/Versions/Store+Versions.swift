@@ -5,6 +5,8 @@ struct ChangedKey {
     /// Any record of that key.
     let name: Record
     let past: PastState
+    /// Its kept versions, if the past state is unknown.
+    var entries: [Record] = []
 }
 
 /// Collects changed keys, until a revert of them would be refused for its size.
@@ -85,22 +87,22 @@ extension Store {
     private func readableChanges(
         in range: KeyRange, since point: PastPoint, _ budget: inout ScanBudget
     ) throws(OperationFailure) -> (changed: [ChangedKey], last: Revision) {
-        let (changed, last) = try keptChanges(in: range, since: point, &budget)
+        let view = versions.view(of: range)
+        let (changed, last) = try keptChanges(in: view, since: point, &budget)
         for key in changed {
             switch key.past {
             case .record, .absent: continue
             case .expiring, .unknown: throw .compacted
             }
         }
-        let vanished = versions.gaps(.vanished, in: range).map(\.last)
+        let vanished = view.gaps(.vanished).map(\.last)
         guard isKnownKey(range, changed) || vanished.allSatisfy(point.includes) else { throw .compacted }
         return (changed, vanished.filter(point.includes).reduce(last) { max($0, $1.revision) })
     }
 
     /// Whether the range is one key, which existed at the point of these changes.
     private func isKnownKey(_ range: KeyRange, _ changed: [ChangedKey]) -> Bool {
-        range == KeyRange(key: range.start)
-            && (changed.first.map { !$0.past.isAbsent } ?? (tree.count(in: range) == 1))
+        range.isOneKey && (changed.first.map { !$0.past.isAbsent } ?? (tree.count(in: range) == 1))
     }
 
     /// The version of one key that ``lastVersions(of:)`` has with this revision. It is known even where the
@@ -108,7 +110,7 @@ extension Store {
     private func listedVersion(
         of range: KeyRange, at past: Revision, _ budget: inout ScanBudget
     ) throws(OperationFailure) -> [ChangedKey] {
-        guard rules.keepsVersionsPerFolder, range == KeyRange(key: range.start) else { throw .compacted }
+        guard rules.keepsVersionsPerFolder, range.isOneKey else { throw .compacted }
         try budget.spend(history.count)
         guard let (kind, record) = lastVersions(of: range.start).first(where: { $0.record.revision == past })
         else { throw .compacted }
@@ -120,21 +122,24 @@ extension Store {
         in range: KeyRange, since point: PastPoint, writesMax: Int
     ) throws(OperationFailure) -> [ChangedKey] {
         var budget = ScanBudget(limit: Self.revertScansMax)
-        let changed = try keptChanges(in: range, since: point, writesMax: writesMax, &budget).changed
+        let view = versions.view(of: range)
+        let changed = try keptChanges(in: view, since: point, writesMax: writesMax, &budget).changed
         // A key that seems absent at that point may have had a TTL or a lease.
         guard rules.keepsVersionsPerFolder else {
-            guard isKnownKey(range, changed) || !versions.ended.hasAny(in: range, after: point) else {
+            guard isKnownKey(range, changed) || !versions.lists.ended.hasAny(in: range, after: point) else {
                 throw .compacted
             }
             return changed
         }
         // That matters only for the keys that the revert would delete.
-        let ended = versions.gaps(.ended, in: range).filter { !point.includes($0.last) }
+        let ended = view.gaps(.ended).filter { !point.includes($0.last) }
         var deleted = Tree()
         for key in changed where key.past.isAbsent && !ended.isEmpty {
             if key.name.withKey({ tree.record($0) })?.expiry == KeyExpiry.none { deleted.put(key.name) }
         }
-        guard ended.allSatisfy({ deleted.count(in: $0.keys) == 0 }) else { throw .compacted }
+        guard deleted.count == 0 || ended.allSatisfy({ deleted.count(in: $0.keys) == 0 }) else {
+            throw .compacted
+        }
         return changed
     }
 
@@ -163,35 +168,37 @@ extension Store {
     }
 
     /// Also returns a revision at which the range had that state.
-    private func keptChanges(
-        in range: KeyRange, since point: PastPoint, writesMax: Int = .max, _ budget: inout ScanBudget
+    func keptChanges(
+        in view: VersionView, since point: PastPoint, writesMax: Int = .max, _ budget: inout ScanBudget
     ) throws(OperationFailure) -> (changed: [ChangedKey], last: Revision) {
         guard let summary = versions.summary else { throw .compacted }
-        let start = versions.latest(.imported, in: range, or: summary.start)
-        let floor = versions.latest(
-            .displaced, in: range, or: start.revision > summary.floor.revision ? start : summary.floor)
-        guard point.includes(start), point.includes(floor) || range == KeyRange(key: range.start) else {
+        let (range, start) = (view.range, view.latest(.imported, or: summary.start))
+        let floor = view.latest(
+            .displaced, or: start.revision > summary.floor.revision ? start : summary.floor)
+        guard point.includes(start), point.includes(floor) || range.isOneKey else {
             throw .compacted
         }
         // A range that is too large is refused before any work.
-        try budget.spend(4 * tree.count(in: range) + 8 * versions.slots.count(in: range))
+        try budget.spend(4 * tree.count(in: range) + view.scanCount)
         var changed = ChangedKeys(writesMax: writesMax)
         var last = point.includes(floor) ? floor.revision : start.revision
         func add(_ name: Record, _ list: VersionList, current: Record?) {
             let entry = list.entries.last { point.includes($0.moment) }
             last = max(last, entry?.revision ?? last)
             let past = list.state(at: point, current: current, floor: floor)
-            changed.append(ChangedKey(name: name, past: past), of: self)
+            var key = ChangedKey(name: name, past: past)
+            if case .unknown = past { key.entries = list.entries }
+            changed.append(key, of: self)
         }
         tree.forEach(in: range) { record in
             if point.includes(record.moment) {
                 last = max(last, record.revision)
             } else {
-                add(record, record.withKey { versions.list(of: $0) }, current: record)
+                add(record, record.withKey { view.list(of: $0) }, current: record)
             }
             return changed.hasRoom
         }
-        versions.forEachList(in: range) { list in
+        view.forEachMarkedList { list in
             guard changed.hasRoom else { return false }
             let name = list.entries[0]
             if name.withKey({ tree.record($0) }) == nil { add(name, list, current: nil) }
@@ -208,8 +215,10 @@ extension Store {
 
 extension Store {
     /// The last versions of a key, newest first. Only the events have those of expiring keys.
+    ///
+    /// A write that has repeated a value is listed only while it is current, and does not count among the 10.
     public func lastVersions(of key: [UInt8]) -> [(kind: Event.Kind, record: Record)] {
-        var found = (versions.list(of: key.span).entries + [record(key.span)].compactMap { $0 })
+        var found = (versions.list(of: key).entries + [record(key.span)].compactMap { $0 })
             .compactMap { record in record.eventKind.map { (kind: $0, record: record) } }
         history.forEach(after: .end(of: Revision(0)), in: KeyRange(key: key)) { event in
             if let previous = event.previous, previous.revision <= oldestReadable {
@@ -218,12 +227,16 @@ extension Store {
             found.append((event.kind, event.record))
             return true
         }
-        var last: [(kind: Event.Kind, record: Record)] = []
+        var all: [(kind: Event.Kind, record: Record)] = []
         for version in found.sorted(by: { $0.record.revision > $1.record.revision })
-        where last.count < VersionList.countMax && version.record.revision != last.last?.record.revision {
-            last.append(version)
+        where version.record.revision != all.last?.record.revision {
+            all.append(version)
         }
-        return last
+        func isRepeat(_ index: Int) -> Bool {
+            rules.keepsSortedRuns && index + 1 < all.count && all[index].record.repeats(all[index + 1].record)
+        }
+        let different = all.indices.lazy.filter { !isRepeat($0) }.prefix(VersionList.countMax)
+        return (isRepeat(0) ? [all[0]] : []) + different.map { all[$0] }
     }
 }
 

@@ -52,7 +52,11 @@ public enum UndoRefusal: Error, Equatable, Sendable {
     case changed([LaterWrite], count: Int)
     /// Not all keys of this revision are known, or not their values before it.
     case unknown(Revision)
-    /// The revision lies beyond the events, and the store has too many keys to search them.
+    /// Neither a key nor a version has this revision.
+    case notFound(Revision)
+    /// The revision precedes the start of the versions, or an import.
+    case beforeVersions(Revision)
+    /// In format 9, the revision lies beyond the events, and the store has too many keys to search them.
     case tooManyScans(Revision)
     case tooManyKeys
 }

@@ -34,18 +34,18 @@ public struct UndoCheck: Sendable {
 
     public var isComplete: Bool { next == nil }
 
-    /// Searches up to `scansMax` keys and as many lists of versions. Returns its ``Store/effort``.
+    /// Searches up to `scansMax` keys, and in the first step the versions. Returns its ``Store/effort``.
     @discardableResult
     public mutating func advance(in store: Store, scansMax: Int = 8_192) -> Int {
         guard let start = next.take() else { return 0 }
         var (range, scans, changes) = (KeyRange(start: start), 0, 0)
-        for tree in store.isBeyondEvents(revisions) ? [store.tree, store.versions.slots] : [] {
-            let limit = scans + scansMax
-            tree.forEach(in: range) { record in
+        if store.isBeyondEvents(revisions) {
+            store.tree.forEach(in: range) { record in
                 scans += 1
-                if scans > limit { range.end = record.key }
-                return scans <= limit
+                if scans > scansMax { range.end = record.key }
+                return scans <= scansMax
             }
+            if start.isEmpty { scans += store.versions.listCountMax(in: .all) }
         }
         do throws(UndoRefusal) {
             let known = revisions.filter { $0 <= store.revision }

@@ -8,7 +8,7 @@ enum GapCause: UInt64, CaseIterable {
     case imported
     /// A key with a TTL or a lease was overwritten or removed.
     case vanished
-    /// A key with a TTL or a lease was removed, and has no versions that show that it has existed.
+    /// A key with a TTL or a lease was removed.
     case ended
 }
 
@@ -70,8 +70,24 @@ struct VersionGap: Sendable {
     }
 }
 
-/// The part of a gap that a read needs, in any format: some of `keys` had unknown states before `last`.
+/// The part of a gap that a read needs, in any format: some of ``keys`` had unknown states before `last`.
 struct GapExtent {
-    let keys: KeyRange
+    /// A read may meet 100,000 gaps, and need only their moments. So it does not copy their keys.
+    private enum Bounds {
+        case range(KeyRange)
+        case names(first: Record, last: Record)
+    }
+
+    private let bounds: Bounds
     let last: WriteMoment
+
+    init(keys: KeyRange, last: WriteMoment) { (bounds, self.last) = (.range(keys), last) }
+    init(_ gap: KeyGap) { (bounds, last) = (.names(first: gap.first, last: gap.last), gap.moment) }
+
+    var keys: KeyRange {
+        switch bounds {
+        case .range(let range): range
+        case .names(let first, let last): KeyRange(start: first.key, end: last.key + [0])
+        }
+    }
 }

@@ -7,35 +7,20 @@
 /// busy folder does not take the versions of a quiet one. All members must drop the same versions at the same
 /// entry, also after a snapshot. Copies of this value share memory.
 ///
-/// **Lists.** A write appends the record that it replaces to the key's ``VersionList``, which holds 10
-/// versions or marks. The current record is only in the store's tree. A *mark* is a version without a value:
-/// it says that the key was deleted, has expired, got a TTL or lease, or has lost earlier versions. Records
-/// with a TTL or lease are not kept. A *slot* is the number of a list, and ``slots`` maps keys to it. Slots
-/// differ between members, so no result may depend on them.
+/// ``VersionRuns`` stores the versions, and ``VersionLists`` did so before format 10. Readers use a
+/// ``VersionView``, which presents either as one ``VersionList`` per key. The current record of a key is only
+/// in the store's tree.
 ///
-/// **Eviction.** The *budget* is ``Summary/bytesMax``. The lists that changed last are *newer*: they fill up
-/// to half of the budget, and are safe, unless one revision alone exceeds the budget. Beyond that half, the
-/// list that changed longest ago *ages*: it becomes *older*, and enters the ``EvictionIndex``. Over the
-/// budget, that index picks an old revision in a large *folder*, which is a prefix that ends with `/`. The
-/// lists of that revision are evicted, or *displaced*; a very large list loses one value at a time. An undo
-/// needs all keys of a revision, so these lists are *condemned* together: they are queued for eviction before
-/// all others. A write to the key makes its list newer again, and takes it out of that queue. Each log entry
-/// does a bounded part of this work. *Effort* measures that work as ``Store/effort`` does: a put counts as 1.
+/// **Marks.** A *mark* is a version without a value: it says that the key was deleted, has expired, got a TTL
+/// or lease, or has lost earlier versions. Records with a TTL or lease are not kept.
 ///
-/// **Gaps.** An evicted list of a deleted key leaves no trace, so the key would seem never to have existed.
-/// A ``VersionGap`` records the key and the revision instead, and earlier states of it are refused. Gaps also
-/// stand for keys with a TTL or lease: such a key has *vanished* when it is overwritten or removed, and has
-/// *ended* when it is removed without a list. Neighbouring gaps merge, so that their memory is bounded.
-///
-/// **Example.** The budget is 64 MiB. `app/` has 1 MiB of versions from last month, and a job then rewrites
-/// `logs/` for hours. At 32 MiB, the lists of `app/` become older, and then the first lists of `logs/`. At
-/// 64 MiB, `logs/` has 31 MiB of older lists and `app/` 1 MiB. From then on, each write evicts about one
-/// list of `logs/`, and `app/` keeps all its versions.
-///
-/// Entries of formats 4 and 5 replay with their released rules, in the folder `OldFormats`.
+/// **Gaps.** A deleted key whose versions are dropped would seem never to have existed. A *gap* records the
+/// key and the revision instead, and earlier states of it are refused. Gaps also stand for keys with a TTL or
+/// lease, and for imported keys. Neighbouring gaps are joined, so that their memory is bounded.
 public struct Versions: Sendable {
     /// The state besides the versions themselves.
     public struct Summary: Hashable, Sendable {
+        /// The *budget*.
         public var bytesMax: Int
         /// The wall-clock time at cluster time 0, in milliseconds since 1970.
         public var epoch: UInt64
@@ -60,106 +45,42 @@ public struct Versions: Sendable {
     /// Clocks that differ by less count as equal.
     static let clockToleranceSeconds = 5
 
-    /// Nil until a leader of format 4 has written its clock to the log.
+    /// Nil until a leader has written its clock to the log.
     public internal(set) var summary: Summary? {
-        didSet { if summary?.bytesMax != oldValue?.bytesMax { findLargeLists() } }
+        didSet {
+            guard let budget = summary?.bytesMax, budget != oldValue?.bytesMax else { return }
+            lists.bytesMax = budget
+            runs.setBudget(budget)
+        }
     }
     /// See ``Store/rules``.
     public internal(set) var rules = ReplayRules.first {
-        didSet {
-            guard rules.evictsIncrementally else { return }
-            olderSizes = FolderSizes()
-            large = SlotOrder()
-            largeBytes = .max
-        }
+        didSet { lists.rules = rules }
     }
     /// The times that a leader's clock went back over, in milliseconds since 1970, in order. A period from 0
     /// on has the times of format 4.
     public internal(set) var repeatedTimes: [Range<UInt64>] = []
+    public internal(set) var runs = VersionRuns()
+    public internal(set) var lists = VersionLists()
+
     /// The memory in bytes. Records that events have too are counted.
-    public private(set) var bytes = 0
+    public var bytes: Int { runs.bytes + lists.bytes }
+
     /// How often the budget has taken versions from this copy. Not a part of the state.
-    public internal(set) var displacedCount = 0
-    /// Where keys with a TTL or a lease were overwritten or removed in format 4.
-    var vanished = VanishedKeys()
-    /// Where keys with a TTL or a lease were removed, and have no versions that show that they have existed.
-    var ended = VanishedKeys()
-    /// By the raw value of their cause.
-    var gaps = GapCause.allCases.map { _ in VersionGaps() }
-    public internal(set) var sizes = RevisionSizes()
-    /// Set only while an entry is applied.
-    var hasNewGaps = false
-    /// A record for each key with a list. Its version is the list's slot. Its revision is that of the last
-    /// removal of the key or write of a TTL or lease, and otherwise 0: the store's tree shows other changes.
-    private(set) var slots = Tree()
-    /// In chunks, so that a write after a copy of the store duplicates only one.
-    private var lists: [[VersionList]] = []
-    private var slotCount = 0
-    private var freeSlots: [Int] = []
-    /// The slots of the newer lists, by their last change.
-    private(set) var order = SlotOrder()
-    /// The same for the lists that have left the newer half of the budget, from format 5 on.
-    private(set) var olderOrder = SlotOrder()
-    /// The condemned lists, by their last change and then by key. They are in one of the other orders too.
-    private(set) var condemned = SlotOrder()
-    /// Format 5 maintains it too, so that the activation of format 6 need not build it.
-    private(set) var olderLists = EvictionIndex()
-    /// The remaining lists of the revision that is becoming older. Some may have changed since. Not a part of
-    /// the state.
-    var ageing: (revision: Revision, slots: ArraySlice<Int>) = (.empty, [])
-    /// Only in format 5.
-    var olderSizes = FolderSizes()
-    /// The slots of the lists above `largeBytes`, before format 6.
-    private(set) var large = SlotOrder()
-    private(set) var largeBytes = 0
+    public var displacedCount: Int { runs.displacedCount + lists.displacedCount }
 
-    /// A list is large if it has more than this fraction of the budget.
-    static let largeListDivisor = 128
-    private static let chunkLists = 256
+    /// The memory for the buffers beside an archive with this budget.
+    public static func bufferBytes(beside budget: Int) -> Int { budget / 2 }
 
-    private(set) subscript(slot: Int) -> VersionList {
-        get { lists[slot / Self.chunkLists][slot % Self.chunkLists] }
-        _modify { yield &lists[slot / Self.chunkLists][slot % Self.chunkLists] }
-    }
+    /// The revision of the last import; 0 without one.
+    var lastImport: Revision { max(runs.lastImport, lists.lastImport) }
 
-    /// Changes a list, and keeps the sums up to date.
-    @inline(__always)
-    private mutating func change(_ slot: Int, _ body: (inout VersionList) -> Void) {
-        let (before, after) = self[slot].bytes(around: body)
-        bytes &+= after &- before
-        guard (before > largeBytes) != (after > largeBytes) else { return }
-        if after > largeBytes { large.append(slot) } else { large.remove(slot) }
-    }
+    /// Whether any key has versions.
+    var hasLists: Bool { lists.slots.count > 0 || runs.hasLists }
 
-    private mutating func findLargeLists() {
-        guard !rules.evictsIncrementally else { return }
-        largeBytes = (summary?.bytesMax ?? 0) / Self.largeListDivisor
-        large = SlotOrder()
-        for slot in 0..<slotCount where self[slot].bytes > largeBytes { large.append(slot) }
-    }
-
-    func list(of key: Span<UInt8>) -> VersionList {
-        slots.record(key).map { self[Int($0.version)] } ?? VersionList()
-    }
-
-    /// Calls `body` with the lists of a range in byte order, until it returns false.
-    public func forEachList<E: Error>(in range: KeyRange, _ body: (VersionList) throws(E) -> Bool) throws(E) {
-        try slots.forEach(in: range) { slot throws(E) in try body(self[Int(slot.version)]) }
-    }
-
-    /// The most leaves that this copy's index of eviction has had. A write visits a few paths to them.
-    public var peakEvictionLeafCount: Int { olderLists.peakLeafCount }
-
-    /// The memory of this copy's index of eviction, which ``bytes`` does not include.
-    public var evictionIndexBytes: Int { olderLists.memoryBytes }
-
-    /// The most memory that the index of eviction takes beside this many bytes of versions. It needs 144
-    /// bytes for a list with a leaf of its own, and the smallest list has twice as many.
-    public static func evictionIndexBytesMax(beside bytes: Int) -> Int { bytes / 2 }
-
-    /// The prefixes below which expiring keys have lost versions, as the keys of marks.
-    public var vanishedMarks: [Record] {
-        vanished.marks(.expiring) + ended.marks(.expired)
+    /// At least the number of keys with versions in a range. O(log n).
+    func listCountMax(in range: KeyRange) -> Int {
+        lists.slots.count(in: range) + runs.archive.indexes(in: range).count + runs.bufferedCount
     }
 }
 
@@ -170,233 +91,57 @@ extension Versions {
     @inline(__always)
     mutating func keep(_ old: Record, replacedBy new: Record) {
         guard summary != nil else { return }
-        guard old.expiry == .none else { return note(.vanished, old, at: new.moment) }
-        if keepsNothing { return discard(old, leavesGap: new.expiry != .none, at: new.moment) }
-        append(old, at: new.revision, isBeforeMark: new.expiry != .none)
-        if new.expiry != .none { append(new.marked(.expiring, at: new.moment), at: new.revision) }
+        guard rules.keepsSortedRuns else { return lists.keep(old, replacedBy: new) }
+        let end: KeptVersion.End = old.expiry == .none && new.expiry != .none ? .expiring : .replaced
+        runs.keep(old, end, at: new.moment, revisionSize: new.revisionSize)
     }
 
-    /// Keeps the record of a key that is removed.
-    mutating func keep(_ old: Record, _ mark: VersionMark, at moment: WriteMoment) {
+    /// Keeps the record of a key that is deleted or has expired.
+    mutating func keep(_ old: Record, _ mark: VersionMark, at moment: WriteMoment, revisionSize: Int = 0) {
         guard summary != nil else { return }
-        if old.expiry == .none {
-            if keepsNothing { return discard(old, leavesGap: true, at: moment) }
-            append(old, at: moment.revision, isBeforeMark: true)
-        } else {
-            note(.vanished, old, at: moment)
-            guard old.withKey({ list(of: $0) }).entries.last?.mark == .expiring else {
-                return note(.ended, old, at: moment)
-            }
-        }
-        append(old.marked(mark, at: moment), at: moment.revision)
+        guard rules.keepsSortedRuns else { return lists.keep(old, mark, at: moment) }
+        runs.keep(old, mark == .expired ? .expired : .deleted, at: moment, revisionSize: revisionSize)
     }
 
-    /// Whether writes create no lists. With a budget of 0, this begins only when all lists are evicted,
-    /// because a remaining list would silently miss versions.
+    /// Returns the ``Record/revisionSize`` for the records of a revision.
+    mutating func noteSize(of changeSet: ChangeSet) -> Int {
+        guard summary != nil, changeSet.changes.count > 1 else { return 0 }
+        guard rules.keepsSortedRuns else {
+            lists.noteSize(of: changeSet)
+            return 0
+        }
+        return changeSet.changes.count { $0.isBetweenKeptStates && !$0.isRepeat }
+    }
+
+    /// Follows each entry, with the ``VersionLists/newerBytes`` before it. Returns its effort.
     @inline(__always)
-    private var keepsNothing: Bool { bytesMax == 0 && rules.skipsListsWithoutBudget && slots.count == 0 }
-
-    /// Has the result of keeping a record, and evicting its list at once.
-    private mutating func discard(_ old: Record, leavesGap: Bool, at moment: WriteMoment) {
-        if leavesGap { old.withKey { addGap(.displaced, of: $0, at: moment) } }
-        displacedCount += 1
+    mutating func endEntry(beside tree: Tree, newerBytesBefore: Int) -> Int {
+        if rules.keepsSortedRuns { return runs.endEntry() }
+        return lists.mayNeedTrim ? trimLists(beside: tree, newerBytesBefore: newerBytesBefore) : 0
     }
 
-    /// Records that a key with a TTL or a lease has lost a version.
-    private mutating func note(_ cause: GapCause, _ old: Record, at moment: WriteMoment) {
-        if rules.keepsVersionsPerFolder {
-            old.withKey { addGap(cause, of: $0, at: moment) }
-        } else if cause == .ended {
-            ended.add(old.key, at: moment)
-        } else {
-            vanished.add(old.key, at: moment)
-        }
-    }
-
-    /// Adds an entry to its key's list. `isBeforeMark` saves an allocation if a mark follows at `revision`.
-    mutating func append(_ entry: Record, at revision: Revision, isBeforeMark: Bool = false) {
-        let isMarked = isBeforeMark || entry.mark != nil && entry.mark != .lost
-        let slot = entry.withKey { key in
-            // A search costs less than a put, but a key's first version rarely has a list.
-            let known = entry.version == 1 || isMarked ? nil : slots.record(key)
-            return known.map { Int($0.version) }
-                ?? findOrAddList(for: key, markedAt: isMarked ? revision : Revision(0))
-        }
-        let (isOlder, isCondemned, isListed) = self[slot].membership
-        if isCondemned { takeBackCondemnation(slot) }
-        if isOlder { dequeue(slot) } else if isListed { order.remove(slot) }
-        order.append(slot)
-        change(slot) { $0.append(entry, at: revision) }
-    }
-
-    private mutating func findOrAddList(for key: Span<UInt8>, markedAt revision: Revision) -> Int {
-        let free = freeSlots.last ?? slotCount
-        var slot = free
-        var addedBytes = 0
-        slots.put(key) { present in
-            if let present {
-                slot = Int(present.version)
-                if present.revision >= revision { return present }
-            }
-            let entry = Record(
-                key: key, value: Span(), contentType: Span(), revision: revision, createdRevision: .empty,
-                version: UInt64(slot))
-            addedBytes = entry.storedBytes + MemoryUse.versionListBytes
-            return entry
-        }
-        guard slot == free else { return slot }
-        bytes += addedBytes
-        if freeSlots.popLast() == nil { slotCount += 1 }
-        if slot / Self.chunkLists == lists.count {
-            lists.append(Array(repeating: VersionList(), count: Self.chunkLists))
-        }
-        return slot
-    }
-
-    /// Takes a list out of its order.
-    @inline(never)
-    private mutating func dequeue(_ slot: Int) {
-        guard self[slot].isOlder else { return order.remove(slot) }
-        olderSizes.moveCursors(from: slot, to: olderOrder.slot(before: slot))
-        olderOrder.remove(slot)
-        let storedBytes = self[slot].storedBytes
-        olderLists.remove(slot, storedBytes: storedBytes)
-        addOlderBytes(-storedBytes, of: slot)
-        self[slot].isOlder = false
-    }
-
-    /// Makes a list the newest of the older ones.
-    mutating func makeOlder(_ slot: Int) {
-        makeOlderWithoutIndex(slot)
-        addToIndex(slot, before: order.oldest)
-    }
-
-    /// For a complete list of a snapshot. ``sortLists()`` builds the index afterwards.
-    @inline(__always)
-    mutating func makeOlderWithoutIndex(_ slot: Int) {
-        dequeue(slot)
-        olderOrder.append(slot)
-        addOlderBytes(self[slot].storedBytes, of: slot)
-        self[slot].isOlder = true
-    }
-
-    /// `next` is the list with the next change, if there is one.
-    private mutating func addToIndex(_ slot: Int, before next: Int?) {
-        let list = self[slot]
-        let endsRevision = next.map { self[$0].lastChange } != list.lastChange
-        olderLists.insert(list, at: slot, endsRevision: endsRevision) { [lists] in
-            lists[$0 / Self.chunkLists][$0 % Self.chunkLists].entries[0]
-        }
-    }
-
-    /// Queues a list for eviction, after the lists that are condemned already.
-    mutating func condemn(_ slot: Int) {
-        guard !self[slot].isCondemned else { return }
-        self[slot].isCondemned = true
-        condemned.append(slot)
-    }
-
-    @inline(never)
-    private mutating func takeBackCondemnation(_ slot: Int) {
-        self[slot].isCondemned = false
-        condemned.remove(slot)
-    }
-
-    private mutating func addOlderBytes(_ bytes: Int, of slot: Int) {
-        guard !rules.evictsIncrementally else { return }
-        let name = self[slot].entries[0]
-        name.withKey { olderSizes.add(bytes, of: $0) }
-    }
-
-    /// Drops the oldest versions of a list while the condition holds. The list keeps its place.
-    mutating func shorten(_ slot: Int, while isLong: (VersionList) -> Bool) {
-        let before = bytes
-        change(slot) { while $0.valueCount > 0, isLong($0) { $0.dropOldest() } }
-        guard self[slot].isOlder, bytes != before else { return }
-        olderLists.add(bytes - before, to: slot)
-        addOlderBytes(bytes - before, of: slot)
-    }
-
-    mutating func removeList(_ slot: Int) {
-        if self[slot].isCondemned { takeBackCondemnation(slot) }
-        dequeue(slot)
-        bytes -= self[slot].storedBytes - self[slot].bytes
-        slots.removePresentKey(of: self[slot].entries[0])
-        change(slot) { $0 = VersionList() }
-        freeSlots.append(slot)
-        guard slots.count == 0 else { return }
-        lists = []
-        freeSlots = []
-        slotCount = 0
-        order = SlotOrder()
-        olderOrder = SlotOrder()
-        condemned = SlotOrder()
-        olderLists = EvictionIndex()
-        ageing.slots = []
-    }
-
-    /// An import has replaced the key.
+    /// An import has replaced the key, so its versions are void.
     mutating func endPast(of key: Span<UInt8>, at moment: WriteMoment) {
-        if let slot = slots.record(key) { removeList(Int(slot.version)) }
-        addGap(.imported, of: key, at: moment)
+        guard rules.keepsSortedRuns else { return lists.endPast(of: key, at: moment) }
+        noteImport(of: key, at: moment)
     }
 
-    /// Orders the lists by their last change, after they were added in the order of their keys.
-    mutating func sortLists() {
-        func sorted(_ slots: SlotOrder) -> SlotOrder {
-            let changes = slots.newestFirst.map { (revision: self[$0].lastChange, slot: $0) }
-            return changes.sorted(by: <).reduce(into: SlotOrder()) { $0.append($1.slot) }
-        }
-        order = sorted(order)
-        olderOrder = sorted(olderOrder)
-        condemned = sorted(condemned)
-        // Lists can share the leaves of the index only if they enter it in the order of their changes.
-        var next = olderOrder.oldest
-        while let slot = next {
-            next = olderOrder.slot(after: slot)
-            addToIndex(slot, before: next ?? order.oldest)
-        }
+    mutating func noteImport(of key: Span<UInt8>, at moment: WriteMoment) {
+        guard rules.keepsSortedRuns else { return lists.addGap(.imported, of: key, at: moment) }
+        runs.append(KeptVersion(Record(name: key), .imported, at: moment))
     }
 
     /// Drops all values of a range, and returns their number. The marks still tell what is not known.
-    mutating func forget(_ range: KeyRange) -> Int {
-        var count = 0
-        let all = slots
-        all.forEach(in: range) { slot in
-            count += self[Int(slot.version)].valueCount
-            shorten(Int(slot.version)) { _ in true }
-            return true
-        }
-        return count
-    }
+    mutating func forget(_ range: KeyRange) -> Int { lists.forget(range) + runs.forget(range) }
 
-    /// Moves the entries of one chunk to new allocations. Returns false if there is no such chunk.
+    /// Moves a few hundred records to new allocations. Returns false if there is no such chunk.
     mutating func relocate(chunk: Int) -> Bool {
-        guard chunk < lists.count else { return false }
-        lists[chunk] = lists[chunk].map { list in
-            var moved = list.entries.reduce(into: VersionList()) {
-                $0.append($1.relocated, at: list.lastChange)
-            }
-            moved.isOlder = list.isOlder
-            moved.isCondemned = list.isCondemned
-            return moved
-        }
-        return true
+        rules.keepsSortedRuns ? runs.relocate(chunk: chunk) : lists.relocate(chunk: chunk)
     }
 }
 
-extension VersionList {
-    /// The orders that have the list. An empty list is in none.
+extension Store {
+    /// The merge of versions that another thread can begin now. It is returned only once.
     @inline(__always)
-    fileprivate var membership: (isOlder: Bool, isCondemned: Bool, isListed: Bool) {
-        (isOlder, isCondemned, bytes > 0)
-    }
-
-    /// The list's bytes before and after a change.
-    @inline(__always)
-    fileprivate mutating func bytes(around change: (inout VersionList) -> Void) -> (Int, Int) {
-        let before = bytes
-        change(&self)
-        return (before, bytes)
-    }
+    public mutating func takeMerge() -> PendingMerge? { versions.runs.takeMerge() }
 }

@@ -55,7 +55,10 @@ public struct PastLimits: Sendable {
             spaceBytes = max(space / 8 * 7, Self.spaceBytesMin)
         }
         configuredHistory = events
-        (versionBytes, history) = Self.limits(versions, events, within: spaceBytes)
+        // A snapshot has the buffers too, which take a third of the versions' space.
+        let wanted = versions + Versions.bufferBytes(beside: versions)
+        (versionBytes, history) = Self.limits(wanted, events, within: spaceBytes)
+        versionBytes = versionBytes < wanted ? versionBytes / 3 * 2 : versions
     }
 
     /// These limits, or lower ones that take `total` bytes together. Each may then have half.

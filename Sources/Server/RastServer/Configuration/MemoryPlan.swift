@@ -19,8 +19,8 @@ public struct MemoryPlan: Hashable, Sendable {
     public let history: Store.HistoryLimits
     /// For the last versions of keys.
     public let versionBytes: Int
-    /// For the index that chooses the versions to evict.
-    public let evictionIndexBytes: Int
+    /// For the versions that are not merged yet.
+    public let versionBufferBytes: Int
     /// The most for history and versions together, if other members have higher limits.
     public let pastBytes: Int
     /// For the bodies and responses of all connections.
@@ -47,7 +47,7 @@ public struct MemoryPlan: Hashable, Sendable {
     ///
     /// There are two copies of all three while keys are overwritten during a snapshot, and while a follower
     /// reads a snapshot that replaces its store. The allocator adds a tenth. Deletes duplicate no records, so
-    /// the second copy also leaves room for the versions of one large delete until they are evicted.
+    /// the second copy also leaves room for the versions of one large delete until they are merged.
     private static let storeTenths = 22
 
     /// - Parameters:
@@ -84,8 +84,8 @@ public struct MemoryPlan: Hashable, Sendable {
         pastBytes = max(oneCopy / 5 * 2, history.memoryBytes + versionBytes)
         let wanted = max(Replica.Options.defaultReplyBytes, (configuration.storeBytesMax ?? oneCopy) / 4)
         replyBytes = min(wanted, IdempotencyKey.bytesMax, max(memory / 32, 1 << 20))
-        evictionIndexBytes = Versions.evictionIndexBytesMax(beside: versionBytes)
-        let besideStore = history.memoryBytes + versionBytes + evictionIndexBytes + replyBytes
+        versionBufferBytes = Versions.bufferBytes(beside: versionBytes)
+        let besideStore = history.memoryBytes + versionBytes + versionBufferBytes + replyBytes
         storeBytes = max(oneCopy - besideStore, memory / 16, 1 << 20)
     }
 

@@ -87,6 +87,7 @@ extension ServiceHost {
         case .writeSnapshot(let metadata, let store, let headroom):
             worker.take(metadata, of: store, headroom: headroom)
         case .openSnapshot: worker.open()
+        case .mergeVersions(let merge): merger.run(merge)
         case .release(let store): worker.release(store)
         case .scrub(let event): take(event)
         case .measureDisk: reader.measure()

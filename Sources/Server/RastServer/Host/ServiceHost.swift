@@ -24,6 +24,7 @@ struct ServiceHost: ~Copyable {
     let disk: DiskThread
     let reader: ReaderThread
     let worker: SnapshotThread
+    let merger: MergeThread
     /// Results of the other threads.
     let results: Mailbox<BackgroundResult>
     /// The addresses of host names, by the place in ``PeerDialer/members``.
@@ -51,6 +52,7 @@ struct ServiceHost: ~Copyable {
         try disk.start(on: directory)
         let reader = try ReaderThread(of: directory, results: results, wake: wake)
         let worker = try SnapshotThread(on: directory, beside: disk, results: results, wake: wake)
+        let merger = try MergeThread()
         let resolver = Resolver { token, addresses in
             lookups.put((SlotToken(rawValue: token), addresses))
             wake.notify()
@@ -83,6 +85,7 @@ struct ServiceHost: ~Copyable {
         self.disk = disk
         self.reader = reader
         self.worker = worker
+        self.merger = merger
         self.results = results
         self.lookups = lookups
     }

@@ -236,7 +236,7 @@ extension Node {
     }
 
     /// The number of threads beside the loop's, at most. I/O threads add one for long responses.
-    private static let threads = 9
+    private static let threads = 10
     /// Further ones for handshakes, credentials and the audit log.
     private static let securityThreads = 4
 

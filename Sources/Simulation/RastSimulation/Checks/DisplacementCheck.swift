@@ -1,4 +1,4 @@
-// Checks that the budget takes versions from the largest folder (rule 40).
+// Checks that format 9 takes versions from the largest folder (rule 40).
 internal import RastKeyValue
 
 /// One entry that has displaced versions. It sums all lists anew, and uses none of the store's sums.
@@ -13,7 +13,7 @@ struct DisplacementCheck {
 
     init(from before: Store, to store: Store) {
         var (changed, kept) = (Set<[UInt8]>(), Set<[UInt8]>())
-        var lists: [VersionList] = []
+        var lists: [EvictableList] = []
         before.forEach(in: .all) { record in
             guard record.withKey({ store.record($0) })?.revision != record.revision else { return true }
             changed.insert(record.key)
@@ -21,12 +21,12 @@ struct DisplacementCheck {
             bytesMax.append((record.key, record.value.count + 4 * record.key.count + 1_024))
             return true
         }
-        before.versions.forEachList(in: .all) {
+        before.versions.lists.forEachList(in: .all) {
             lists.append($0)
             bytesMax.append(($0.entries[0].key, $0.storedBytes))
             return true
         }
-        store.versions.forEachList(in: .all) {
+        store.versions.lists.forEachList(in: .all) {
             if !$0.isCondemned { kept.insert($0.entries[0].key) }
             // A large list counts as a subfolder.
             let suffix = $0.storedBytes > 64 << 10 ? "\0/" : ""

@@ -6,13 +6,13 @@ struct EvictionOrderCheck {
     private let before: Store
     private let store: Store
     /// The lists of unchanged keys that the entry has chosen for eviction.
-    private var chosen: [VersionList] = []
+    private var chosen: [EvictableList] = []
     /// The lists that neither it nor an earlier entry has chosen.
-    private var safe: [VersionList] = []
+    private var safe: [EvictableList] = []
 
     init(from before: Store, to store: Store) {
         (self.before, self.store) = (before, store)
-        before.versions.forEachList(in: .all) { old in
+        before.versions.lists.forEachList(in: .all) { old in
             let key = old.entries[0].key
             guard !old.isCondemned, before.record(key.span)?.revision == store.record(key.span)?.revision
             else { return true }
@@ -54,14 +54,14 @@ struct EvictionOrderCheck {
     }
 
     /// A larger list counts as a subfolder.
-    private static func isFlat(_ list: VersionList) -> Bool { list.storedBytes <= 64 << 10 }
+    private static func isFlat(_ list: EvictableList) -> Bool { list.storedBytes <= 64 << 10 }
 
-    private static func folder(of list: VersionList) -> ArraySlice<UInt8> {
+    private static func folder(of list: EvictableList) -> ArraySlice<UInt8> {
         let key = list.entries[0].key
         return key.prefix(key.lastIndex(of: UInt8(ascii: "/")).map { $0 + 1 } ?? 0)
     }
 
-    private static func name(of list: VersionList) -> String {
+    private static func name(of list: EvictableList) -> String {
         String(decoding: list.entries[0].key, as: UTF8.self)
     }
 }

@@ -29,7 +29,7 @@ struct EvictionWorkCheck {
             (addedBytes, largest) = (addedBytes + bytes, max(largest, growth[key, default: 0]))
             return true
         }
-        before.versions.forEachList(in: .all) { old in
+        before.versions.lists.forEachList(in: .all) { old in
             let key = old.entries[0].key
             largest = max(largest, old.storedBytes + growth[key, default: 0])
             if growth[key] != nil {
@@ -57,9 +57,9 @@ struct EvictionWorkCheck {
 }
 
 extension Versions {
-    func keptList(of key: [UInt8]) -> VersionList? {
-        var found: VersionList?
-        forEachList(in: KeyRange(key: key)) {
+    func keptList(of key: [UInt8]) -> EvictableList? {
+        var found: EvictableList?
+        lists.forEachList(in: KeyRange(key: key)) {
             found = $0
             return false
         }

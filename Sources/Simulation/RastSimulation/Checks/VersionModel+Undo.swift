@@ -15,8 +15,8 @@ extension VersionModel {
     }
 
     /// The revisions at which the key had a value without a TTL, before or after its change.
-    private func versionedChanges(of key: String) -> [Revision] {
-        changes(of: key).map(\.revision).filter { revision in
+    private func versionedChanges(of key: String, withRepeats: Bool) -> [Revision] {
+        (withRepeats ? changes(of: key) : differentChanges(of: key)).map(\.revision).filter { revision in
             [Revision(revision.rawValue - 1), revision].contains {
                 record(of: key, at: $0)?.hasExpiry == false
             }
@@ -24,8 +24,10 @@ extension VersionModel {
     }
 
     /// The key's state before the revisions, and the first of them. Nil if an undo leaves the key alone.
-    private func past(of key: String, before revisions: [Revision]) -> (record: Record?, first: Revision)? {
-        let own = versionedChanges(of: key).filter(revisions.contains)
+    private func past(
+        of key: String, before revisions: [Revision], withRepeats: Bool
+    ) -> (record: Record?, first: Revision)? {
+        let own = versionedChanges(of: key, withRepeats: withRepeats).filter(revisions.contains)
         guard let first = own.first, let last = own.last, record(of: key, at: last)?.hasExpiry != true else {
             return nil
         }
@@ -36,21 +38,38 @@ extension VersionModel {
     func check(
         undo body: JSONMembers, of revisions: [Revision], isChange: Bool, isDryRun: Bool
     ) throws(Violation) {
+        let before = Revision(body.revision().rawValue - (isChange ? 1 : 0))
+        // Format 10 ignores repeated values. Its activation has no revision of its own.
+        if before == runsSince,
+            (try? check(undo: body, of: revisions, after: before, isDryRun: isDryRun, withRepeats: false))
+                != nil
+        {
+            return
+        }
+        try check(
+            undo: body, of: revisions, after: before, isDryRun: isDryRun, withRepeats: before <= runsSince)
+    }
+
+    private func check(
+        undo body: JSONMembers, of revisions: [Revision], after before: Revision, isDryRun: Bool,
+        withRepeats: Bool
+    ) throws(Violation) {
         let after = body.revision()
-        let before = isChange ? Revision(after.rawValue - 1) : after
         for key in Self.keys {
             func wrong(_ text: String) -> Violation {
                 Violation("undo: \(revisions) are taken back after revision \(before), and \(key) \(text)")
             }
             let (current, new) = (record(of: key, at: before), record(of: key, at: after))
             let isLock = current.map { $0.hasExpiry && revisions.contains($0.revision) } ?? false
-            guard !isLock, let (old, first) = past(of: key, before: revisions) else {
+            guard !isLock, let (old, first) = past(of: key, before: revisions, withRepeats: withRepeats)
+            else {
                 if new?.revision != current?.revision { throw wrong("changes without cause") }
                 continue
             }
-            let later = (versionedChanges(of: key) + [current?.revision ?? first]).filter {
-                $0 > first && $0 <= before && !revisions.contains($0)
-            }
+            let later = (versionedChanges(of: key, withRepeats: withRepeats) + [current?.revision ?? first])
+                .filter {
+                    $0 > first && $0 <= before && !revisions.contains($0)
+                }
             guard later.isEmpty else { throw wrong("had changed at \(later)") }
             let isNamed = (body["restoredKeys"].texts + body["deletedKeys"].texts).contains(key)
             guard isDryRun ? isNamed == (old?.value != current?.value) : new?.value == old?.value else {
@@ -77,7 +96,13 @@ extension VersionModel {
         let isKept = Self.keys.allSatisfy { key in
             let all = changes(of: key)
             guard let first = all.firstIndex(where: { revisions.contains($0.revision) }) else { return true }
-            return key != Self.expiringKey && all.count - first < Self.versionsMax
+            // A write that has repeated a value leaves no version.
+            let different = differentChanges(of: key).map(\.revision)
+            let hasRepeat = all.contains {
+                revisions.contains($0.revision) && !different.contains($0.revision)
+            }
+            return key != Self.expiringKey && !(hasRepeat && runsSince < .largest)
+                && placeCount(of: key, after: all[first].revision) + 1 < Self.versionsMax
                 && all[first].revision > max(keptSince(of: key), importedAt)
         }
         if isKept { throw Violation("undo: the changes of \(revisions) are missing") }

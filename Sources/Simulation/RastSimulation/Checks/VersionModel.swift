@@ -9,9 +9,9 @@ struct VersionModel {
     typealias Change = (revision: Revision, record: Record?, writer: String?)
 
     static let prefix = "~undo/"
-    static let keys = ["a/0", "a/1", "a/2", "b/0", "b/ttl"].map { prefix + $0 }
+    static let keys = ["a/0", "a/1", "a/2", "b:0", "b:ttl"].map { prefix + $0 }
     /// Only this key ever has a TTL.
-    static let expiringKey = prefix + "b/ttl"
+    static let expiringKey = prefix + "b:ttl"
     private static let keyBytes = keys.map { Array($0.utf8) }
     static let versionsMax = 10
 
@@ -20,6 +20,8 @@ struct VersionModel {
     var times = WriteTimeModel()
     /// No state from this revision on is older than the versions, or dropped for a full disk.
     private var keptSince = Revision.largest
+    /// The revision at which format 10 was activated. From then on, repeated values take no place.
+    private(set) var runsSince = Revision.largest
     /// The revision of the last import.
     private(set) var importedAt = Revision.empty
     /// By revision: the oldest state that the events still had at its end.
@@ -48,13 +50,11 @@ struct VersionModel {
         }
         eventsAfter[store.revision] = store.oldestReadable
         problem = times.follow(entry, newEpoch: epoch, from: before, to: store) ?? problem
-        if store.versions.displacedCount > before.versions.displacedCount {
-            followDisplacement(from: before, to: store, isImport: Self.isImport(command))
-        }
-        checkEvictionWork(of: command, from: before, to: store)
-        // A dry run does not count on versions that wait for their eviction.
-        if store.versions.bytes > store.versions.summary?.bytesMax ?? .max {
-            noteLosses(from: store, to: store.afterEviction)
+        if store.rules.keepsSortedRuns {
+            runsSince = min(runsSince, before.revision)
+            followMerge(of: command, from: before, to: store)
+        } else {
+            followEviction(of: command, from: before, to: store)
         }
         guard store.revision > before.revision else {
             if times.epoch != nil, let first = Self.inner(command).number("compact") {
@@ -70,6 +70,26 @@ struct VersionModel {
             let writer = writer(of: command, in: before)
             changes[index].append((store.revision, record, writer))
             if case .failed = reply { problem = "revert: a refused command makes revision \(store.revision)" }
+        }
+    }
+
+    private mutating func followMerge(of command: [UInt8], from before: Store, to store: Store) {
+        guard store.versions.displacedCount > before.versions.displacedCount else { return }
+        let isPurge = !Self.inner(command)["forget"].elements.isEmpty
+        if before.rules.keepsSortedRuns, !isPurge, !Self.isImport(command) {
+            problem = MergeCheck(from: before, to: store).problem ?? problem
+        }
+        noteLosses(from: before, to: store)
+    }
+
+    private mutating func followEviction(of command: [UInt8], from before: Store, to store: Store) {
+        if store.versions.displacedCount > before.versions.displacedCount {
+            followDisplacement(from: before, to: store, isImport: Self.isImport(command))
+        }
+        checkEvictionWork(of: command, from: before, to: store)
+        // A dry run does not count on versions that wait for their eviction.
+        if store.versions.bytes > store.versions.summary?.bytesMax ?? .max {
+            noteLosses(from: store, to: store.afterEviction)
         }
     }
 
@@ -91,15 +111,12 @@ struct VersionModel {
 
     private mutating func noteLosses(from before: Store, to store: Store) {
         for (index, key) in Self.keyBytes.enumerated() {
-            let kept = store.versions.keptList(of: key)?.entries ?? []
-            var due = before.versions.keptList(of: key)?.entries ?? []
+            let kept = store.versions.list(of: key)
+            var due = before.versions.list(of: key).entries
             if let old = before.record(key.span), old.revision != store.record(key.span)?.revision {
                 due.append(old)
             }
-            let isKept = due.allSatisfy { old in
-                kept.contains { $0.revision == old.revision && $0.version == old.version }
-            }
-            if !isKept { displacedAt[index] = store.revision }
+            if !due.allSatisfy(kept.has) { displacedAt[index] = store.revision }
         }
     }
 
@@ -158,6 +175,23 @@ struct VersionModel {
         changes(of: key).last { $0.revision <= revision }?.record
     }
 
+    /// The changes of a key without the writes that have repeated its value.
+    func differentChanges(of key: String) -> [Change] {
+        let all = changes(of: key)
+        return all.indices.filter { index in
+            guard index > 0, let previous = all[index - 1].record else { return true }
+            return all[index].record?.isRepeat(of: previous) != true
+        }.map { all[$0] }
+    }
+
+    /// The number of places among a key's versions that its changes after a revision take.
+    func placeCount(of key: String, after past: Revision) -> Int {
+        let different = differentChanges(of: key).map(\.revision)
+        return changes(of: key).count {
+            $0.revision > past && ($0.revision <= runsSince || different.contains($0.revision))
+        }
+    }
+
     /// No state of the key from this revision on may be missing. Losses of other keys do not count.
     func keptSince(of key: String) -> Revision {
         let displaced = Self.keys.firstIndex(of: key).map { displacedAt[$0] } ?? .empty
@@ -173,7 +207,9 @@ struct VersionModel {
         func wrong(_ text: String) -> Violation {
             Violation("versions: at revision \(revision), \(key) has the versions \(revisions), \(text)")
         }
-        guard listed.count <= Self.versionsMax, zip(revisions, revisions.dropFirst()).allSatisfy({ $0 > $1 })
+        let different = differentChanges(of: key).map(\.revision).filter { $0 <= revision }
+        let countMax = Self.versionsMax + (all.last?.revision == different.last ? 0 : 1)
+        guard listed.count <= countMax, zip(revisions, revisions.dropFirst()).allSatisfy({ $0 > $1 })
         else { throw wrong("which are too many or not newest first") }
         let purge = purges.last { $0.revision < revision && key.hasPrefix($0.prefix) }?.revision ?? .empty
         for version in listed {
@@ -185,9 +221,11 @@ struct VersionModel {
             }
         }
         let isComplete = key != Self.expiringKey
-        for change in all.suffix(Self.versionsMax) where !revisions.contains(change.revision) {
+        for change in all.suffix(100) where !revisions.contains(change.revision) {
             let isCurrent = change.record != nil && change.revision == all.last?.revision
-            if isCurrent || isComplete && change.revision > keptSince(of: key) {
+            let later = placeCount(of: key, after: change.revision) - placeCount(of: key, after: revision)
+            let isDue = different.contains(change.revision) && later < Self.versionsMax
+            if isCurrent || isDue && isComplete && change.revision > keptSince(of: key) {
                 throw wrong("without \(change.revision)")
             }
         }
@@ -216,8 +254,13 @@ struct VersionModel {
         let (first, last) = (times.revision(at: point, latest: start), times.revision(at: point))
         for past in first.rawValue...last.rawValue {
             let due = Self.keys(in: prefix).compactMap { record(of: $0, at: Revision(past)) }
-            let isEqual = due.elementsEqual(found) {
-                $0.key == Array($1.key.utf8) && $0.value == $1.value && $0.revision == $1.revision
+            let isEqual = due.elementsEqual(found) { record, read in
+                // A repeated value may be reported with the write that introduced it.
+                let introduced = differentChanges(of: read.key).last { $0.revision <= record.revision }
+                let first = (runsSince < .largest ? introduced?.revision : nil) ?? record.revision
+                return record.key == Array(read.key.utf8) && record.value == read.value
+                    && (first...record.revision).contains(read.revision)
+                    && changes(of: read.key).contains { $0.revision == read.revision }
             }
             if isEqual { return }
         }
@@ -232,7 +275,9 @@ struct VersionModel {
         if times.excusesRefusal(of: point) { return }
         func isKept(_ key: String) -> Bool {
             let later = changes(of: key).filter { $0.revision > past }
-            guard past >= keptSince(of: key), later.count < Self.versionsMax else { return false }
+            guard past >= keptSince(of: key), placeCount(of: key, after: past) < Self.versionsMax else {
+                return false
+            }
             guard key == Self.expiringKey else { return true }
             // A revert needs the past of a key with a TTL only if it has lost its TTL since.
             return isRevert && later.allSatisfy { $0.record?.hasExpiry != false }
@@ -288,6 +333,11 @@ struct VersionModel {
 
 extension Record {
     var hasExpiry: Bool { expiry != KeyExpiry.none }
+
+    func isRepeat(of earlier: Record) -> Bool {
+        version > 0 && earlier.version > 0 && !hasExpiry && !earlier.hasExpiry
+            && createdRevision == earlier.createdRevision && value == earlier.value
+    }
 }
 
 extension Store {
@@ -317,13 +367,22 @@ extension Store {
             }
             return true
         }
-        forEach(in: .all, addTime)
-        history.forEach(after: .end(of: history.floor)) { addTime($0.record) }
-        versions.forEachList(in: .all) { add($0.entries, isOlder: $0.isOlder, isCondemned: $0.isCondemned) }
-        for size in versions.sizes.all {
-            hash = mix(mix(hash, size.revision.rawValue), UInt64(size.keyCount))
+        forEach(in: .all) {
+            hash = mix(hash, UInt64($0.revisionSize))
+            return addTime($0)
         }
-        _ = add(versions.vanishedMarks + versions.gapRecords, isOlder: false)
+        history.forEach(after: .end(of: history.floor)) { addTime($0.record) }
+        let (lists, runs) = (versions.lists, versions.runs)
+        lists.forEachList(in: .all) { add($0.entries, isOlder: $0.isOlder, isCondemned: $0.isCondemned) }
+        for size in lists.sizes.all { hash = mix(mix(hash, size.revision.rawValue), UInt64(size.keyCount)) }
+        _ = add(lists.vanishedMarks + lists.gapRecords + runs.archive.gapRecords, isOlder: false)
+        hash = mix(mix(hash, UInt64(runs.sealed.count)), UInt64(runs.open.count))
+        for (_, version) in (0..<runs.count).lazy.map({ runs[$0] }) {
+            hash = mix(mix(hash, version.moment.revision.rawValue), version.moment.stamp.milliseconds)
+            let sizes = version.revisionSize << 32 | version.record.revisionSize
+            hash = mix(mix(hash, UInt64(version.end.rawValue)), UInt64(sizes))
+            _ = add([version.record], isOlder: version.hasRepeats)
+        }
         return hash
     }
 }

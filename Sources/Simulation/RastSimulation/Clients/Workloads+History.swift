@@ -12,10 +12,12 @@ struct NamedPoint {
     init(seconds: UInt64, text: String) { (point, self.text) = (.time(seconds: Int(seconds)), text) }
 }
 
-/// A request for keys of the ``VersionModel``. A target that ends with a slash is a prefix.
+/// A request for keys of the ``VersionModel``. A target that ends with a separator is a prefix.
 struct HistoryRequest {
     enum Action {
         case put(hasTTL: Bool)
+        /// Writes the same value each time.
+        case repeatedPut
         case delete, listVersions, purge
         case read(at: NamedPoint)
         case revert(to: NamedPoint, isDryRun: Bool)
@@ -25,7 +27,7 @@ struct HistoryRequest {
     let action: Action
     let target: String
 
-    var isPrefix: Bool { target.hasSuffix("/") }
+    var isPrefix: Bool { target.hasSuffix("/") || target.hasSuffix(":") }
     /// It ends where the next parameter can follow.
     private var path: String { isPrefix ? "/kv?prefix=\(target)&" : "/kv/\(target)?" }
 
@@ -33,6 +35,7 @@ struct HistoryRequest {
     func text(value: String) -> (line: String, body: String?) {
         switch action {
         case .put(let hasTTL): return ("PUT \(path)" + (hasTTL ? "ttl=1500ms&" : ""), value)
+        case .repeatedPut: return ("PUT \(path)", "same")
         case .delete: return ("DELETE \(path)", nil)
         case .listVersions: return ("GET \(path)history&", nil)
         case .purge: return ("DELETE \(path)history&", nil)
@@ -53,13 +56,14 @@ struct HistoryRequest {
     /// `undoable` has the recent revisions of the model's keys, by all writers.
     init(for client: WorkloadClient, latest: Revision, undoable: [Revision]) {
         let key = VersionModel.keys[client.random.index(VersionModel.keys.count)]
-        let prefix = VersionModel.prefix + ["", "a/", "a/", "b/"][client.random.index(4)]
+        let prefix = VersionModel.prefix + ["", "a/", "a/", "b:"][client.random.index(4)]
         let target = client.random.happens(600_000) ? prefix : key
         let distance = client.random.draw(
             0...min(latest.rawValue - 1, client.random.happens(500_000) ? 40 : 400))
         var past = NamedPoint(Revision(latest.rawValue - distance))
         if let known = client.knownPoint, client.random.happens(700_000) { past = known }
         switch client.random.index(200) {
+        case ..<25: self.init(.repeatedPut, VersionModel.keys[3 * client.random.index(2)])
         case ..<70:
             self.init(.put(hasTTL: key == VersionModel.expiringKey && client.random.happens(600_000)), key)
         case ..<85: self.init(.delete, key)
@@ -100,7 +104,8 @@ extension Workloads {
         let versions = oracle.model.versions
         client.knownPoint = nil
         switch (request.action, response.status < 300 ? nil : body.text("code") ?? "") {
-        case (.put, nil): try checkOrder(of: body.revision(), seenBy: client, isChange: true)
+        case (.put, nil), (.repeatedPut, nil):
+            try checkOrder(of: body.revision(), seenBy: client, isChange: true)
         case (.delete, nil), (.purge, nil):
             try checkOrder(of: body.revision(), seenBy: client, isChange: false)
         case (.listVersions, nil), (.listVersions, "key_not_found"):

@@ -164,7 +164,7 @@ final class Workloads: RequestOwner {
         case .history(let request):
             let (line, body) = request.text(value: "\(client.index)/\(client.requestNumber)")
             switch request.action {
-            case .put, .delete, .revert(_, isDryRun: false), .undo(_, isDryRun: false):
+            case .put, .repeatedPut, .delete, .revert(_, isDryRun: false), .undo(_, isDryRun: false):
                 return write(line, body)
             case .listVersions, .read, .revert, .undo: return read(line, body)
             case .purge: return network.request(line + options, as: network.admin)

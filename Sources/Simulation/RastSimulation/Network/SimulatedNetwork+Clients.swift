@@ -148,7 +148,9 @@ extension SimulatedNetwork {
                 return
             }
             // A node that is opening refuses a request before it reads the keys in its body.
-            if plan.foundingFormat != nil, JSONMembers(response.body).text("code") == "not_ready" { return }
+            let body = JSONMembers(response.body)
+            let reason = body.text("detail") ?? body.text("message") ?? ""
+            if plan.foundingFormat != nil, reason.contains("has data of an older release") { return }
             // A node that knows no token cannot judge one.
             if response.status >= 500, lacksTokensFile(connection) { return }
             throw Violation("access: \(line) gets \(response.status) without the right")

@@ -1,6 +1,8 @@
 // Gives the core of a node the simulated disk and network, and runs the checks within its iteration.
 internal import RaftCore
 internal import RastFrontend
+internal import RastKeyValue
+internal import RastLocalNode
 internal import RastLoop
 internal import RastReplica
 internal import RastService
@@ -90,7 +92,18 @@ struct MachineHost: NodeHost {
         case .measureDisk: world.attempt { try cluster.checkers.measureDisk(of: node) }
         case .report(let event): cluster.note(event, node)
         case .log(let message): world.line(node, message.text)
+        case .mergeVersions(let merge): schedule(merge)
         case .learnURL, .release, .removeKeptFiles, .completeMetrics: return
+        }
+    }
+
+    /// A merge is complete immediately, within a second, or not before the store needs it.
+    private func schedule(_ merge: PendingMerge) {
+        let draw = mix(world.now, node.id.rawValue)
+        switch draw % 3 {
+        case 0: merge.run()
+        case 1: world.after(draw % (1_000 * millisecond)) { merge.run() }
+        case _: return
         }
     }
 }

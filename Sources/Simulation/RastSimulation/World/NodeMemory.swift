@@ -30,7 +30,9 @@ struct NodeMemory {
         options.store.historyBytes = min(options.store.historyBytes, history.historyBytes)
     }
 
+    /// A server plans the buffers of versions separately, and ``VersionsMemoryCheck`` limits them.
     private static func pastBytes(of store: borrowing Store) -> Int {
-        store.history.memoryBytes + store.versions.bytes
+        let runs = store.versions.runs
+        return store.history.memoryBytes + store.versions.bytes - runs.sealed.bytes - runs.open.bytes
     }
 }

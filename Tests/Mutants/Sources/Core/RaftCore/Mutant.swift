@@ -345,6 +345,16 @@ public enum Mutant: String, CaseIterable, Sendable {
     case gapsSpanFolders
     /// The entry of a file's token lacks its name (rule 40).
     case writerNotNamed
+    /// A merge drops the versions of a deleted key without a trace (rule 40).
+    case mergeLeavesNoGap
+    /// The result of a merge takes effect as soon as a node has computed it (rule 40).
+    case mergeAdoptedWhenComplete
+    /// A merge drops the oldest versions, whatever the size of their folder (rule 40).
+    case mergeIgnoresFolders
+    /// A full buffer is merged immediately, with the latest change (rule 40).
+    case latestChangeMerged
+    /// A merge keeps versions beyond the budget (rule 40).
+    case mergeIgnoresBudget
     /// The oldest versions are displaced, whatever the size of their folder (rule 40).
     case smallFolderDisplaced
     /// The entry that exceeds the budget evicts all older versions (rule 40).

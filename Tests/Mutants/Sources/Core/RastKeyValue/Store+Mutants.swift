@@ -16,6 +16,11 @@ public enum StoreMutants {
     nonisolated(unsafe) public static var compactionHidesVersions = false
     nonisolated(unsafe) public static var gapsSpanFolders = false
     nonisolated(unsafe) public static var repeatedTimeAnswered = false
+    nonisolated(unsafe) public static var mergeLeavesNoGap = false
+    nonisolated(unsafe) public static var mergeAdoptedWhenComplete = false
+    nonisolated(unsafe) public static var mergeIgnoresFolders = false
+    nonisolated(unsafe) public static var latestChangeMerged = false
+    nonisolated(unsafe) public static var mergeIgnoresBudget = false
     nonisolated(unsafe) public static var smallFolderDisplaced = false
     nonisolated(unsafe) public static var evictionUnbounded = false
     nonisolated(unsafe) public static var changeEvictedInPart = false

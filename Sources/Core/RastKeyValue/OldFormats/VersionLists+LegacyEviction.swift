@@ -2,17 +2,9 @@
 
 // The result depends only on the lists, and not on their slots, which differ after a snapshot. So the lists
 // of one revision become older together, and are dropped together within a folder.
-extension Versions {
+extension VersionLists {
     /// Each step frees a little more than necessary, so that few writes need one.
     private var slackBytes: Int { min(bytesMax / 16, 64 << 10) }
-
-    /// After a compaction in format 4, earlier states can be neither read nor restored.
-    mutating func hideStates(before moment: WriteMoment) {
-        guard var summary, moment.revision > summary.start.revision else { return }
-        summary.start = moment
-        if moment.revision > summary.floor.revision { summary.floor = moment }
-        self.summary = summary
-    }
 
     /// Returns its effort, which has no bound.
     mutating func evictAtOnce(beside tree: Tree) -> Int {

@@ -2,7 +2,7 @@
 
 // A step makes one list older, or evicts one. The next step depends only on the lists, so a later entry
 // continues the work, also in a copy from a snapshot. The leader proposes entries until the versions fit.
-extension Versions {
+extension VersionLists {
     /// The further steps of an entry that sets the store's limits.
     static let upkeepSteps = 2_000
     private static let entrySteps = 16...10_000
@@ -12,7 +12,6 @@ extension Versions {
     private static let keyBytesPerStep = 128
     private static let condemnedListsPerStep = 16
 
-    var bytesMax: Int { summary?.bytesMax ?? .max }
     @inline(__always)
     var newerBytes: Int { bytes &- olderLists.bytes }
     @inline(__always)
@@ -96,8 +95,8 @@ extension Versions {
         {
             if rules.keepsVersionsPerFolder {
                 name.withKey { addGap(.displaced, of: $0, at: removal) }
-            } else if removal.revision > summary?.floor.revision ?? .largest {
-                summary?.floor = removal
+            } else if removal.revision > lastLostRemoval?.revision ?? .empty {
+                lastLostRemoval = removal
             }
         }
         removeList(slot)

@@ -216,7 +216,7 @@ struct EvictionIndex: Sendable {
     ///   - slot: its slot.
     ///   - endsRevision: whether it is known that no further list of its revision follows.
     ///   - entry: returns an entry of the list in a slot.
-    mutating func insert(_ list: VersionList, at slot: Int, endsRevision: Bool, entry: (Int) -> Record) {
+    mutating func insert(_ list: EvictableList, at slot: Int, endsRevision: Bool, entry: (Int) -> Record) {
         let (lastChange, bytes) = (list.lastChange.rawValue, list.storedBytes)
         let isShared = endsRevision && lastChange > latestChange && bytes <= Self.flatListBytesMax
         latestChange = max(latestChange, lastChange)

@@ -35,13 +35,10 @@ public struct RevisionSizes: Sendable {
     }
 }
 
-extension Versions {
+extension VersionLists {
     mutating func noteSize(of changeSet: ChangeSet) {
-        guard rules.evictsIncrementally, summary != nil, changeSet.changes.count > 1 else { return }
-        let count = changeSet.changes.count { change in
-            if case .put(let record, _) = change, record.expiry != .none { return false }
-            return change.previous.map { $0.expiry == .none } ?? true
-        }
+        guard rules.evictsIncrementally, changeSet.changes.count > 1 else { return }
+        let count = changeSet.changes.count(where: \.isBetweenKeptStates)
         if count > 0 { sizes.append((changeSet.revision, count)) }
     }
 }

@@ -1,7 +1,7 @@
 // Keeps a change that exceeds the budget from evicting the versions of other keys (rule 40).
 
 // The work is in proportion to the keys that the entry has changed.
-extension Versions {
+extension VersionLists {
     /// The smallest folders of such a change may keep this fraction of the budget.
     private static let sparedFoldersDivisor = 4
     /// Deeper folders are not told apart, because each level takes a pass over the change.
@@ -56,7 +56,7 @@ private struct ChangedList {
     let sharedDepth: Int16
     var isSpared = false
 
-    init(_ list: VersionList, after previous: VersionList) {
+    init(_ list: EvictableList, after previous: EvictableList) {
         bytes = list.storedBytes
         (depth, sharedDepth) = list.entries[0].withKey { key in
             let shared = previous.entries[0].withKey { commonPrefixCount(key, $0) }

@@ -29,7 +29,7 @@ struct VersionGaps: Sendable {
 
     func gaps(in range: KeyRange) -> [GapExtent] {
         let begun = merged.prefix { gap in range.end.map { gap.begins(before: $0) } ?? true }
-        let folder = range.enclosingFolder
+        let folder = range.enclosingFolder(by: folder(of:))
         let overlapping = begun.filter { gap in
             !gap.ends(before: range.start) && (gap.spansFolders || gap.firstKey.starts(with: folder))
         }
@@ -174,17 +174,12 @@ private struct MergedKeys {
     }
 }
 
-extension Versions {
+extension VersionLists {
     /// The gaps of a cause that overlap a range, with those of format 4.
     func gaps(_ cause: GapCause, in range: KeyRange) -> [GapExtent] {
         let older =
             cause == .vanished ? vanished.gaps(in: range) : cause == .ended ? ended.gaps(in: range) : []
         return older + gaps[Int(cause.rawValue)].gaps(in: range)
-    }
-
-    /// The latest of a moment and of those gaps.
-    func latest(_ cause: GapCause, in range: KeyRange, or moment: WriteMoment) -> WriteMoment {
-        gaps(cause, in: range).reduce(moment) { $1.last.revision > $0.revision ? $1.last : $0 }
     }
 
     /// Whether a key of a range may have changed after a revision without a trace in its versions.
@@ -217,7 +212,7 @@ extension Versions {
             guard gaps[index].isMergeDue(keyCount: tree.count, isBounded: rules.evictsIncrementally),
                 let cause = GapCause(rawValue: UInt64(index))
             else { continue }
-            let (listed, share) = (slots, max(64 << 10, (summary?.bytesMax ?? 0) / 64))
+            let (listed, share) = (slots, max(64 << 10, self.bytesMax / 64))
             let bytesMax = rules.evictsIncrementally ? min(share, VersionGaps.bytesMax) : share
             let expiringMax = rules.evictsIncrementally ? VersionGaps.expiringKeysMax : .max
             var visits = 0

@@ -1,0 +1,74 @@
+// The result of a merge: versions and gaps in the order of their keys (rule 40).
+
+/// The versions that merges have kept. Only the next merge adds or drops any.
+public struct VersionArchive: Sendable {
+    /// By key, and then by revision.
+    public private(set) var versions: [KeptVersion] = []
+    /// The memory of the versions.
+    public private(set) var bytes = 0
+    /// By the raw value of their cause.
+    var gaps = GapCause.allCases.map { _ in KeyGaps() }
+
+    init() {}
+
+    init(_ versions: [KeptVersion], gaps: [KeyGaps]) {
+        (self.versions, self.gaps) = (versions, gaps)
+        bytes = versions.reduce(0) { $0 + $1.bytes }
+    }
+
+    /// The memory of the gaps, which has its own limit.
+    public var gapBytes: Int { gaps.reduce(0) { $0 + $1.bytes } }
+
+    /// All gaps, for a snapshot.
+    public var gapRecords: [Record] {
+        zip(GapCause.allCases, gaps).flatMap { cause, gaps in gaps.all.map { $0.stored(as: cause).record } }
+    }
+
+    /// - Precondition: it follows all other versions.
+    mutating func append(_ version: KeptVersion) {
+        versions.append(version)
+        bytes += version.bytes
+    }
+
+    /// Replaces the versions for which `replacement` returns one with the same key.
+    mutating func replace(at indexes: Range<Int>, _ replacement: (KeptVersion) -> KeptVersion?) {
+        bytes += versions.replace(at: indexes, replacement)
+    }
+
+    /// The positions of the versions in a range. O(log n).
+    func indexes(in range: KeyRange) -> Range<Int> {
+        let first = firstIndex(from: range.start.span, among: versions.indices)
+        return
+            first..<(range.end.map { firstIndex(from: $0.span, among: first..<versions.count) }
+            ?? versions.count)
+    }
+
+    /// The positions of a key's versions.
+    func indexes(of key: Span<UInt8>, among candidates: Range<Int>) -> Range<Int> {
+        let first = firstIndex(from: key, among: candidates)
+        var end = first
+        while end < candidates.upperBound, versions[end].record.withKey({ compareBytes($0, key) == 0 }) {
+            end += 1
+        }
+        return first..<end
+    }
+
+    /// The positions of the versions that have the same key as one of them.
+    func indexes(around index: Int) -> Range<Int> {
+        let name = versions[index].record
+        var (first, end) = (index, index + 1)
+        while first > 0, versions[first - 1].record.hasKey(of: name) { first -= 1 }
+        while end < versions.count, versions[end].record.hasKey(of: name) { end += 1 }
+        return first..<end
+    }
+
+    private func firstIndex(from key: Span<UInt8>, among candidates: Range<Int>) -> Int {
+        var (low, high) = (candidates.lowerBound, candidates.upperBound)
+        while low < high {
+            let middle = (low + high) / 2
+            let isBefore = versions[middle].record.withKey { compareBytes($0, key) < 0 }
+            if isBefore { low = middle + 1 } else { high = middle }
+        }
+        return low
+    }
+}

@@ -1,0 +1,138 @@
+// Merges buffers into the archive, and drops the versions that exceed its limits (rule 40).
+
+/// A pure function from an archive, buffers and a budget to the next archive.
+///
+/// It keeps ten different values per key. If these exceed the budget, each folder gets its ``FolderShares``,
+/// and within a share the oldest versions are dropped. The age of a version is that of the write that ended
+/// it, so a value that was current for a year is new when it is overwritten.
+struct VersionMerge: Sendable {
+    struct Result: Sendable {
+        let archive: VersionArchive
+        /// Whether the budget has taken versions.
+        let hasDisplaced: Bool
+    }
+
+    private let archive: VersionArchive
+    private let buffers: [VersionBuffer]
+    private let omittedCount: Int
+    private let budget: Int
+
+    /// `buffers` has the oldest one first. Their last `omittedCount` versions are left out.
+    init(
+        _ archive: VersionArchive, _ buffers: [VersionBuffer], withoutLast omittedCount: Int = 0, budget: Int
+    ) {
+        (self.archive, self.buffers, self.omittedCount, self.budget) = (
+            archive, buffers, omittedCount, budget
+        )
+    }
+
+    func result() -> Result {
+        var recent: [KeptVersion] = []
+        recent.reserveCapacity(buffers.reduce(0) { $0 + $1.count })
+        for buffer in buffers { buffer.append(to: &recent) }
+        recent.removeLast(omittedCount)
+        recent.sortByKey()
+        var (versions, outline) = lists(with: recent)
+        let count = versions.count
+        let displaced = Self.fit(&versions, outline, into: budget)
+        outline = FolderShares()
+        // The archive lives for long, and an array keeps its capacity.
+        if versions.count < versions.capacity / 2 { versions = versions.map(\.self) }
+        let gaps = zip(GapCause.allCases, archive.gaps).map { cause, old in
+            var gaps = old
+            gaps.insert(recent.lazy.filter { $0.leavesGap(cause) }.map(KeyGap.init))
+            if cause == .displaced { gaps.insert(displaced) }
+            gaps.fit(into: KeyGaps.bytesMax(beside: budget))
+            return gaps
+        }
+        return Result(archive: VersionArchive(versions, gaps: gaps), hasDisplaced: versions.count < count)
+    }
+
+    /// The versions of each key, and the folders of these keys.
+    private func lists(with recent: [KeptVersion]) -> ([KeptVersion], FolderShares) {
+        let older = archive.versions
+        var (all, outline) = ([KeptVersion](), FolderShares())
+        all.reserveCapacity(older.count + recent.count)
+        outline.reserveCapacity(older.count + recent.count)
+        var (i, j) = (0, 0)
+        while i < older.count || j < recent.count {
+            let start = all.count
+            let isOlderFirst =
+                j == recent.count || i < older.count && !recent[j].record.precedes(older[i].record)
+            let name = isOlderFirst ? older[i].record : recent[j].record
+            while i < older.count, older[i].record.hasKey(of: name) {
+                older.prefetch(i + 16)
+                all.append(older[i])
+                i += 1
+            }
+            while j < recent.count, recent[j].record.hasKey(of: name) {
+                recent.prefetch(j + 16)
+                all.extendList(at: start, with: recent[j])
+                j += 1
+            }
+            for index in start..<all.count {
+                outline.append(name, after: index > 0 ? all[index - 1].record : nil, bytes: all[index].bytes)
+            }
+        }
+        return (all, outline)
+    }
+
+    /// Drops the oldest versions of each folder that exceeds its share. Returns the gaps that they leave.
+    private static func fit(
+        _ versions: inout [KeptVersion], _ outline: FolderShares, into budget: Int
+    ) -> [KeyGap] {
+        let shares = outline.exceededShares(of: budget, dividingFrom: budget / 1_024)
+        if shares.isEmpty { return [] }
+        var isDropped = [Bool](repeating: false, count: versions.count)
+        for share in shares {
+            var (last, excess) = lastRevisionToDrop(share, in: versions)
+            for index in share.indexes.joined() {
+                let revision = versions[index].moment.revision
+                isDropped[index] = revision < last || revision == last && excess > 0
+                if revision == last { excess -= versions[index].bytes }
+            }
+        }
+        var (gaps, keptCount) = ([KeyGap](), 0)
+        for index in versions.indices {
+            guard isDropped[index] else {
+                versions.swapAt(keptCount, index)
+                keptCount += 1
+                continue
+            }
+            // A later record tells that its key had earlier values, but not that it was removed before.
+            if versions[index].end != .replaced || versions[index].record.mark == .lost {
+                gaps.append(KeyGap(versions[index]))
+            }
+        }
+        versions.removeLast(versions.count - keptCount)
+        return gaps
+    }
+
+    /// Finds the revision by which the versions of a share add up to its excess, without sorting them.
+    ///
+    /// - Returns: that revision, and the part of the excess that its own versions must cover.
+    private static func lastRevisionToDrop(
+        _ share: FolderShares.Share, in versions: [KeptVersion]
+    ) -> (Revision, excess: Int) {
+        var (low, high, excess) = (UInt64.max, UInt64.min, share.excess)
+        for index in share.indexes.joined() {
+            let revision = versions[index].moment.revision.rawValue
+            (low, high) = (min(low, revision), max(high, revision))
+        }
+        while low < high {
+            let shift = max(0, UInt64.bitWidth - (high - low).leadingZeroBitCount - 11)
+            var sums = [Int](repeating: 0, count: Int((high - low) >> shift) + 1)
+            for index in share.indexes.joined() {
+                let distance = versions[index].moment.revision.rawValue &- low
+                if distance <= high - low { sums[Int(distance >> shift)] += versions[index].bytes }
+            }
+            for sum in sums.prefix(sums.count - 1) {
+                if sum >= excess { break }
+                excess -= sum
+                low += 1 << shift
+            }
+            high = min(high, low + (1 << shift - 1))
+        }
+        return (Revision(low), excess)
+    }
+}

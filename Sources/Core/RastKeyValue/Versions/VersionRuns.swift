@@ -1,0 +1,192 @@
+// The kept versions as an archive and two buffers (rule 40).
+
+/// Keeps versions at the price of one append per write.
+///
+/// A structure that is always sorted and within its budget makes each write search and evict in memory that
+/// has left the processor's cache. So this one does that work in batches, and on another thread.
+///
+/// A write appends the record that it replaces to the **open** buffer. When that has a quarter of the budget
+/// at the end of an entry, it is **sealed**. A ``VersionMerge`` then computes a new **archive** from the
+/// sealed buffer and the present archive; only a merge drops versions. Its result takes effect when the next
+/// buffer is sealed. Another thread thus has a whole buffer's time, and all members switch at the same entry,
+/// however fast they are. A node whose result is not ready by then waits for it, or computes it.
+///
+/// The latest change is always in a buffer, so it can be undone whatever the share of its folder is. A change
+/// that exceeds the budget is merged immediately, and so is everything when the budget is lowered.
+///
+/// **Example.** The budget is 64 MiB, and a version of a 100-byte value takes 224 bytes. Every 75,000
+/// overwrites seal a buffer. The archive holds 300,000 versions, and the buffers up to 150,000 more.
+public struct VersionRuns: Sendable {
+    /// The raw values begin the rows of snapshots.
+    public enum Part: String, CaseIterable, Sendable {
+        case archived, sealed, open
+    }
+
+    public internal(set) var archive = VersionArchive()
+    public private(set) var sealed = VersionBuffer()
+    public private(set) var open = VersionBuffer()
+    private var budget = Versions.defaultBytesMax
+    /// The revision of the last import; 0 without one.
+    private(set) var lastImport = Revision(0)
+    /// The bytes that the entry being applied has added.
+    private var entryBytes = 0
+
+    // These do not belong to the state.
+    private(set) var displacedCount = 0
+    /// Nil until ``takeMerge()``, and again if the merge's input has changed.
+    private var pending: PendingMerge?
+    /// The input of the last merge, which the thread of the next one frees.
+    private var retired: VersionMerge?
+
+    /// A tiny budget must not cause a merge for each write.
+    private static let sealedBytesMin = 2 << 10
+
+    var bytes: Int { archive.bytes + sealed.bytes + open.bytes }
+    var bufferedCount: Int { sealed.count + open.count }
+
+    var hasLists: Bool {
+        func isListed(_ version: KeptVersion) -> Bool { !version.hadExpiry && !version.endsPast }
+        return archive.bytes > 0 || sealed.contains(where: isListed) || open.contains(where: isListed)
+    }
+
+    @inline(__always)
+    mutating func keep(_ old: Record, _ end: KeptVersion.End, at moment: WriteMoment, revisionSize: Int) {
+        if old.expiry != .none {
+            append(
+                KeptVersion(old.marked(.expiring, at: moment), end, at: moment, revisionSize: revisionSize))
+        } else if budget > 0 {
+            append(KeptVersion(old, end, at: moment, revisionSize: revisionSize))
+        } else {
+            displacedCount += 1
+            if end != .replaced { append(KeptVersion(old.lost, .displaced, at: moment)) }
+        }
+    }
+
+    @inline(__always)
+    mutating func append(_ version: KeptVersion) {
+        if version.end == .imported { lastImport = version.moment.revision }
+        open.append(version)
+        entryBytes &+= version.bytes
+    }
+
+    /// Follows each entry. Returns its effort.
+    @inline(__always)
+    mutating func endEntry() -> Int {
+        let added = exchange(&entryBytes, with: 0)
+        guard added > 0, open.bytes >= Versions.bufferBytes(beside: budget) / 2 else { return 0 }
+        return seal(after: added)
+    }
+
+    @inline(never)
+    private mutating func seal(after addedBytes: Int) -> Int {
+        // A merge reads all gaps, which may outweigh a small budget.
+        guard open.bytes >= max(Self.sealedBytesMin, archive.gapBytes / 4) else { return 0 }
+        guard addedBytes <= budget else { return mergeAll() }
+        let merge = VersionMerge(archive, [sealed], budget: budget)
+        if sealed.count > 0 { adopt(pending.take()?.result() ?? merge.result()) }
+        sealed = exchange(&open, with: VersionBuffer())
+        retired = merge
+        return 0
+    }
+
+    /// Merges both buffers now, except the latest change if that fits the budget. Returns its effort.
+    mutating func mergeAll() -> Int {
+        let effort = count / 8
+        let latest = (open.count > 0 ? open : sealed).lastChange(bytesMax: budget)
+        adopt(VersionMerge(archive, [sealed, open], withoutLast: latest.count, budget: budget).result())
+        (sealed, open, pending, retired) = (VersionBuffer(), latest, nil, nil)
+        return effort
+    }
+
+    private mutating func adopt(_ result: VersionMerge.Result) {
+        archive = result.archive
+        if result.hasDisplaced { displacedCount += 1 }
+    }
+
+    @inline(__always)
+    mutating func takeMerge() -> PendingMerge? {
+        guard pending == nil, sealed.bytes > 0 else { return nil }
+        pending = PendingMerge(VersionMerge(archive, [sealed], budget: budget), freeing: retired.take())
+        return pending
+    }
+
+    mutating func setBudget(_ new: Int) {
+        let isLower = new < budget
+        (budget, pending) = (new, nil)
+        if isLower { _ = mergeAll() }
+    }
+
+    /// Replaces the values of a range by marks, and returns their number.
+    mutating func forget(_ range: KeyRange) -> Int {
+        var count = 0
+        func purged(_ version: KeptVersion) -> KeptVersion? {
+            guard version.record.mark == nil, version.record.withKey({ range.contains($0) }) else {
+                return nil
+            }
+            count += 1
+            return version.with(version.record.lost)
+        }
+        archive.replace(at: archive.indexes(in: range), purged)
+        for chunk in 0..<sealed.chunkCount { sealed.replace(inChunk: chunk, purged) }
+        if count > 0 { pending = nil }
+        for chunk in 0..<open.chunkCount { open.replace(inChunk: chunk, purged) }
+        retired = nil
+        return count
+    }
+
+    /// Moves one chunk of each part to new allocations. Returns false if no part has such a chunk.
+    mutating func relocate(chunk: Int) -> Bool {
+        func moved(_ version: KeptVersion) -> KeptVersion? { version.with(version.record.relocated) }
+        (pending, retired) = (nil, nil)
+        let size = VersionBuffer.chunkVersions
+        let archived = (chunk * size..<(chunk + 1) * size).clamped(to: archive.versions.indices)
+        archive.replace(at: archived, moved)
+        if chunk < sealed.chunkCount { sealed.replace(inChunk: chunk, moved) }
+        if chunk < open.chunkCount { open.replace(inChunk: chunk, moved) }
+        return !archived.isEmpty || chunk < max(sealed.chunkCount, open.chunkCount)
+    }
+}
+
+// MARK: - Snapshots
+
+extension VersionRuns {
+    /// The number of versions in all parts.
+    public var count: Int { archive.versions.count + bufferedCount }
+
+    /// The versions of all parts, one part after the other.
+    public subscript(index: Int) -> (part: Part, version: KeptVersion) {
+        let buffered = index - archive.versions.count
+        guard buffered >= 0 else {
+            archive.versions.prefetch(index + 16)
+            return (.archived, archive.versions[index])
+        }
+        return buffered < sealed.count ? (.sealed, sealed[buffered]) : (.open, open[buffered - sealed.count])
+    }
+
+    /// Adds the next version of another store. Returns false if it is out of order.
+    mutating func restore(_ version: KeptVersion, to part: Part) -> Bool {
+        let last = count > 0 ? self[count - 1] : nil
+        let isLater = last?.version.moment.revision ?? .empty <= version.moment.revision
+        switch part {
+        case .archived:
+            let follows = last?.version.record.precedes(version.record) ?? true
+            guard bufferedCount == 0, !version.endsPast,
+                follows || isLater && last?.version.record.hasKey(of: version.record) == true
+            else { return false }
+            archive.append(version)
+        case .sealed:
+            guard open.count == 0, isLater || sealed.count == 0 else { return false }
+            sealed.append(version)
+        case .open:
+            guard isLater || bufferedCount == 0 else { return false }
+            open.append(version)
+        }
+        if version.end == .imported { lastImport = max(lastImport, version.moment.revision) }
+        return true
+    }
+
+    mutating func restore(_ gap: VersionGap, of cause: GapCause) -> Bool {
+        if cause == .imported { lastImport = max(lastImport, gap.moment.revision) }
+        return archive.gaps[Int(cause.rawValue)].restore(KeyGap(stored: gap))
+    }
+}

@@ -1,0 +1,177 @@
+// The archive and the buffers of format 10 keep the promises of rule 40.
+import RastKeyValue
+import RastSnapshot
+import TestSupport
+import Testing
+
+@Suite("archive and buffers of versions")
+struct VersionRunTests {
+    /// Overwrites keys of another folder until both buffers have been merged.
+    private func flush(_ model: inout Modelled, budget: Int) {
+        for number in 0..<budget / 1_000 {
+            model.put("filler/\(number % 3)", String(repeating: "\(number % 10)", count: 1_000))
+        }
+    }
+
+    @Test("repeated values use up no versions, before and after a merge")
+    func repeats() throws {
+        var model = Modelled(events: 1, budget: 100_000)
+        model.put("limits", "good")
+        let good = model.present
+        for _ in 0..<30 { model.put("limits", "bad") }
+        let repeated = PastPoint.revision(Revision(20))
+        model.put("limits", "last")
+        for _ in 0..<2 {
+            #expect(model.values(of: "limits") == ["last", "bad", "good"])
+            #expect(model.plan("limits", to: good) == [1, 0])
+            let then = try model.store.rewound(to: repeated, for: PastKeys(Modelled.folder("limits")))
+            #expect(then.record(Array("limits".utf8).span)?.revision == Revision(3))
+            flush(&model, budget: 100_000)
+            try model.reload()
+        }
+    }
+
+    @Test("an undo ignores the keys whose value its revision has repeated", arguments: [1, 1_000])
+    func undoOfRepeats(events: Int) {
+        var model = Modelled(events: events, budget: 100_000)
+        model.put("same", "2")
+        model.put("changed", "1")
+        model.put(["same", "changed"], "2")
+        let push = model.store.revision
+        model.put("same", "colleague")
+        flush(&model, budget: 100_000)
+        model.undo([push])
+        #expect(["changed", "same"].map { model.values(of: $0).first } == ["1", "colleague"])
+    }
+
+    @Test("no number of multi-key writes in another folder ends an undo", .needsOptimisation)
+    func busyQueue() throws {
+        var model = Modelled(events: 10, budget: 1 << 20)
+        let keys = (0..<200).map { "shop/config/\($0)" }
+        for value in ["good", "bad"] { model.put(keys, value) }
+        let push = model.store.revision
+        for job in 0..<55_000 {
+            model.put(["shop/queue/\(job)/body", "shop/queue/\(job)/claim"], "x")
+            model.delete(prefix: "shop/queue/\(job)/")
+        }
+        try model.reload()
+        model.undo([push])
+        #expect(keys.allSatisfy { model.values(of: $0).first == "good" })
+    }
+
+    /// With a search of the whole buffer for each key, it would take hours.
+    @Test("a view finds each key of a large buffer at once", .needsOptimisation, .timeLimit(.minutes(10)))
+    func largeBuffer() {
+        var model = Modelled(events: 1, budget: 1 << 30)
+        let batches = (0..<300).map { batch in (0..<1_000).map { "\(batch)/\($0)" } }
+        for value in ["1", "2"] { for keys in batches { model.put(keys, value) } }
+        let view = model.store.versions.view(of: .all)
+        for _ in 0..<10 {
+            let found = batches.joined().count { view.list(of: Array($0.utf8).span).entries.count == 1 }
+            #expect(found == 300_000)
+        }
+    }
+
+    @Test("an undo is refused if a merge has dropped some keys of its revision")
+    func partlyDropped() {
+        var model = Modelled(events: 1, budget: 50_000)
+        model.put(["busy/a", "quiet/a"], "1")
+        model.apply {
+            let steps: [Transaction.Step] = ["busy/a", "quiet/a"].map { .delete(key: Array($0.utf8)) }
+            Command.append(Transaction(then: steps), at: $0, to: &$1)
+        }
+        let deletion = model.store.revision
+        for number in 0..<1_000 { for value in ["1", "2"] { model.put("busy/\(number)", value) } }
+        #expect(model.values(of: "busy/a").isEmpty && model.values(of: "quiet/a") == ["delete", "1"])
+        #expect(model.undo([deletion]) == .undoRefused(.unknown(deletion)))
+    }
+
+    @Test("the latest change can be undone if it fits the budget, whatever its folder's share is")
+    func latestChange() {
+        var model = Modelled(events: 1, budget: 100_000)
+        let keys = (0..<200).map { "large/\($0)" }
+        model.put(keys, String(repeating: "x", count: 300))
+        for number in 0..<900 { for value in ["1", "2"] { model.put("\(number % 9)/\(number)", value) } }
+        model.delete(prefix: "large/")
+        model.undo([model.store.revision])
+        #expect(model.store.count(in: Modelled.folder("large/")) == 200)
+    }
+
+    @Test("deletes of any size leave an equal share to the folder beside them", arguments: [130, 500])
+    func equalShare(count: Int) {
+        var model = Modelled(events: 1, budget: 100_000)
+        let (keys, value) = ((0..<100).map { "app/\($0)" }, String(repeating: "x", count: 300))
+        model.put(keys, value)
+        let good = model.present
+        model.put(keys, "bad")
+        for round in 0..<5 {
+            model.put((0..<count).map { "logs/\(round)-\($0)/x" }, value)
+            model.delete(prefix: "logs/")
+        }
+        #expect(model.store.versions.displacedCount > 0)
+        #expect(model.plan("app/", to: good) == [100, 0])
+    }
+
+    @Test("a store is emptied within the planned memory", arguments: [1, 40, 1_000])
+    func memory(keysPerDelete: Int) {
+        let budget = 100_000
+        var model = Modelled(events: 1, budget: budget)
+        for folder in 0..<3_000 / keysPerDelete {
+            model.put((0..<keysPerDelete).map { "\(folder)/\($0)" }, String(repeating: "x", count: 100))
+        }
+        let entryBytes = min(budget, keysPerDelete * 224)
+        for folder in 0..<3_000 / keysPerDelete {
+            model.delete(prefix: "\(folder)/")
+            #expect(
+                model.store.versions.bytes <= budget + Versions.bufferBytes(beside: budget) + 2 * entryBytes)
+        }
+        #expect(model.store.versions.displacedCount > 0)
+    }
+
+    @Test("a purge removes a value from every part, also while its merge is under way", arguments: 0..<8)
+    func purge(after writes: Int) throws {
+        var model = Modelled(events: 1, budget: 100_000)
+        for value in ["secret", "other"] { model.put("password", value) }
+        flush(&model, budget: writes * 10_000)
+        model.store.takeMerge()?.run()
+        model.apply { Command.appendForget(KeyRange(key: Array("password".utf8)), at: $0, to: &$1) }
+        for _ in 0..<3 {
+            #expect(offsets(of: Array("secret".utf8), in: encoded(model.store)).isEmpty)
+            flush(&model, budget: 25_000)
+        }
+        try model.reload()
+    }
+
+    @Test("the activation keeps every version of a full budget", arguments: [1, 3, 12], [1, 100, 3_000])
+    func activation(depth: Int, valueBytes: Int) throws {
+        var model = Modelled(events: 1, budget: 100_000, format: 9)
+        let keys = (0..<min(1_000, 100_000 / valueBytes)).map { "\($0 % 7)/\($0)" }
+        for (number, key) in keys.enumerated() {
+            for round in 0...depth { model.put(key, String(repeating: "\(round % 10)", count: valueBytes)) }
+            if number % 5 == 0 { model.put(key, "t", .ttl(milliseconds: 60_000)) }
+            if number % 3 == 0 { model.delete(prefix: key) }
+        }
+        try #require(model.store.versions.displacedCount > 0)
+        let listed = { keys.map { model.store.lastVersions(of: Array($0.utf8)).map(\.record) } }
+        let (before, earliest) = (listed(), model.store.earliestStates(in: .all).read.moment)
+        model.activate(format: 10)
+        try model.reload()
+        #expect(listed() == before)
+        #expect(model.store.earliestStates(in: .all).read.moment == earliest)
+    }
+
+    @Test("a budget holds at least as many versions as in format 9", arguments: [1, 10], [1, 100, 5_000])
+    func capacity(depth: Int, valueBytes: Int) {
+        let counts = [9, 10].map { format in
+            var model = Modelled(events: 1, budget: 200_000, format: format)
+            let keys = (0..<600_000 / (valueBytes + 100) / depth).map { "app/\($0)" }
+            for key in keys {
+                for round in 0...depth {
+                    model.put(key, String(repeating: "\(round % 10)", count: valueBytes))
+                }
+            }
+            return keys.reduce(0) { $0 + model.values(of: $1).count - 1 }
+        }
+        #expect(counts[1] >= counts[0])
+    }
+}

@@ -67,6 +67,7 @@ struct LockRouteTests {
             ("/lock/a?wait=11m", "", "bad_request"), ("/lock/a?ttl=5s&lease=7", "", "bad_request"),
             ("/lock/a?wait=1s&after=1", "", "unknown_parameter"), ("/lock/a?lease=7", "", "lease_not_found"),
             ("/lock/lock/a", "", "bad_key"), ("/election/election/a", "", "bad_key"),
+            ("/lock/election/a", "", "bad_key"), ("/election/lock/a", "", "bad_key"),
             ("/lock/a", "Idempotency-Key: k\r\n", "bad_request"),
             ("/lock/a", "If-None-Match: *\r\n", "bad_request"),
             ("/lock/" + String(repeating: "n", count: 994), "", "bad_key"),
@@ -151,6 +152,44 @@ struct LockRouteTests {
         #expect(entries - before == 6)
     }
 
+    @Test("only the first in line gets its long lease early, so that a handover takes no grant")
+    func earlyGrant() throws {
+        let lease = try hold()
+        let (first, second) = try (waiter("wait=5m&ttl=11s"), waiter("wait=5m&ttl=1h"))
+        var granted: [UInt64: String] = [:]
+        store.forEachLease {
+            granted[$0.ttlMilliseconds] = "\($0.id)"
+            return true
+        }
+        #expect(store.leaseCount == 4)
+        let before = entries
+        node.wait(for: .milliseconds(32_500), step: .milliseconds(500))
+        #expect(entries == before)
+        try release(lease)
+        let next = try #require(try first.response()).lockLease
+        #expect(next == granted[11_000])
+        #expect(try node.ask("GET /leases/\(next)").text.contains(#""remaining":11,"#))
+        #expect(store.leaseCount == 3)
+        second.close()
+        #expect(store.leaseCount == 1)
+    }
+
+    @Test("a waiter whose long lease is revoked keeps its place", arguments: [0, 5_000] as [UInt64])
+    func earlyGrantRevoked(milliseconds: UInt64) throws {
+        let lease = try hold()
+        let (first, second) = try (waiter("wait=5m&ttl=11s"), waiter())
+        var granted = ""
+        store.forEachLease {
+            if $0.ttlMilliseconds == 11_000 { granted = "\($0.id)" }
+            return true
+        }
+        try release(granted)
+        node.wait(for: .milliseconds(milliseconds), step: .milliseconds(500))
+        try release(lease)
+        #expect(try first.response()?.status == 201)
+        #expect(try second.response() == nil)
+    }
+
     @Test(
         "deleting the key of a holder that has waited frees the lock",
         arguments: ["ttl=9s", "ttl=1h", "lease=900"])
@@ -216,9 +255,9 @@ struct LockRouteTests {
     func timeout() throws {
         let lease = try hold()
         try grant(900)
-        let clients = try [waiter("wait=2s"), waiter("wait=2s&lease=900")]
+        let clients = try ["ttl=1h", "ttl=10s", "lease=900"].map { try waiter("wait=2s&\($0)") }
         node.wait(for: .milliseconds(2_100))
-        #expect(try clients.map { try $0.response()?.status } == [409, 409])
+        #expect(try clients.map { try $0.response()?.status } == [409, 409, 409])
         #expect(store.leaseCount == 2)
         let later = try waiter()
         try release(lease)
@@ -246,7 +285,7 @@ struct LockRouteTests {
     }
 
     @Test(
-        "a client that leaves during any step leaves no lease behind", arguments: 0..<7,
+        "a client that leaves during any step leaves no lease behind", arguments: 0..<9,
         [(false, false), (false, true), (true, false), (true, true)])
     func disconnect(iterations: Int, situation: (isHeld: Bool, isReset: Bool)) throws {
         let isHeld = situation.isHeld

@@ -15,7 +15,8 @@ internal import RastWire
 /// one waiter.
 ///
 /// The place of a waiter whose node has failed stays until its lease expires. So if the client asks for a TTL
-/// above 10 s, the place gets a *waiting lease* of 10 s, and the requested lease is granted at the take.
+/// above 10 s, the place gets a *waiting lease* of 10 s. The requested lease is granted once the waiter is
+/// first in line, so that the handover does not wait for it. Until the take, it has no key to block anyone.
 ///
 /// Any step can fail with an unknown outcome, and a client with its own lease may repeat its request on
 /// another node while this one is still open. The call therefore does not remember how far it has come.
@@ -151,16 +152,16 @@ final class LockCall: CallHandler {
 
     // Decisions -------------------------------------------------------------------------------------------
 
-    /// The store must have the grants of the leases, and every key that this call is known to have created.
+    /// The store must have the grant of the place's lease, and every key that this call is known to have
+    /// created. It may lack a later grant, so only the leader can tell that such a lease has expired.
     private func decide(in store: Store, _ call: borrowing CallContext) {
         if endsWithoutClient(call) { return }
         let holder = queue.holder(in: store)
-        if let lease {
-            guard let found = store.lease(lease) else { return leaseEnded(lease, call) }
-            ttlMilliseconds = found.ttlMilliseconds
-            if let holder, holder.lease == lease { return acquired(at: holder.createdRevision, lease, call) }
+        if let own = lock.lease.flatMap({ store.lease($0) }) { ttlMilliseconds = own.ttlMilliseconds }
+        if let lease, let holder, holder.lease == lease {
+            return acquired(at: holder.createdRevision, lease, call)
         }
-        if let waitingLease, store.lease(waitingLease) == nil { return leaseEnded(waitingLease, call) }
+        if let placeLease, store.lease(placeLease) == nil { return leaseEnded(placeLease, call) }
         let place = placeLease.flatMap { queue.place(of: $0, in: store) }
         hasPlace = place != nil
         hasJoined = hasJoined || hasPlace
@@ -172,6 +173,7 @@ final class LockCall: CallHandler {
             return giveUp(obstacle, store.revision, call)
         }
         if call.now >= renewAt { return execute(.renew(lease: placeLease), call) }
+        if lease == nil, ahead.key == queue.key { return execute(.grant(for: .lock), call) }
         guard call.changes.mayWait(on: nil) else { return }
         let now = EventID.end(of: store.revision)
         call.changes.subscribe(to: .key(ahead.key), after: now, nil)
@@ -189,11 +191,12 @@ final class LockCall: CallHandler {
         if endsWithoutClient(call) { return }
         switch (step, outcome) {
         case (.grant(.place), .granted): join(call)
-        case (_, .granted): take(call)
+        case (_, .granted): if hasPlace { read(.afterOwnWrites, call) } else { take(call) }
         case (.write(.take(let lease, _)), .done(let revision)): acquired(at: revision, lease, call)
-        case (.renew, .done(let revision)):
+        case (.renew(let renewed), .done(let revision)):
             if case .confirming(let lease, let fence) = state { return respond(fence, lease, revision, call) }
-            scheduleRenewal()
+            if renewed == placeLease { scheduleRenewal() }
+            if let lease, lease != renewed { return execute(.renew(lease: lease), call) }
             read(.afterOwnWrites, call)
         case (_, .done): read(.afterOwnWrites, call)
         case (_, .conditionFailed): read(.current, call)
@@ -295,7 +298,7 @@ final class LockCall: CallHandler {
     private func respond(
         _ fence: Revision, _ lease: UInt64, _ revision: Revision, _ call: borrowing CallContext
     ) {
-        call.caller?.audit { $0.revision = fence }
+        call.caller?.audit { ($0.revision, $0.lease) = (fence, "\(lease)") }
         call.respond {
             $0.appendAcquired(
                 key: queue.key, fence: fence, lease: lease, ttlMilliseconds: ttlMilliseconds,

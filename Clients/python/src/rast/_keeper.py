@@ -27,14 +27,14 @@ class Keeper:
         self._revocations = Scheduler(16, delays_exit=True)
         self.pending_revocations: set[Future[None]] = set()
 
-    async def release(self, client: Cluster, revoke: Callable[[], Coroutine[Any, Any, None]]) -> None:
+    async def release(self, client: Cluster, revoke: Callable[[], Coroutine[Any, Any, object]]) -> None:
         """Runs a revocation to its end. Cancelling the caller ends only its wait."""
         if client.runtime.is_blocking:
             await revoke()
         else:
             await client.runtime.join([self.start_revocation(revoke)])
 
-    def start_revocation(self, revoke: Callable[[], Coroutine[Any, Any, None]]) -> Future[None]:
+    def start_revocation(self, revoke: Callable[[], Coroutine[Any, Any, object]]) -> Future[None]:
         def work() -> None:
             try:
                 complete(revoke())

@@ -82,20 +82,25 @@ class Lease:
                 return True
         return False
 
-    async def revoke(self, keeper: Keeper, client: Cluster, timeout: float = UPKEEP_SECONDS_MAX) -> None:
+    async def revoke(self, keeper: Keeper, client: Cluster, timeout: float = UPKEEP_SECONDS_MAX) -> int | None:
         """Deletes the key, unless another client has written it since. If that fails, the key expires.
 
-        It blocks the calling thread, and works even if `client` has been closed.
+        It blocks the calling thread, and works even if `client` has been closed. Returns the number of deleted keys,
+        or None if that is unknown.
         """
         try:
-            with ignoring("lease_not_found", "cluster_changed"):
-                await keeper.cluster.send(Request(
-                    "DELETE", f"/leases/{self.id}", timeout=min(max(self.ttl / 2, 2), timeout), lane=REVOCATIONS,
-                    cluster_id=self.cluster_id, is_idempotent=True))
+            reply = await keeper.cluster.send(Request(
+                "DELETE", f"/leases/{self.id}", timeout=min(max(self.ttl / 2, 2), timeout), lane=REVOCATIONS,
+                cluster_id=self.cluster_id, is_idempotent=True))
+            return int(json.loads(reply.body)["deleted"])
         except RastError as error:
+            if error.code in ("lease_not_found", "cluster_changed"):
+                return None if error.may_be_applied else 0
             logger.warning("rast: cannot revoke the lease of %r, so it will expire: %s", self.key, error)
-        if client.runtime.is_closed:
-            keeper.close_idle_connections()
+            return None
+        finally:
+            if client.runtime.is_closed:
+                keeper.close_idle_connections()
 
     async def abandon(self, keeper: Keeper, client: Cluster, error: BaseException) -> None:
         """Revokes the lease of a failed call. An outage must not keep the caller for longer than its timeout."""

@@ -38,6 +38,8 @@ class Tenure:
         self.is_over = False
         self.is_lost = False
         """Whether the lock ended before its release. An outage that the lock has survived does not count."""
+        self.is_lease_shared = False
+        """Whether the application has asked for the lease, and so may have attached keys to it."""
         self._fence = fence
         self._cluster = cluster
         self._keeper = keeper
@@ -58,8 +60,15 @@ class Tenure:
             await self._keeper.release(self._cluster, self._check_and_revoke)
 
     async def _check_and_revoke(self) -> None:
-        """The revocation's response cannot reveal a loss: a retry finds no lease, and a lease may have other keys."""
+        """Usually the lease can have no key but the lock's, so a revocation that deletes nothing reveals a loss.
+
+        Otherwise a renewal checks the key first. It also does if the lease may have expired, because a revocation whose
+        response is lost would then leave the question open.
+        """
         may_have_expired = self.lease.time_left <= 0
+        if not (self.is_lost or self.is_lease_shared or self.lease.has_unanswered_write or may_have_expired):
+            self.is_lost = await self.lease.revoke(self._keeper, self._cluster) == 0
+            return
         try:
             self.is_lost = self.is_lost or not await self._renew(LAST_CHECK_SECONDS, REVOCATIONS)
         except RastError:
@@ -123,7 +132,10 @@ class BaseLock:
     @property
     def lease(self) -> str:
         """Keys that are written with this lease are deleted when the lock is released."""
-        return self._tenure.lease.id if self._tenure else ""
+        if not self._tenure:
+            return ""
+        self._tenure.is_lease_shared = True
+        return self._tenure.lease.id
 
     @property
     def valid_until(self) -> float:

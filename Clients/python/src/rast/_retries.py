@@ -206,7 +206,7 @@ class RetryPlan:
                 may_be_applied=code not in NOT_APPLIED_CODES and problem.get("outcome") != "not_applied",
                 is_timeout=reply.status == 504, is_tls_mismatch=code == "tls_required",
                 is_overload=retry_after > 0, retry_after=retry_after)
-        if code in SETTLING_CODES:
+        if code in SETTLING_CODES and self._has_key:
             self.is_in_doubt = False
         elif code == "already_applied":
             # An earlier attempt has succeeded, and its response was too large to store.

@@ -160,7 +160,7 @@ async def a_full_table_is_reported_and_blocks_no_lock(kind, name):
             return 429, {"code": "idempotency_full"}
         if request.command == "GET":
             return 404, {"code": "key_not_found"}
-        return 200, {"id": "7", "revision": 2, "keys": ["lock/a"]}
+        return 200, {"id": "7", "revision": 2, "keys": ["lock/a"], "deleted": 1}
 
     with FakeNode(respond) as node:
         client = kind(node.url)
@@ -176,7 +176,7 @@ async def failing_calls_do_not_move_renewals_to_another_node(kind, name):
             return (503, {}) if request.server is first else WRITTEN
         if "/keepalive" in request.path:
             renewing_nodes.append(request.server)
-        return 200, {"id": "7", "revision": 2, "keys": ["lock/a"]}
+        return 200, {"id": "7", "revision": 2, "keys": ["lock/a"], "deleted": 1}
 
     renewing_nodes = []
     with FakeNode(respond) as first, FakeNode(respond) as second:
@@ -353,6 +353,15 @@ async def deleting_a_lock_admits_the_next_waiter(kind, name):
             raise InterruptedError("the block's own error")
 
 
+async def a_release_detects_a_loss_at_the_last_moment(kind, name):
+    client, other, key = kind(), Rast(), f"lock/{name}"
+    for lose in [lambda: other.delete(key), lambda: other.call("DELETE", f"/leases/{other.entry(key).lease}"),
+                 lambda: other.put(key, "another holder")]:
+        with check.assertRaisesRegex(RastError, "lock_lost"):
+            async with client.lock(key, ttl=600):
+                lose()
+
+
 async def a_token_without_grants_for_the_queue_can_lock(kind, name):
     client = kind(token=os.environ["LOCK_ONLY_TOKEN"])
     await asyncio.gather(*(take_lock(client, f"lock/{name}", timeout=20) for _ in range(10)))
@@ -365,6 +374,7 @@ BOTH_CLIENTS = [
     an_outage_is_reported_and_closing_ends_every_wait, a_balancer_that_forgets_its_connections_costs_one_timeout,
     updates_lose_nothing_and_keep_the_lease_and_type, waiters_acquire_a_lock_in_order_and_name_their_process,
     deleting_a_lock_admits_the_next_waiter, a_token_without_grants_for_the_queue_can_lock,
+    a_release_detects_a_loss_at_the_last_moment,
     failing_calls_do_not_move_renewals_to_another_node, a_write_is_never_repeated_without_its_key,
     a_quiet_view_stays_current_and_a_slow_follower_skips_to_the_latest_state,
     a_view_keeps_a_key_whose_text_equals_that_of_a_deleted_one, a_view_reports_a_watch_that_delivers_nothing,
@@ -414,6 +424,23 @@ class ApplicationTests(unittest.TestCase):
         before = log_index()
         asyncio.run(compete("lock/busy"))
         self.assertLessEqual(log_index() - before, 5 * 100)
+
+    def test_a_release_takes_one_request_and_a_lost_response_is_no_loss(self):
+        def respond(request):
+            requests.append(f"{request.command} {request.path.partition('?')[0]}")
+            if request.command == "DELETE":
+                return next(revocations)
+            return 200, {"id": "7", "revision": 2, "keys": ["lock/a"]}
+
+        requests = []
+        revocations = iter([(200, {"deleted": 1}), (None, {}), (404, {"code": "lease_not_found"})])
+        # Periodic renewals would appear among the requests.
+        with FakeNode(respond) as node, mock.patch("rast._locks.Tenure.start"):
+            for _ in range(2):
+                with Rast(node.url).lock("lock/a", ttl=600):
+                    pass
+        acquisition = ["POST /leases", "POST /lock/a", "DELETE /leases/7"]
+        self.assertEqual(requests, [*acquisition, *acquisition, "DELETE /leases/7"])
 
     def test_a_lock_is_not_held_after_a_long_suspend(self):
         with Rast().lock("lock/suspended", ttl=600) as lock, mock.patch("rast._leases.Lease.renew"):

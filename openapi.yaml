@@ -1388,7 +1388,7 @@ paths:
         required: true
         description: >-
           The rest of the path, encoded like a key. The whole key, such as `lock/nightly`, has at most 998 bytes. The
-          name must not start with the first segment of the path again.
+          name must not start with `lock/` or `election/`.
         schema: { type: string, minLength: 1, maxLength: 993 }
         example: nightly
     get:

@@ -82,7 +82,9 @@ export function checkLockKey(key) {
   checkType('key', key, 'string');
   const [, kind, name] = /^(lock|election)\/(.+)$/s.exec(key) ?? [];
   if (!kind) throw new TypeError("a lock's key must be lock/NAME or election/NAME: `rast lock NAME` uses lock/NAME");
-  if (name.startsWith(`${kind}/`)) throw new TypeError(`a lock's key must start with ${kind}/ only once`);
+  if (/^(lock|election)\//.test(name)) {
+    throw new TypeError(`a lock's key must start with lock/ or election/ only once, as in ${JSON.stringify(name)}`);
+  }
   // A URL cannot contain these path segments.
   if (name === '.' || name === '..') throw new TypeError(`a lock cannot have the name '${name}'`);
 }

@@ -52,7 +52,8 @@ export async function update(cluster, key, change, options) {
   } catch (error) {
     if (!conflicts || !hasCode(error, 'unreachable') || /** @type {RastError} */ (error).mayBeApplied) throw error;
     const { detail } = /** @type {RastError} */ (error);
-    throw new RastError('condition_failed', `other writes interfered ${conflicts} times until the timeout (${detail})`);
+    const count = conflicts === 1 ? 'once' : `${conflicts} times`;
+    throw new RastError('condition_failed', `other writes interfered ${count} until the timeout (${detail})`);
   } finally {
     signal.abort();
   }

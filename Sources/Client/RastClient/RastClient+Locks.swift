@@ -25,7 +25,7 @@ public struct RastLock: Hashable, Sendable {
 extension RastClient {
     /// Waits for a lock, runs `body`, and releases the lock. It excludes `rast lock NAME` too.
     ///
-    /// The lock's key is `lock/NAME`, so a name that starts with `lock/` is an invalid argument.
+    /// The lock's key is `lock/NAME`. A name that starts with `lock/` or `election/` is an invalid argument.
     ///
     /// Clients get the lock in order of arrival. It is not reentrant. After `wait`, the call throws
     /// ``RastError/lockHeld``. If the lock is lost, `body` is cancelled, and the call throws

@@ -17,10 +17,16 @@ package struct LockKeys: Sendable {
 
     /// Why a name cannot be used, as a sentence; nil if it can.
     ///
-    /// Other clients take a lock's key instead of its name. With `lock/a` as its name, this client would
-    /// use the key `lock/lock/a`, and run at the same time as they do.
+    /// Other clients take a lock's key instead of its name. With `lock/a` or `election/a` as its name, this
+    /// client would use the key `lock/lock/a` or `lock/election/a`, and run at the same time as they do.
     package static func refusal(kind: String = "lock", name: String) -> String? {
         if name.isEmpty { return "The name of the \(kind) must not be empty." }
+        let other = kind == "lock" ? "election" : "lock"
+        if name.utf8.starts(with: "\(other)/".utf8) {
+            return "The name of the \(kind) must not start with \"\(other)/\". It would not exclude "
+                + "the clients that use the key \(quoted(Array(name.utf8))), because rast adds "
+                + "\"\(kind)/\" to the name. Choose another name."
+        }
         let prefix = "\(kind)/".utf8
         guard name.utf8.starts(with: prefix) else { return nil }
         return "The name of the \(kind) must not start with \"\(kind)/\", which rast adds to form its key. "

@@ -117,7 +117,8 @@ def wrong_arguments_send_nothing(site, rast):
             start("put", "k", "v", if_revision=4, if_absent=True), start("put", "k", "v", headers={"A": "b\r\nC: d"}),
             start("list", None), start("list", "\ud800"), start("watch", "k", since="soon"),
             start("lock", "lock/k", ttl=0.01), start("lock", "lock/k", timeout="5s"),
-            *(start("lock", key) for key in ("", "report", "jobs/report", "lock", "lock/", "lock/..", "lock/lock/a")),
+            *(start("lock", key) for key in ("", "report", "jobs/report", "lock", "lock/", "lock/..")),
+            *(start("lock", f"{a}/{b}/k") for a in ("lock", "election") for b in ("lock", "election")),
             start("follow", None), start("delete_prefix", "k", partial="no"),
             start("register", "k", 8080), start("call", "GET", "status")]
         for each in calls:

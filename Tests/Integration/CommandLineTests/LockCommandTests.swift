@@ -121,6 +121,7 @@ extension CLI {
             let shell = try ShellSession()
             try shell.run("rast lock '' --endpoints \(server.url) -- true", 2, "must not be empty")
             try shell.run("rast lock lock/a --endpoints \(server.url) -- true", 2, #"use the name "a""#)
+            try shell.run("rast lock election/a --endpoints \(server.url) -- true", 2, #"key "election/a""#)
             #expect(server.requests.isEmpty)
         }
 

@@ -71,9 +71,11 @@ def lock_path(key: str) -> str:
     """Other spellings are refused: the same word would name different locks here and in `rast lock`."""
     check_type("key", key, str)
     route, _, name = key.partition("/")
-    if route not in ("lock", "election") or name in ("", ".", "..") or name.startswith(f"{route}/"):
+    if route not in ("lock", "election") or name in ("", ".", ".."):
         raise ValueError("the key of a lock must be 'lock/NAME', where NAME is as in `rast lock NAME`, "
                          "or 'election/NAME'")
+    if name.startswith(("lock/", "election/")):
+        raise ValueError(f"the key of a lock must start with 'lock/' or 'election/' only once, as in {name!r}")
     return key_path(name, route)
 
 

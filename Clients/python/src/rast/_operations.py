@@ -180,7 +180,8 @@ async def _update(
     except RastError as error:
         if not conflicts or error.code != "unreachable" or error.may_be_applied:
             raise
-        detail = f"other writes interfered {conflicts} times until the timeout ({error.detail})"
+        count = "once" if conflicts == 1 else f"{conflicts} times"
+        detail = f"other writes interfered {count} until the timeout ({error.detail})"
     raise RastError("condition_failed", detail)
 
 

@@ -25,8 +25,8 @@ public struct LockQueue: Sendable {
         guard !name.isEmpty else {
             throw Refusal(400, .badKey, "The name is empty: use a path such as /lock/nightly.")
         }
-        guard !name.starts(with: folder) else {
-            let text = String(decoding: folder, as: UTF8.self)
+        // Clients that take a key instead of a name would read such a name as another lock.
+        if let text = ["lock/", "election/"].first(where: { name.starts(with: $0.utf8) }) {
             throw Refusal(
                 400, .badKey,
                 "The name must not start with \"\(text)\". The path is the key: /\(text)NAME uses the key "

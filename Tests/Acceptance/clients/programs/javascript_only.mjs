@@ -197,7 +197,7 @@ await test('a lock does not count as held after a suspend', async () => {
 });
 
 await test('a lock names its holder, and keeps its value', async () => {
-  for (const key of ['lock/named/a b', 'election/a/../%2F?', 'lock/election/a', `lock/${'long'.repeat(248)}`]) {
+  for (const key of ['lock/named/a b', 'election/a/../%2F?', 'lock/elections/a', `lock/${'long'.repeat(248)}`]) {
     const entry = await rast.lock(key, () => rast.entry(key), { value: 'mine' });
     assert.equal(entry.value, 'mine');
     assert.match(entry.contentType, new RegExp(`^text/plain; process=${process.pid}; host=.`));

@@ -93,11 +93,11 @@ struct LockTests {
     func names() async throws {
         let server = try ScriptedServer(.response(500))
         let client = try client(of: server.url)
-        for name in ["", "lock/a"] {
+        for name in ["", "lock/a", "election/a"] {
             #expect(await failure { try await client.withLock(name) { _ in } } == "invalidArgument")
+            let election = await failure { try await client.withLeadership(of: name, value: "") { _ in } }
+            #expect(election == "invalidArgument")
         }
-        let election = await failure { try await client.withLeadership(of: "election/a", value: "") { _ in } }
-        #expect(election == "invalidArgument")
         #expect(server.requests.all.isEmpty)
     }
 

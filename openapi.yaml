@@ -71,6 +71,9 @@ paths:
         - $ref: '#/components/parameters/After'
         - $ref: '#/components/parameters/At'
         - $ref: '#/components/parameters/History'
+        - $ref: '#/components/parameters/From'
+        - $ref: '#/components/parameters/To'
+        - $ref: '#/components/parameters/By'
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
         - $ref: '#/components/parameters/IfMatch'
@@ -149,6 +152,9 @@ paths:
         - $ref: '#/components/parameters/After'
         - $ref: '#/components/parameters/At'
         - $ref: '#/components/parameters/History'
+        - $ref: '#/components/parameters/From'
+        - $ref: '#/components/parameters/To'
+        - $ref: '#/components/parameters/By'
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
         - $ref: '#/components/parameters/IfMatch'
@@ -337,7 +343,12 @@ paths:
         - $ref: '#/components/parameters/After'
         - $ref: '#/components/parameters/At'
         - $ref: '#/components/parameters/History'
+        - $ref: '#/components/parameters/From'
+        - $ref: '#/components/parameters/To'
+        - $ref: '#/components/parameters/By'
+        - { name: diff, in: query, description: 'Returns the differences between the states `from` and `to`, which defaults to the present. Not with `history`, `at`, `wait` or `keys`.', schema: { type: boolean, default: false } }
         - { name: expiring, in: query, description: 'With `history`: `expiring=no` leaves out the writes that give a key a TTL or lease, and the removals of such keys.', schema: { type: boolean, default: true } }
+        - { name: busy, in: query, description: 'With `history`: `busy=no` leaves out the revisions that changed only busy folders, and names those folders in the field `busy`. A folder is busy if more than 100 of the selected revisions changed it. Nothing is left out if no change would remain.', schema: { type: boolean, default: true } }
         - { name: earliest, in: query, description: 'With `history`: `earliest=no` leaves out the field `earliest`, for which the node reads all keys that were updated since that state.', schema: { type: boolean, default: true } }
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
@@ -361,7 +372,7 @@ paths:
             Rast-Leader-Contact: { $ref: '#/components/headers/Rast-Leader-Contact' }
           content:
             application/json:
-              schema: { oneOf: [{ $ref: '#/components/schemas/Page' }, { $ref: '#/components/schemas/Changes' }] }
+              schema: { oneOf: [{ $ref: '#/components/schemas/Page' }, { $ref: '#/components/schemas/Changes' }, { $ref: '#/components/schemas/Differences' }] }
               examples:
                 whole:
                   summary: prefix=app/
@@ -2180,6 +2191,21 @@ components:
         Returns the last 10 versions of a key, even of a deleted one. For a list, returns the newest revisions that
         changed its keys, 100 unless `limit` is given. Not with `at` or `wait`.
       schema: { type: boolean, default: false }
+    From:
+      name: from
+      in: query
+      description: 'With `history`: only the changes after this state. With `diff`: the old state.'
+      schema: { $ref: '#/components/schemas/Moment' }
+    To:
+      name: to
+      in: query
+      description: 'With `history`: only the changes up to and including this state, which is not earlier than `from`. With `diff`: the new state.'
+      schema: { $ref: '#/components/schemas/Moment' }
+    By:
+      name: by
+      in: query
+      description: 'With `history`: only the changes made with the token of this name.'
+      schema: { type: string, minLength: 1 }
     Purge:
       name: history
       in: query
@@ -2589,7 +2615,7 @@ components:
     Event:
       type: object
       description: >-
-        One line of a watch. Puts have the fields of an entry. Other events have only the first four fields.
+        One line of a watch. Puts have the fields of an entry. Other events have only the first four fields, and `by`.
       required: [event, id, revision]
       additionalProperties: true
       properties:
@@ -2605,6 +2631,7 @@ components:
         lease: { type: string, pattern: '^[1-9][0-9]{0,18}$' }
         ttl: { description: The remaining seconds when the event is sent., type: integer, format: int64, minimum: 0 }
         keyBase64: { type: string, description: 'The exact key, if a client of etcd has written one that is not UTF-8.' }
+        by: { $ref: '#/components/schemas/Writer' }
         previous: { $ref: '#/components/schemas/Entry' }
         oldest: { description: '`lagging`: the oldest valid `since`.', $ref: '#/components/schemas/Revision' }
     Time: { type: string, format: date-time, description: 'A second of the leader''s clock (RFC 3339). In a request, it may have a fraction.' }
@@ -2620,7 +2647,7 @@ components:
         versions:
           type: array
           description: The newest is first.
-          maxItems: 10
+          maxItems: 11
           items:
             type: object
             description: Only a `put` has the fields of an `Entry`. Its time may be unknown, such as after a restore.
@@ -2690,8 +2717,49 @@ components:
               put: { $ref: '#/components/schemas/Count' }
               deleted: { $ref: '#/components/schemas/Count' }
               keys: { type: array, maxItems: 10, items: { type: string } }
+        more: { type: boolean, description: '`true` if older changes match too. For the next page, set `to` to the last revision minus 1.' }
+        busy:
+          type: array
+          description: The folders that `busy=no` has left out, the busiest first.
+          items:
+            type: object
+            required: [prefix, subfolders, writes]
+            additionalProperties: true
+            properties:
+              prefix: { type: string }
+              subfolders: { type: boolean, description: '`false` if only the keys directly in the folder are left out.' }
+              writes: { $ref: '#/components/schemas/Count', description: The number of selected puts and removals. }
         earliest: { $ref: '#/components/schemas/Earliest' }
         repeatedTimes: { $ref: '#/components/schemas/RepeatedTimes' }
+    Differences:
+      type: object
+      description: A page has at most `limit` keys in its three lists. It may be empty, although others follow.
+      required: [differences, skipped, unknown, gaps]
+      additionalProperties: true
+      properties:
+        differences:
+          type: array
+          description: The keys whose value or content type differs. `old` or `new` is omitted where the key is absent.
+          items:
+            type: object
+            additionalProperties: true
+            properties:
+              old: { $ref: '#/components/schemas/Entry' }
+              new: { $ref: '#/components/schemas/Entry' }
+        skipped: { type: array, items: { type: string }, description: 'Written keys that are locks, or have a TTL or lease. Removed ones may be omitted.' }
+        unknown: { type: array, items: { type: string }, description: Written keys for which one of the states is not known. }
+        gaps:
+          type: array
+          description: Ranges in which deleted keys may be missing, because all their versions were evicted.
+          items:
+            type: object
+            required: [first, last]
+            additionalProperties: true
+            properties:
+              first: { type: string }
+              last: { type: string }
+        revision: { $ref: '#/components/schemas/Revision', description: 'The revision of the new state, if it is known. Send it as `to` for further pages.' }
+        next: { type: string, description: The `cursor` of the next page. Omitted on the last page. }
     Partial:
       type: boolean
       description: >-

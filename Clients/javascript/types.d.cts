@@ -142,6 +142,8 @@ export interface WatchEvent {
   value: string | null;
   /** Null unless the event is a put. */
   entry: Entry | null;
+  /** The name of the token that made the change. Null without a token, and for an expiry. */
+  by: string | null;
 }
 
 export type Integer = number | bigint;

@@ -34,9 +34,9 @@ export async function* watch(cluster, prefix, { since, onError = warn, signal })
   const isTemporary = (/** @type {unknown} */ error) => hasCode(error, 'unreachable');
   try {
     for await (const document of events(cluster, prefix, { since, isTemporary, onError, signal })) {
-      const { event: type, id, key, revision } = document;
+      const { event: type, id, key, revision, by = null } = document;
       const entry = type === 'put' ? entryFrom(document) : null;
-      if (type !== 'progress') yield { type, key, revision, id, value: entry?.value ?? null, entry };
+      if (type !== 'progress') yield { type, key, revision, id, value: entry?.value ?? null, entry, by };
     }
   } catch (error) {
     if (hasCode(error, 'cluster_changed')) {

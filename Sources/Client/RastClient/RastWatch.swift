@@ -61,17 +61,17 @@ public struct RastWatch: AsyncSequence, Sendable {
 
     /// Reads the events of a watch over one connection at a time.
     public struct AsyncIterator: AsyncIteratorProtocol {
-        var changes: WatchWithPrevious.AsyncIterator
+        var changes: DetailedWatch<RastEvent>.AsyncIterator
 
         /// Waits for the next event. It returns nil only after it has thrown.
         public nonisolated(nonsending) mutating func next() async throws -> RastEvent? {
-            try await changes.next()?.event
+            try await changes.next()
         }
     }
 
     /// Each iterator begins at the start of the watch.
     public func makeAsyncIterator() -> AsyncIterator {
-        AsyncIterator(changes: .init(reader: WatchReader(self)))
+        AsyncIterator(changes: DetailedWatch(watch: self) { $0.event }.makeAsyncIterator())
     }
 }
 

@@ -29,13 +29,14 @@ actor WatchReader {
 
     private var awaitsSnapshot: Bool { position.start == nil && position.id == nil }
 
-    func next() async throws -> (event: RastEvent, previous: RastEntry?) {
+    func next() async throws -> DetailedEvent {
         while true {
             try Task.checkCancellation()
             if let line = lines.popFirst() {
                 let document = try CallResponse.decode(EventDocument.self, from: line)
                 guard let event = try event(document, in: line) else { continue }
-                return (event, try document.previous.map(RastEntry.init))
+                return DetailedEvent(
+                    event: event, previous: try document.previous.map(RastEntry.init), by: document.by)
             } else if let received = await stream?.nextLines() {
                 lines = received[...]
             } else {

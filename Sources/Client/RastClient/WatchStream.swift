@@ -18,6 +18,7 @@ struct EventDocument: Decodable {
     /// The exact bytes of a key that is not UTF-8.
     let keyBase64: String?
     let previous: EntryDocument?
+    let by: String?
 }
 
 extension ClusterCall {

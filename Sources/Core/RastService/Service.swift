@@ -138,6 +138,7 @@ public struct Service: ~Copyable {
         }
         // A store that is being replaced must not open the node.
         if let tokens = replica.store.tokens, tokens !== state.tokens { state.tokens = tokens }
+        state.writers = replica.store.writers
         state.requiresTokens = state.tokens != nil || replica.protection.requiresTokens
         state.isOnlyMember = replica.isOnlyMember
         state.logBatches = meters.logBatches

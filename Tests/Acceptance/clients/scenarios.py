@@ -245,6 +245,13 @@ def errors_say_whether_a_write_may_be_applied(site, rast):
         rast.start("put", "k", "v").fails("store_full")
 
 
+def watch_events_name_their_author(site, rast):
+    key = f"authors/{rast.name}"
+    revision = rast.put(key, "1", ttl=1)
+    watch = rast.start("watch", key, since=revision - 1)
+    equal([watch.next()["by"], watch.next()["by"]], ["app", None])
+
+
 def a_watch_resumes_after_its_last_complete_event(site, rast):
     def line(kind, position):
         event = {"event": kind, "id": position, "revision": 5, "key": "é\u2028"}
@@ -382,6 +389,7 @@ ALL = [
     wrong_transaction_fields_send_nothing, transactions_accept_every_field,
     endpoints_are_completed_or_refused, token_files_are_read_as_editors_save_them, connections_are_reused,
     a_lost_response_does_not_repeat_a_write, errors_say_whether_a_write_may_be_applied,
+    watch_events_name_their_author,
     a_watch_resumes_after_its_last_complete_event, locks_exclude_the_command_and_report_their_loss,
     a_registration_returns_but_overwrites_nobody, a_repeat_of_a_write_with_a_large_response_is_not_applied,
     a_prefix_that_ends_within_a_name_deletes_only_on_request, credential_files_are_pem_and_a_missing_one_is_not_named,

@@ -253,9 +253,98 @@ extension CLI {
             try shell.run("rast undo 4", 1, "TTL or lease: t")
             try shell.run("rast undo 9", 1, "future")
             try shell.run(
-                "rast revert a", 1, "is revision 5 by root", "itself undone revision 3",
-                "rast revert a --to 4")
+                "rast revert a", 1, "is revision 5 by root", "itself restored", "back: rast undo 5 --cluster "
+            )
             try shell.run("rast undo 2-3 5 && rast list --keys", 0, "deleted 1")
+        }
+
+        @Test("a change is found by its period among busy folders, by its author, and by paging")
+        func search() throws {
+            let shell = try session("--tokens tokens")
+            shell.profile += """
+
+                export RAST_TOKEN=$(cat 'my token')
+                fill() { curl -sf --noproxy '*' -H "Authorization: Bearer $RAST_TOKEN" -X PUT -d x "$@"; }
+                revisions() { "$@" 2>log | tail -n +2 | cut -d' ' -f1 | xargs; }
+                """
+            try shell.run(
+                """
+                rast token create ci --grant shop/:rw --to ci && rast put shop/config/a good &&
+                rast put shop/config/a bad --token-file ci && fill "$RAST_ENDPOINTS/kv/shop/queue/[1-150]"
+                """)
+            #expect(try shell.run("revisions rast history --prefix shop/ --from 1h") == "3 2\n")
+            try shell.run("cat log", 0, #"hidden: "shop/queue/" (150 writes)"#, "--busy")
+            #expect(try shell.run("revisions rast history --prefix shop/ --by ci") == "3\n")
+            #expect(try shell.run("revisions rast history shop/config/a --to 2") == "2\n")
+            try shell.run("rast history shop/config/a --from 3", 1, "no version")
+            let json = "rast history --prefix shop/ --from 1 -o json | jq '.changes[0].revision'"
+            #expect(try shell.run(json) == "153\n")
+            let pages = try shell.run(
+                """
+                revisions rast history --prefix shop/ --from 2 --to 6 --limit 2 --busy
+                revisions eval "$(sed -n 's/.*older changes: //p' log)"; cat log
+                """)
+            #expect(pages == "6 5\n4 3\n")
+        }
+
+        @Test(
+            "a revert of a key restores its last different value, but not twice",
+            arguments: [
+                ("good bad bad bad", "good"), ("good -", "good"), ("old - good -", "good"),
+                ("good - bad bad", "good"),
+            ])
+        func differentValue(writes: String, restored: String) throws {
+            let shell = try session()
+            try shell.run("for v in \(writes); do [ $v = - ] && rast delete k || rast put k $v; done")
+            #expect(try shell.run("rast revert k >/dev/null 2>&1 && rast get k") == restored)
+            try shell.run("rast revert k", 1, "nothing was changed")
+            try shell.run("rast put k good && rast revert k", 1, "nothing was changed")
+            #expect(try shell.run("rast get k") == restored)
+        }
+
+        @Test(
+            "a refused second revert prints a command that does it", arguments: ["true", "rast put k good"])
+        func secondRevert(between: String) throws {
+            let shell = try session()
+            try shell.run("rast put k good; rast put k bad; rast revert k; \(between)")
+            try shell.run("rast revert k 2>log", 1)
+            try shell.run(#"eval "$(sed -n 's/.*take it back: //p' log)""#, 0, "restored 1 key")
+            #expect(try shell.run("rast get k") == "bad")
+        }
+
+        @Test("a diff shows what is known, and names the other keys")
+        func partialDiff() throws {
+            let shell = try session("--history-events 1")
+            try shell.run(
+                """
+                fill() { curl -sf --noproxy '*' -X PUT -d "$1" "$RAST_ENDPOINTS/kv/shop/$2"; }
+                fill good config; fill 0 'views/[1-6]'; fill 0 visits; fill a 'session?ttl=1h'
+                for n in {1..12}; do fill $n 'views/[1-6]'; fill $n visits; done
+                fill b 'session?ttl=1h'; fill bad config
+                """)
+            try shell.run(
+                "rast diff shop/ --from 10", 0, "-good\n+bad\n", #"TTL or lease: "shop/session""#,
+                #"versions are gone: "shop/visits", 6 keys in "shop/views/""#)
+            try shell.run("rast diff shop/ --from 10 --detailed-exit-code", 4)
+            try shell.run("rast diff shop/views/ --from 10 --detailed-exit-code", 1, "may differ")
+            try shell.run("rast diff shop/session --from 10 --exit-code", 0, "skipped")
+            try shell.run("rast diff shpo/ --from 10", 0, "no key has the prefix")
+            try shell.run("rast diff shop/ --from 1w", 1, "before it was created", "revision is 1.")
+        }
+
+        @Test("a diff has the keys of all pages")
+        func longDiff() throws {
+            let shell = try session()
+            try shell.run("seq -f k%g=1 10001 | rast import - --prefix a/")
+            #expect(try shell.run("rast diff a/ --from 1 -o json | jq .key | uniq | wc -l") == "10001\n")
+        }
+
+        @Test("a revert of a key deletes it only with --to, and says why. A content type is a difference")
+        func onlyValue() throws {
+            let shell = try session()
+            try shell.run("rast put other 1; rast put k 1; rast put k 1; rast revert k", 1, "no other value")
+            try shell.run("rast put k 1 --content-type text/x-new && rast revert k", 0, "restored 1 key")
+            try shell.run("rast revert k --to 2", 0, "did not exist at revision 2", "not a version")
         }
 
         @Test("a duration counts by the cluster's clock")
@@ -319,6 +408,8 @@ extension CLI {
                 "get a --at 1w2",
                 "get a --at 2 --wait 1s", "history --purge --prefix ''", "delete a --dry-run",
                 "undo", "undo 1", "undo a/b", "undo 5-3", "undo 2-9999999999", "undo 2 --cluster prod",
+                "history a --purge --from 2", "history --all --purge --by ci", "history a --no-busy",
+                "history --all --by ''", "history --all --to yesterday",
             ] {
                 try shell.run("rast \(command)", 2)
             }

@@ -24,7 +24,8 @@ struct CurrentKeysTests {
         var current = CurrentKeys(keys)
         while !current.isOver, steps < 1_000 {
             var part: [UInt8] = []
-            current.append(form, from: store, now: .zero, bytesMax: bytesMax, to: &part)
+            current.append(
+                form, from: store, now: .zero, writers: store.writers, bytesMax: bytesMax, to: &part)
             #expect(bytesMax == .max || part.count < bytesMax + 300)
             out += part
             steps += 1

@@ -135,9 +135,9 @@ struct WatchTests {
         let last = #"{"event":"delete","id":"3","revision":3,"key":"a\n"}"#
         for form in WatchFormat.allCases {
             let got = text { out in
-                form.append(all[0], isLast: true, now: .zero, to: &out)
-                form.append(all[1], isLast: false, now: .zero, to: &out)
-                form.append(all[2], isLast: true, now: .zero, to: &out)
+                form.append(all[0], isLast: true, now: .zero, writers: .init(), to: &out)
+                form.append(all[1], isLast: false, now: .zero, writers: .init(), to: &out)
+                form.append(all[2], isLast: true, now: .zero, writers: .init(), to: &out)
             }
             switch form {
             case .events, .eventsWithPrevious:
@@ -148,7 +148,9 @@ struct WatchTests {
             }
         }
         // If another event of the revision follows in a stream, the delete has an id of its own.
-        let delete = text { WatchFormat.lines.append(all[2], isLast: false, now: .zero, to: &$0) }
+        let delete = text {
+            WatchFormat.lines.append(all[2], isLast: false, now: .zero, writers: .init(), to: &$0)
+        }
         #expect(delete.contains(#""id":"3.1""#))
     }
 
@@ -158,9 +160,12 @@ struct WatchTests {
         let put = #"{"at":1,"put":{"key":"\u2028","value":"\#(start)\u0085\u2027\u2029\u2028ü\u00c5\u2028"}}"#
         let escaped = #""key":"\u2028","value":"\#(start)\u0085\#u{2027}\u2029\u2028üÅ\u2028","#
         let event = events([put])[0]
-        #expect(text { WatchFormat.lines.append(event, isLast: true, now: .zero, to: &$0) }.contains(escaped))
         #expect(
-            text { WatchFormat.events.append(current: event.record, now: .zero, to: &$0) }.contains(escaped))
+            text { WatchFormat.lines.append(event, isLast: true, now: .zero, writers: .init(), to: &$0) }
+                .contains(escaped))
+        #expect(
+            text { WatchFormat.events.append(current: event.record, now: .zero, writers: .init(), to: &$0) }
+                .contains(escaped))
     }
 
     @Test("progress and lagging events have the stream's position")

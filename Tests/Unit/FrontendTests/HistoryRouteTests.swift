@@ -45,11 +45,105 @@ struct HistoryRouteTests {
         }
         #expect(try revisions("") == ["7", "6"])
         #expect(try revisions("&expiring=no") == ["7", "5"])
-        #expect(try changes("&expiring=no").contains(#"],"earliest":{"revert":"#))
-        #expect(try changes("&earliest=no").hasSuffix(#""keys":["app/t"]}]}"# + "\n"))
+        #expect(try changes("&expiring=no").contains(#","earliest":{"revert":"#))
+        #expect(try changes("&earliest=no").hasSuffix(#""keys":["app/t"]}],"more":true}"# + "\n"))
         for target in ["/kv?expiring=no", "/kv?history&expiring=maybe", "/kv/app/a?history&expiring=no"] {
             #expect(try node.ask("GET \(target)", as: admin).status == 400)
         }
+    }
+
+    private func revisions(_ target: String) throws -> [Int] {
+        let text = try node.ask("GET \(target)", as: admin).text
+        return text.split(separator: #""earliest""#)[0].matches(of: /"revision":(\d+)/).compactMap {
+            Int($0.1)
+        }
+    }
+
+    @Test("from, to and by select the changes of a folder and the versions of a key")
+    func selected() throws {
+        let token = try node.createToken(
+            #"{"name":"ci","grants":[{"prefix":"app/","write":true}]}"#, as: admin)
+        node.wait(for: .milliseconds(2_000))
+        _ = try node.ask("PUT /kv/app/a", "3", as: token)
+        let newest = try node.ask("GET /kv?history&limit=2", as: admin).text
+        let time = try #require(newest.matches(of: /"time":"([^"]+)"/).dropFirst().first).1
+        let selections = [
+            "from=3&to=5": ([5, 4], [4]), "by=ci": ([8], [8]), "by=root&from=6": ([7], []),
+            "by=nobody": ([], []), "from=\(time)": ([8], [8]), "from=3&to=\(time)": ([7, 6, 5, 4], [4]),
+            "from=4&to=4": ([], []),
+        ]
+        for (query, (changes, versions)) in selections {
+            #expect(try revisions("/kv?prefix=app/&history&\(query)") == changes, "\(query)")
+            #expect(try revisions("/kv/app/a?history&\(query)") == versions, "\(query)")
+        }
+        #expect(try node.ask("GET /kv?history&from=3&to=6&limit=2", as: admin).text.contains(#""more":true"#))
+        #expect(try !node.ask("GET /kv?history&from=3&to=5&limit=2", as: admin).text.contains(#""more""#))
+    }
+
+    @Test("busy=no leaves out the innermost busy folders, unless nothing else has changed")
+    func busy() throws {
+        for number in 0...100 {
+            for folder in ["app/eu/queue/", "app/cart:", "app/visits-", "app/users/"] {
+                let key = "\(folder)\(number)\(folder == "app/users/" ? "/seen" : "")"
+                _ = try node.ask("PUT /kv/\(key)", "", as: admin)
+            }
+        }
+        // One change of many keys does not make a folder busy.
+        let puts = ((0..<200).map { "app/eu/config/\($0)" } + ["app/cart:x"])
+            .map { #"{"put":{"key":"\#($0)","value":""}}"# }
+        _ = try node.ask("POST /txn", #"{"then":[\#(puts.joined(separator: ","))]}"#, as: admin)
+        let text = try node.ask("GET /kv?prefix=app/&history&busy=no&from=7&earliest=no", as: admin).text
+        #expect(text.matches(of: /"put":(\d+)/).map(\.1) == ["201"])
+        let folders = text.matches(of: /"prefix":"([^"]+)","subfolders":(\w+),"writes":(\d+)/)
+        #expect(
+            folders.map { "\($0.1) \($0.2) \($0.3)" } == [
+                "app/cart: true 102", "app/ false 101", "app/eu/queue/ true 101", "app/users/ true 101",
+            ])
+        #expect(try revisions("/kv?prefix=app/eu/queue/&history&busy=no").count == 100)
+    }
+
+    @Test("a diff has both entries of a key, names the skipped keys, has pages, and needs read access")
+    func diff() throws {
+        func sides(_ text: String) -> [String] {
+            text.matches(of: /"(old|new)":\{"key":"([^"]+)","value":"(\w*)"/).map {
+                "\($0.1) \($0.2) \($0.3)"
+            }
+        }
+        let target = "GET /kv?prefix=app/&diff&from=3&limit=2"
+        let first = try node.ask(target, as: admin).text
+        #expect(sides(first) == ["old app/a 1", "new app/a 2", "old app/b 1"])
+        let cursor = try #require(first.firstMatch(of: /"next":"([^"]+)"/)).1
+        let second = try node.ask("\(target)&to=7&cursor=\(cursor)", as: admin).text
+        #expect(sides(second) == ["new app/c 1"])
+        #expect(second.hasSuffix(#""skipped":["app/t"],"unknown":[],"gaps":[],"revision":7}"# + "\n"))
+        let writer = try node.createToken(
+            #"{"name":"w","grants":[{"prefix":"app/","write":true}]}"#, as: admin)
+        #expect(try node.ask(target, as: writer).status == 403)
+    }
+
+    @Test("watch events name their author, also the current keys and large events, but not expiries")
+    func watchedAuthors() throws {
+        func watch(_ query: String) -> MemoryPipe {
+            let pipe = MemoryPipe()
+            let fields = "Host: n\r\nAccept: application/x-ndjson\r\n\(admin)"
+            _ = node.send("GET /watch?\(query) HTTP/1.1\r\n\(fields)\r\n".utf8, on: pipe)
+            return pipe
+        }
+        let (live, initial) = (watch("prefix=app/&since=6"), watch("key=app/c&initial"))
+        let token = try node.createToken(
+            #"{"name":"ci","grants":[{"prefix":"app/","write":true}]}"#, as: admin)
+        _ = try node.ask("PUT /kv/app/d?ttl=1s", "1", as: token)
+        _ = try node.ask("PUT /kv/app/e", String(repeating: "x", count: 70_000), as: token)
+        node.wait(for: .milliseconds(3_000))
+        func authors(_ pipe: MemoryPipe) -> [String] {
+            String(decoding: pipe.written, as: UTF8.self).split(separator: "\n").compactMap { line in
+                line.firstMatch(of: /"event":"(put|delete|expire)"/).map {
+                    "\($0.1) \(line.suffix(20).firstMatch(of: /"by":"(\w+)"/)?.1 ?? "-")"
+                }
+            }
+        }
+        #expect(authors(live) == ["delete root", "put ci", "put ci", "expire -"])
+        #expect(authors(initial) == ["put root"])
     }
 
     @Test("an undo needs only the grants for its keys, takes effect once, and names a later writer")
@@ -84,7 +178,7 @@ struct HistoryRouteTests {
         #expect(try node.ask("GET /kv/app/a?at=2030-01-01T00:00:00+01:00", as: admin).text == "2")
         #expect(
             try node.ask("GET /kv?prefix=app/&history&limit=1", as: admin).text.contains(
-                #"["app/b"]}],"earliest""#))
+                #"["app/b"]}],"more":true,"earliest""#))
         let writer = try node.createToken(
             #"{"name":"w","grants":[{"prefix":"app/","write":true}]}"#, as: admin)
         let requests = [
@@ -146,6 +240,13 @@ struct HistoryRouteTests {
             ("POST /revert", #"{"all":true,"to":"2030-01-01T00:00:00Z","dryRun":true}"#, 400),
             ("POST /revert", #"{"prefix":"app/","afterDelete":true}"#, 400),
             ("GET /kv/app/a?history&at=3", "", 400), ("GET /kv/app/a?at=yesterday", "", 400),
+            ("GET /kv?from=3", "", 400), ("GET /kv/app/a?by=root", "", 400), ("GET /kv?busy=no", "", 400),
+            ("GET /kv?history&from=4&to=3", "", 400), ("GET /kv?history&by=", "", 400),
+            ("GET /kv?history&to=", "", 400), ("DELETE /kv?prefix=app/&history&to=3", "", 400),
+            ("DELETE /kv/app/a?history&by=root", "", 400), ("GET /kv?diff", "", 400),
+            ("GET /kv?diff&from=99", "", 400), ("GET /kv?diff&from=2&history", "", 400),
+            ("GET /kv?diff&from=2&by=root", "", 400), ("GET /kv?diff&from=2&at=3", "", 400),
+            ("GET /kv?diff&from=2001-01-01T00:00:00Z", "", 410),
         ])
     func refused(line: String, body: String, status: Int) throws {
         #expect(try node.ask(line, body, as: admin).status == status)

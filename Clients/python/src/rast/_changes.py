@@ -109,7 +109,8 @@ class Watcher:
             pass
         entry = entry_from(document) if document["event"] == "put" else None
         value = entry.value if entry else None
-        return Event(document["event"], document["key"], document["revision"], document["id"], value, entry)
+        return Event(
+            document["event"], document["key"], document["revision"], document["id"], value, entry, document.get("by"))
 
     async def next_document(self) -> Any:
         """Returns the JSON of the next change or progress event."""

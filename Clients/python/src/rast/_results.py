@@ -49,6 +49,8 @@ class Event:
     value: str | None
     """The new text after a put."""
     entry: Entry | None
+    by: str | None = None
+    """The name of the token that made the change. None without a token, and for an expiry."""
 
 
 def entry_from(document: Any) -> Entry:

@@ -11,7 +11,8 @@ struct DifferenceOptions: ParsableArguments {
     @Flag(inversion: .prefixedNo, help: "Whether to hide values that look like secrets. (default: hide them)")
     var maskSecrets: Bool?
 
-    var isGiven: Bool { exitCode || detailedExitCode || maskSecrets != nil }
+    var setsExitStatus: Bool { exitCode || detailedExitCode }
+    var isGiven: Bool { setsExitStatus || maskSecrets != nil }
 
     func check() throws(UsageError) {
         try refuse("--exit-code", with: "--detailed-exit-code", if: exitCode && detailedExitCode)
@@ -22,6 +23,6 @@ struct DifferenceOptions: ParsableArguments {
     }
 
     func exit(isDifferent: Bool) throws(ExitCode) {
-        if isDifferent, exitCode || detailedExitCode { throw ExitCode(exitCode ? 1 : 4) }
+        if isDifferent, setsExitStatus { throw ExitCode(exitCode ? 1 : 4) }
     }
 }

@@ -15,6 +15,10 @@ struct DiffCommand: ParsableCommand {
             listed by name only, secrets are masked, and control characters are escaped. Times without a \
             time zone are local.
 
+            Locks and keys with a TTL or lease are skipped, unless you use --key. Keys whose versions are \
+            gone cannot be compared, so --exit-code and --detailed-exit-code fail if all others are equal. \
+            Standard error lists both kinds of keys.
+
             To compare two folders, run diff on the output of `rast export --format yaml`.
 
             EXAMPLES:
@@ -55,9 +59,9 @@ struct DiffCommand: ParsableCommand {
         let older = try PastMoment(from, option: "--from", options)
         let newer = try to.map { try PastMoment($0, option: "--to", options) }
         var client = try options.client(read)
-        let old = try Self.values(of: keys, at: older, with: &client)
-        let new = try Self.values(of: keys, at: newer, with: &client)
-        if old.isEmpty, new.isEmpty {
+        let states = try ComparedStates(of: keys, from: older, to: newer, with: &client)
+        let (old, new) = (states.old, states.new)
+        if states.isEmpty {
             let words = ["--from", from] + (to.map { ["--to", $0] } ?? [])
             let mask = report.maskSecrets == false ? ["--no-mask-secrets"] : []
             try keys.refuseFolder(for: "diff", words + mask + options.words, with: &client)
@@ -73,46 +77,21 @@ struct DiffCommand: ParsableCommand {
             let names = keyNames(retyped.sorted { $0.lexicographicallyPrecedes($1) })
             printError("warning: the content type has changed: \(names)")
         }
-        if old.isEmpty, new.isEmpty { printError("neither state has \(keys.text).") }
+        states.explainOmissions()
+        if states.isEmpty { try explainAbsence(of: keys, with: &client) }
         try report.exit(isDifferent: !differences.isEmpty)
+        if report.setsExitStatus, !states.isComplete {
+            throw failed("the other keys are equal, but the states may differ.")
+        }
     }
 
-    /// The values of one state; the present one without a moment.
-    private static func values(
-        of keys: KeySelection, at moment: PastMoment?, with client: inout ClusterClient
-    ) throws -> [[UInt8]: (value: [UInt8], type: [UInt8]?)] {
-        var first: ClientRequest
-        switch keys {
-        case .key(let key): first = .read(keyPath(key))
-        case .prefix(let prefix):
-            first = .read(Array("/kv".utf8))
-            first.add("prefix", prefix)
+    /// An empty diff must not hide a misspelt name.
+    private func explainAbsence(of keys: KeySelection, with client: inout ClusterClient) throws {
+        guard case .prefix(let prefix) = keys else { return printError("neither state has \(keys.text).") }
+        var request = ClientRequest.keys(prefix: prefix)
+        request.add("limit", "1")
+        if JSONValue(try client.send(request).body)?["count"]?.number == 0 {
+            printError("no key has the prefix \(quoted(prefix)).")
         }
-        var values: [[UInt8]: (value: [UInt8], type: [UInt8]?)] = [:]
-        var (cursor, revision): ([UInt8]?, UInt64?) = (nil, nil)
-        repeat {
-            var request = first
-            if let cursor { request.add("cursor", cursor) }
-            let state = moment ?? revision.map(PastMoment.revision)
-            let response = try state?.send(request, revision: revision, with: &client) ?? client.send(request)
-            if response.problem?.code == "key_not_found" { return [:] }
-            guard response.isSuccess else {
-                throw state?.refusal(response, of: keys, with: &client) ?? refused(response)
-            }
-            if case .key(let key) = keys {
-                let storedType = response.field("Rast-Content-Type") ?? response.field("Content-Type")
-                return [key: (response.body, storedType)]
-            }
-            guard let page = JSONValue(response.body), let entries = page["entries"]?.elements else {
-                throw failed("\(response.endpoint): its response is not a list of keys.")
-            }
-            for entry in entries {
-                let isBinary = entry["encoding"]?.string == "base64"
-                let value = isBinary ? entry["value"]?.base64 : entry["value"]?.bytes
-                values[entry["key"]?.bytes ?? []] = (value ?? [], entry["contentType"]?.bytes)
-            }
-            (cursor, revision) = (page["next"]?.bytes, revision ?? page["revision"]?.number)
-        } while cursor != nil
-        return values
     }
 }

@@ -14,6 +14,10 @@ struct HistoryCommand: ParsableCommand {
             TTL or lease. Versions are listed newest first, with times in UTC. BY is the token that made the \
             change. To reverse a change, pass its revision to `rast undo`.
 
+            --from, --to and --by select the changes of a period or a token. With --from, the table hides \
+            folders that changed more than 100 times in that period, such as queues and counters, and names \
+            them. Times without a time zone are local.
+
             --purge requires an admin token. It does not affect backups or the current value, so replace or \
             delete a leaked secret first.
 
@@ -21,6 +25,8 @@ struct HistoryCommand: ParsableCommand {
               rast history config/app
               rast get config/app --at 41               print one version in full
               rast history --prefix config/             list recent changes in a folder
+              rast history --prefix shop/ --from '2027-01-04 09:00' --to '2027-01-04 10:00'
+              rast history --all --from 2d --by deploy
               rast history db/password --purge          permanently delete old versions
 
             EXIT STATUS: 0 success, 1 no versions found or request rejected, 2 invalid usage, 3 cluster \
@@ -35,6 +41,14 @@ struct HistoryCommand: ParsableCommand {
     var all = false
     @Option(help: .count("With --prefix or --all: the maximum number of changes. (default: 100)"))
     var limit: Int?
+    @Option(help: PastMoment.help("Only changes after this state"))
+    var from: String?
+    @Option(help: PastMoment.help("Only changes up to this state"))
+    var to: String?
+    @Option(help: .value("name", "Only changes made with this token."))
+    var by: String?
+    @Flag(inversion: .prefixedNo, help: "Whether to list busy folders. (default: not in a table with --from)")
+    var busy: Bool?
     @Flag(help: "Permanently delete the old versions. This cannot be undone.")
     var purge = false
     @OptionGroup var partial: PartialPrefixOption
@@ -45,15 +59,15 @@ struct HistoryCommand: ParsableCommand {
 
     func run() throws {
         let keys = try KeySelection(name, isPrefix: prefix, isAll: all)
-        try refuse("--limit", with: "--purge", if: limit != nil && purge)
-        if let limit {
-            guard prefix || all else { throw UsageError("--limit requires --prefix or --all.") }
-            guard limit > 0 else { throw UsageError("--limit expects a positive number, not \(limit).") }
-        }
+        try checkOptions()
         if purge { try partial.check(keys) }
+        let selection = try selection()
         var client = try options.client(read)
         var request = keys.historyRequest(purges: purge)
-        if let limit { request.add("limit", "\(limit)") }
+        for (name, value) in selection { request.add(name, value) }
+        if prefix || all, !(busy ?? (from == nil || output == .json)) { request.add("busy", "no") }
+        // The limit of a revert is costly to find, and does not belong to a search.
+        if prefix || all, output == .text, from ?? to ?? by != nil { request.add("earliest", "no") }
         // Registrations and locks would bury the changes that a person can undo.
         let hidesExpiring = (prefix || all) && !purge && output == .text && isatty(STDOUT_FILENO) == 1
         if hidesExpiring { request.add("expiring", "no") }
@@ -82,25 +96,42 @@ struct HistoryCommand: ParsableCommand {
                     : "current values are kept. The nodes are now removing the old versions from their disks."
             )
         } else if let versions = document?["versions"]?.elements {
+            if versions.isEmpty { throw failed("no version of \(keys.text) matches.") }
             try writeTable(
                 [["REVISION", "TIME", "BY", "EVENT", "VALUE"]] + versions.map(Self.row(ofVersion:)))
-        } else if let changes = document?["changes"]?.elements {
-            if changes.isEmpty { return printError("no changes found for \(keys.text).") }
-            try writeTable(
-                [["REVISION", "TIME", "BY", "PUT", "DELETED", "KEYS"]] + changes.map(Self.row(ofChange:)))
-            if let earliest = document?["earliest"]?["revert"], let revision = earliest["revision"]?.number,
-                changes.last?["revision"]?.number ?? .max <= revision
-            {
-                let detail = printable(earliest["detail"]?.bytes ?? [])
-                printError("a revert of all these keys can go back to revision \(revision). \(detail)")
-            }
+        } else if let document, document["changes"] != nil {
+            let words = (busy.map { [$0 ? "--busy" : "--no-busy"] } ?? []) + options.words
+            try ChangeTable(keys: keys, selection: selection, otherWords: words).write(document)
         } else {
             throw failed("\(response.endpoint): its response is not a history.")
         }
     }
 
-    // `writeTable` escapes the cells.
+    private func checkOptions() throws(UsageError) {
+        let ofFolders = [("--limit", limit != nil), (busy == true ? "--busy" : "--no-busy", busy != nil)]
+        for (option, isGiven) in ofFolders + [
+            ("--from", from != nil), ("--to", to != nil), ("--by", by != nil),
+        ] {
+            try refuse(option, with: "--purge", if: isGiven && purge)
+        }
+        for (option, isGiven) in ofFolders where isGiven && !prefix && !all {
+            throw UsageError("\(option) requires --prefix or --all.")
+        }
+        if let limit, limit <= 0 { throw UsageError("--limit expects a positive number, not \(limit).") }
+        if by == "" { throw UsageError("--by expects the name of a token.") }
+    }
 
+    /// The options that select changes. They have the names of the API's parameters.
+    private func selection() throws -> [(name: StaticString, value: String)] {
+        let all: [(StaticString, String?)] = [
+            ("from", try from.map { try PastMoment($0, option: "--from", options).parameter }),
+            ("to", try to.map { try PastMoment($0, option: "--to", options).parameter }),
+            ("by", by.map(CommandLineWords.unmarked)), ("limit", limit.map { "\($0)" }),
+        ]
+        return all.compactMap { name, value in value.map { (name, $0) } }
+    }
+
+    /// `writeTable` escapes the cells.
     private static func row(ofVersion version: JSONValue) -> [String] {
         let value = version["value"]?.string.map { text in
             if version["encoding"]?.string == "base64" { return preview(of: version) }
@@ -112,16 +143,5 @@ struct HistoryCommand: ParsableCommand {
             version["event"]?.string, value,
         ]
         .map { $0 ?? "" }
-    }
-
-    private static func row(ofChange change: JSONValue) -> [String] {
-        let (put, deleted) = (change["put"]?.number ?? 0, change["deleted"]?.number ?? 0)
-        let keys = (change["keys"]?.elements ?? []).prefix(3).compactMap(\.string)
-        let others = Int(clamping: put &+ deleted) - keys.count
-        return [
-            change["revision"]?.digits ?? "", change["time"]?.string ?? "", change["by"]?.string ?? "",
-            "\(put)", "\(deleted)",
-            keys.joined(separator: ", ") + (others > 0 ? " and \(others) more" : ""),
-        ]
     }
 }

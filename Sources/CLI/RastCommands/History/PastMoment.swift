@@ -47,6 +47,8 @@ enum PastMoment {
         }
     }
 
+    var isRevision: Bool { if case .revision = self { true } else { false } }
+
     /// The value of the query parameter `at`.
     var parameter: String {
         switch self {

@@ -16,13 +16,13 @@ struct RevertCommand: ParsableCommand {
             To reverse a single change and keep later ones, use `rast undo`.
 
             EXAMPLES:
-              rast revert config/app                    the value before its last change
+              rast revert config/app                    its last different value
               rast revert config/app --to 41
               rast revert --prefix config/ --to 10m --dry-run
               rast revert --prefix config/ --to 2027-01-04T09:30:00Z
 
-            EXIT STATUS: 0 success, 1 history unavailable, the only key was skipped or request rejected, 2 \
-            invalid usage, 3 cluster unavailable or outcome unknown.
+            EXIT STATUS: 0 success, 1 history unavailable, no different value, the only key was skipped or \
+            request rejected, 2 invalid usage, 3 cluster unavailable or outcome unknown.
             """)
 
     @Argument(help: .value("key", "The key, or a key prefix with --prefix."))
@@ -31,7 +31,7 @@ struct RevertCommand: ParsableCommand {
     var prefix = false
     @Flag(help: "Revert every key in the cluster.")
     var all = false
-    @Option(help: PastMoment.help("The state to restore (default: before a key's last change)"))
+    @Option(help: PastMoment.help("The state to restore (default: a key's last different value)"))
     var to: String?
     @Flag(help: "Preview which keys would be restored or deleted.")
     var dryRun = false
@@ -49,7 +49,7 @@ struct RevertCommand: ParsableCommand {
             throw UsageError("--to is missing. See the changes: \(keys.command("history"))")
         }
         var client = try options.client()
-        let moment = try named ?? beforeLastChange(of: keys, with: &client)
+        let moment = try named ?? lastDifferentValue(of: keys, with: &client)
         let response = try client.send(keys.revertRequest(to: moment, isDryRun: dryRun))
         if response.status == 410 { printError("nothing was changed.") }
         guard response.isSuccess else {
@@ -68,13 +68,20 @@ struct RevertCommand: ParsableCommand {
         let other = result.skipped > 0 ? "other " : ""
         result.explain(
             isDryRun: dryRun, unchanged: "nothing to revert: no \(other)key differs from \(moment.text).")
+        if case .key = keys, result.deleted > 0 {
+            let hint =
+                moment.isRevision ? " --to takes a revision of the store, not a version of the key." : ""
+            printError(
+                "\(keys.text) did not exist at \(moment.text), so it \(dryRun ? "would be" : "was") deleted."
+                    + "\(hint) See its revisions: \(keys.command("history", options.words))")
+        }
         guard result.isChange else { return }
         if !dryRun { return UndoLine.print(for: [result.revision], options, with: &client) }
         if case .prefix = keys { keys.warnOfRevert(with: &client) }
     }
 
-    /// Refuses if that change has undone an earlier one, because another user may just have reverted the key.
-    private func beforeLastChange(
+    /// Refuses if the last change has undone an earlier one: another user may just have reverted the key.
+    private func lastDifferentValue(
         of key: KeySelection, with client: inout ClusterClient
     ) throws -> PastMoment {
         let response = try client.send(key.historyRequest())
@@ -85,21 +92,25 @@ struct RevertCommand: ParsableCommand {
             throw failed("no versions found for \(key.text).")
         }
         guard response.isSuccess else { throw refused(response) }
-        let versions = JSONValue(response.body)?.list("versions") ?? []
-        guard let last = versions.first, let revision = last["revision"]?.number, revision > 1 else {
+        guard let target = RevertTarget(JSONValue(response.body)?.list("versions") ?? []) else {
             throw failed("\(response.endpoint): its response is not a history.")
         }
-        printError("the last change of \(key.text) is \(origin(of: last)).")
-        // Before its first version, a key is absent.
-        let isFirstBefore = versions.count == 2 && versions[1]["version"]?.number == 1
-        if versions.count > 2 || isFirstBefore,
-            last["value"]?.bytes == versions.dropFirst(2).first?["value"]?.bytes
-        {
-            let words = ["--to", "\(revision - 1)"] + (dryRun ? ["--dry-run"] : []) + options.words
-            throw failed(
-                "nothing was changed, because that change has itself undone \(origin(of: versions[1])). To "
-                    + "apply that revision again: \(key.command("revert", words))")
+        printError("the last change of \(key.text) is \(origin(of: target.lastChange)).")
+        guard let previous = target.previous, let revision = previous["revision"]?.number else {
+            throw failed("nothing was changed, because the history of \(key.text) has no other value.")
         }
-        return .revision(revision - 1)
+        if target.isRestored {
+            let dryRunWords = dryRun ? ["--dry-run"] : []
+            var command = key.command("revert", ["--to", "\(revision)"] + dryRunWords + options.words)
+            if !target.isRepeated, let last = target.lastChange["revision"]?.number {
+                let undo = UndoLine(revisions: [last], cluster: UndoLine.clusterID(with: &client))
+                command = ([undo.command(options)] + dryRunWords).joined(separator: " ")
+            }
+            throw failed(
+                "nothing was changed, because that change has itself restored an earlier value. To take it "
+                    + "back: \(command)")
+        }
+        printError("its last different value is that of \(origin(of: previous)).")
+        return .revision(revision)
     }
 }

@@ -27,8 +27,7 @@ struct UndoLine {
     /// Prints the command that takes back the revisions of one command, or why none does.
     static func print(for revisions: [UInt64], _ options: ClientOptions, with client: inout ClusterClient) {
         if revisions.isEmpty { return }
-        let status = (try? client.send(ClientRequest(.get, path: "/status"))).flatMap { JSONValue($0.body) }
-        let id = status?["cluster"]?["id"]?.string.map { String($0.prefix(16)) }
+        let id = clusterID(with: &client)
         let steps = UndoLine(revisions: revisions, cluster: id).tried(with: &client)
         var (skipped, purpose) = (UInt64(0), "to undo this")
         for (_, outcome) in steps {
@@ -54,6 +53,12 @@ struct UndoLine {
         let commands = steps.map { $0.line.command(options) }
         if commands.count == 1 { return printError("\(purpose): \(commands[0])") }
         printError("\(purpose), in \(commands.count) steps:" + commands.map { "\n  \($0)" }.joined())
+    }
+
+    /// The first digits of the cluster's id; nil if no node tells it.
+    static func clusterID(with client: inout ClusterClient) -> String? {
+        let status = (try? client.send(ClientRequest(.get, path: "/status"))).flatMap { JSONValue($0.body) }
+        return status?["cluster"]?["id"]?.string.map { String($0.prefix(16)) }
     }
 
     private enum DryRunOutcome {
@@ -91,7 +96,7 @@ struct UndoLine {
         }
     }
 
-    private func command(_ options: ClientOptions) -> String {
+    func command(_ options: ClientOptions) -> String {
         var runs: [ClosedRange<UInt64>] = []
         for revision in revisions {
             let first = runs.last?.upperBound == revision - 1 ? runs.removeLast().lowerBound : revision

@@ -8,6 +8,8 @@ public final class KeyOptions: Sendable {
     let point: PastPoint?
     /// Whether the request is about the versions (`history`).
     let isHistory: Bool
+    /// The versions that it lists (`from`, `to` and `by`).
+    let changes: ChangeFilter
     /// Whether the response to a write has the record before it (`previous`).
     let hasPrevious: Bool
     /// The number that is added to a counter (`add`).
@@ -27,6 +29,7 @@ public final class KeyOptions: Sendable {
 
     private init(_ parameters: ListParameters) {
         (point, isHistory) = (parameters.point, parameters.isHistory)
+        changes = parameters.changes
         hasPrevious = parameters.hasPrevious
         amount = parameters.amount
         isExpiryChange = parameters.isExpiryChange
@@ -57,6 +60,9 @@ extension Request {
 
     /// The point at which a key or a list is read; nil for the present.
     public var pastPoint: PastPoint? { keyOptions?.point ?? listing?.parameters.point }
+
+    /// The versions of a key that it lists.
+    public var versionFilter: ChangeFilter { keyOptions?.changes ?? ChangeFilter() }
 
     /// Whether it lists or purges versions.
     public var isHistory: Bool {

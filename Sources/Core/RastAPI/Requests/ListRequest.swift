@@ -40,6 +40,9 @@ public final class ListRequest: Sendable {
     /// Whether only the number of keys is requested.
     public var isCount: Bool { parameters.isCount }
 
+    /// Whether the differences between two states are requested.
+    public var isDiff: Bool { parameters.isDiff }
+
     public var prefix: [UInt8] { parameters.prefix }
 
     /// The token whose leases are listed; nil for all leases.
@@ -90,9 +93,14 @@ struct ListParameters: Sendable, Equatable {
     /// See ``KeyOptions``.
     var point: PastPoint?
     var isHistory = false
-    /// For a history: whether it has the changes of keys with a TTL or lease, and the earliest states.
+    /// For a history: whether it has the changes of keys with a TTL or lease, those of busy folders, and the
+    /// earliest states.
     var hasExpiring = true
+    var hasBusy = true
     var hasEarliest = true
+    var isDiff = false
+    /// For a history, the selected changes. For a diff, its two states.
+    var changes = ChangeFilter()
     var hasPrevious = false
     var amount: Int64?
     var isExpiryChange = false

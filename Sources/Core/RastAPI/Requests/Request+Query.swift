@@ -10,7 +10,7 @@ private enum QueryParameter: UInt8, CaseIterable {
     case prefix, start, end, limit, keys, delimiter, reverse, cursor, all, partial
     case key, since, initial
     case at, previous, add, count, history, lockID, creator
-    case expiring, earliest
+    case expiring, earliest, busy, from, to, diff
 
     var text: StaticString {
         switch self {
@@ -45,6 +45,10 @@ private enum QueryParameter: UInt8, CaseIterable {
         case .history: "history"
         case .expiring: "expiring"
         case .earliest: "earliest"
+        case .busy: "busy"
+        case .from: "from"
+        case .to: "to"
+        case .diff: "diff"
         case .lockID: "ID"
         case .creator: "by"
         }
@@ -60,7 +64,7 @@ private enum QueryParameter: UInt8, CaseIterable {
         case .format: action == .read
         case .previous: action == .put || action == .delete || action == .deleteRange || action == .watch
         case .wait where action == .lock, .ttl where action == .lock, .lease where action == .lock: true
-        case .wait, .after, .at: action == .read || action == .list
+        case .wait, .after, .at, .from, .to: action == .read || action == .list
         case .history: [.read, .list, .delete, .deleteRange].contains(action)
         case .ttl, .lease, .add: action == .put
         case .prefix where action == .watch || action == .usage || action == .changeQuota: true
@@ -68,10 +72,10 @@ private enum QueryParameter: UInt8, CaseIterable {
         case .key, .since, .initial: action == .watch
         case .prefix, .start, .end: action == .list || action == .deleteRange
         case .limit, .cursor: action == .list || action == .leases
-        case .keys, .delimiter, .reverse, .count, .expiring, .earliest: action == .list
+        case .keys, .delimiter, .reverse, .count, .expiring, .earliest, .busy, .diff: action == .list
         case .all, .partial: action == .deleteRange
         case .lockID: action == .terraform
-        case .creator: action == .leases
+        case .creator: action == .leases || action == .read || action == .list
         }
     }
 
@@ -83,7 +87,7 @@ private enum QueryParameter: UInt8, CaseIterable {
             true
         case .wait, .after, .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .cursor, .all, .key,
             .since, .initial, .at, .previous, .add, .count, .history, .expiring, .earliest, .lockID, .creator,
-            .partial:
+            .partial, .busy, .from, .to, .diff:
             false
         }
     }
@@ -121,7 +125,8 @@ extension Request {
             switch name {
             case .cursor: cursor = value
             case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .all, .key, .since, .initial,
-                .at, .previous, .add, .count, .history, .expiring, .earliest, .lockID, .creator, .partial:
+                .at, .previous, .add, .count, .history, .expiring, .earliest, .lockID, .creator, .partial,
+                .busy, .from, .to, .diff:
                 try read(name, value, into: &list)
             case .wait:
                 guard let time = milliseconds(value.span), time <= WaitRequest.millisecondsMax else {
@@ -155,13 +160,25 @@ extension Request {
         }
         let isPlain =
             !waits && list.point == nil && !list.hasPrevious && !list.isCount && precondition.isEmpty
-        if list.isHistory, !isPlain || !list.delimiter.isEmpty || list.isReverse {
+        if list.isHistory || list.isDiff, !isPlain || !list.delimiter.isEmpty || list.isReverse {
             throw Refusal.badRequest(
-                "history cannot be combined with at, wait, previous, count, delimiter, reverse or a "
-                    + "condition.")
+                "\(list.isDiff ? "diff" : "history") cannot be combined with at, wait, previous, count, "
+                    + "delimiter, reverse or a condition.")
         }
-        if !list.isHistory, !list.hasExpiring || !list.hasEarliest {
-            throw Refusal.badRequest("expiring and earliest require history, as in history&expiring=no.")
+        if list.isDiff,
+            list.changes.from == nil || list.changes.writer != nil || list.isHistory || !list.hasValues
+        {
+            throw Refusal.badRequest("diff requires from, and cannot be combined with history, by or keys.")
+        }
+        if !list.isHistory, !list.hasExpiring || !list.hasEarliest || !list.hasBusy {
+            throw Refusal.badRequest(
+                "expiring, earliest and busy require history, as in history&expiring=no.")
+        }
+        if !list.isHistory, !list.isDiff, list.changes != ChangeFilter() {
+            throw Refusal.badRequest("from, to and by require history, as in history&from=41.")
+        }
+        if list.isHistory, list.changes.isReversed {
+            throw Refusal.badRequest("from must not be later than to.")
         }
         if waits, list.point != nil { throw Refusal.badRequest("Specify at or wait, not both.") }
         if list.amount != nil, method != .post {
@@ -269,7 +286,7 @@ extension Request {
             try setExpiry(id)
         case .prefix, .start, .end, .limit, .keys, .delimiter, .reverse, .cursor, .all, .wait, .after, .key,
             .since, .initial, .at, .previous, .add, .count, .history, .expiring, .earliest, .lockID, .creator,
-            .partial:
+            .partial, .busy, .from, .to, .diff:
             break
         }
     }
@@ -296,9 +313,11 @@ extension Request {
                     "since must be a revision or an event id, such as 11 or 11.0.")
             }
             list.since = id
-        case .at:
-            list.point = PastPoint(value)
-            if list.point == nil { throw Refusal.badRequest("at must be \(PastPoint.forms).") }
+        case .at: list.point = try point(value, of: name)
+        case .from: list.changes.from = try point(value, of: name)
+        case .to: list.changes.to = try point(value, of: name)
+        case .diff: list.isDiff = try flag(value.span, of: name)
+        case .busy: list.hasBusy = try flag(value.span, of: name)
         case .history: list.isHistory = try flag(value.span, of: name)
         case .expiring: list.hasExpiring = try flag(value.span, of: name)
         case .earliest: list.hasEarliest = try flag(value.span, of: name)
@@ -309,9 +328,9 @@ extension Request {
         case .count: list.isCount = try flag(value.span, of: name)
         case .lockID: list.lockID = value
         case .creator:
-            // A script's unset variable must not select all leases.
+            // A script's unset variable must not select all leases or changes.
             guard !value.isEmpty else { throw Refusal.badRequest("by must be the name of a token.") }
-            list.creator = value
+            if action == .leases { list.creator = value } else { list.changes.writer = value }
         case .start: list.start = value
         case .end: list.end = value
         case .all:
@@ -346,6 +365,13 @@ extension Request {
     private mutating func setExpiry(_ leaseOrTTL: UInt64) throws(Refusal) {
         guard self.leaseOrTTL == 0 else { throw Refusal.badRequest("Specify ttl or lease, not both.") }
         self.leaseOrTTL = leaseOrTTL
+    }
+
+    private func point(_ value: [UInt8], of name: QueryParameter) throws(Refusal) -> PastPoint {
+        guard let point = PastPoint(value) else {
+            throw Refusal.badRequest("\(name.text) must be \(PastPoint.forms).")
+        }
+        return point
     }
 
     private func flag(_ value: Span<UInt8>, of name: QueryParameter) throws(Refusal) -> Bool {

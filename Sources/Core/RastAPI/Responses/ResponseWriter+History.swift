@@ -6,11 +6,14 @@ extension ResponseWriter {
     /// The most keys of each kind that a dry run names.
     private static let plannedKeysMax = 1_000
 
-    /// `200` with the last versions of a key, or `404`.
-    public func parts(versionsOf key: [UInt8], in store: Store, staleness: Staleness?) -> HTTPParts {
-        let versions = store.lastVersions(of: key)
+    /// `200` with those last versions of a key that match, or `404` if the key has none at all.
+    public func parts(
+        versionsOf key: [UInt8], matching filter: ChangeFilter, in store: Store, staleness: Staleness?
+    ) -> HTTPParts {
+        let all = store.lastVersions(of: key)
+        let versions = all.filter { filter.includes($0.record, writers: store.writers) }
         var body = PartedText()
-        guard let newest = versions.first else {
+        guard let newest = all.first else {
             let refusal = Refusal(404, .keyNotFound, "The key has no recorded versions.")
             return HTTPParts { append(refusal, storeRevision: store.revision, to: &$0) }
         }
@@ -39,9 +42,17 @@ extension ResponseWriter {
     public func parts(changesOf listing: ListRequest, in store: Store, staleness: Staleness?) -> HTTPParts {
         var body = PartedText(Array("{\"changes\":[".utf8))
         var effort = 0
-        let changes = store.lastChanges(
-            in: listing.range, limit: listing.parameters.limit ?? 100,
-            includesExpiring: listing.parameters.hasExpiring, effort: &effort)
+        let (parameters, limit) = (listing.parameters, listing.parameters.limit ?? 100)
+        let busy =
+            parameters.hasBusy
+            ? []
+            : store.busyFolders(
+                below: listing.prefix, in: listing.range, includesExpiring: parameters.hasExpiring,
+                matching: parameters.changes)
+        let found = store.lastChanges(
+            in: listing.range, limit: limit + 1, includesExpiring: parameters.hasExpiring,
+            matching: parameters.changes, hiding: busy, effort: &effort)
+        let changes = Array(found.prefix(limit))
         body.append(changes, ownBytes: changes.flatMap(\.keys).reduce(0) { $0 + 48 + $1.count }) {
             [writers = store.writers] change, out in
             out.append("{\"revision\":", change.moment.revision.rawValue)
@@ -51,8 +62,9 @@ extension ResponseWriter {
             out.append("keys", keys: change.keys)
             out.append(literal: "}")
         }
-        body.bytes.append(literal: "]")
-        if listing.parameters.hasEarliest { body.bytes.append(earliestIn: listing.range, of: store) }
+        body.bytes.append(literal: found.count > limit ? "],\"more\":true" : "]")
+        if !busy.isEmpty { body.bytes.append(busy: busy) }
+        if parameters.hasEarliest { body.bytes.append(earliestIn: listing.range, of: store) }
         body.bytes.append(endWithRepeatedTimesOf: store)
         return parts(body) { appendHead(store.revision, staleness, to: &$0) }
     }
@@ -103,7 +115,7 @@ extension ResponseWriter {
         return append(object: body, revision: reply.revision, to: &out)
     }
 
-    private func appendHead(_ revision: Revision, _ staleness: Staleness?, to head: inout [UInt8]) -> Int {
+    func appendHead(_ revision: Revision, _ staleness: Staleness?, to head: inout [UInt8]) -> Int {
         let status = begin(200, Self.object, to: &head)
         field("Rast-Revision: ", revision.rawValue, to: &head)
         appendFields(of: staleness, to: &head)
@@ -132,12 +144,7 @@ extension Refusal {
     /// `410` for a revert, with its cause.
     fileprivate init(unknown point: PastPoint, of range: KeyRange, in store: Store) {
         let earliest = store.earliestStates(in: range).revert
-        var text = earliest.detail
-        if case .time(let time) = point, store.versions.isAmbiguous(time, at: store.clusterTime) {
-            text =
-                store.versions.repeatedPeriod(at: time).map(cause(ofRepeated:))
-                ?? "That time is ambiguous, because a leader's clock was set back: specify a revision."
-        }
+        let text = store.ambiguity(of: point) ?? earliest.detail
         self.init(
             410, .compacted,
             "The state of these keys at that point is not known exactly. \(text) The oldest "
@@ -149,6 +156,15 @@ extension Refusal {
             422, .tooManyKeys,
             "A revert changes at most \(Transaction.rangeChangesMax) keys, and this one would change "
                 + "at least \(count). Revert it in parts. Nothing was changed.")
+    }
+}
+
+extension Store {
+    /// Why a time names no state, for people; nil if it names one.
+    func ambiguity(of point: PastPoint) -> String? {
+        guard case .time(let time) = point, versions.isAmbiguous(time, at: clusterTime) else { return nil }
+        return versions.repeatedPeriod(at: time).map(cause(ofRepeated:))
+            ?? "That time is ambiguous, because a leader's clock was set back: specify a revision."
     }
 }
 
@@ -183,9 +199,26 @@ extension [UInt8] {
     /// Appends the members `time` and `by`, where they are known.
     fileprivate mutating func append(_ stamp: WriteStamp, _ writers: WriterNames) {
         if stamp.seconds > 0 { self += ",\"time\":\"\(Timestamp(seconds: Int(stamp.seconds)))\"".utf8 }
+        append(writerOf: stamp, writers)
+    }
+
+    /// Appends the member `by`, if the change was made with a token.
+    mutating func append(writerOf stamp: WriteStamp, _ writers: WriterNames) {
         guard let name = writers.name(of: stamp) else { return }
         append(literal: ",\"by\":")
         append(jsonString: name.span)
+    }
+
+    fileprivate mutating func append(busy folders: [BusyFolder]) {
+        append(literal: ",\"busy\":[")
+        append(separated: folders) { folder, out in
+            out += JSONWriter.object {
+                $0.field("prefix", String(decoding: folder.prefix, as: UTF8.self))
+                $0.field("subfolders", folder.includesSubfolders)
+                $0.field("writes", UInt64(folder.writeCount))
+            }
+        }
+        append(literal: "]")
     }
 
     /// Appends the member that says how far back the states of a range are known.

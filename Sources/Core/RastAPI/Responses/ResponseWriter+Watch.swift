@@ -63,8 +63,11 @@ extension WatchFormat {
     ///   - isLast: whether it is the last event of its revision in this stream. Its id is then the revision
     ///     alone.
     ///   - now: the cluster time, to calculate the remaining TTL.
+    ///   - writers: the store's names of tokens, for the event's author.
     ///   - out: receives the event.
-    public func append(_ event: Event, isLast: Bool, now: ClusterTime, to out: inout [UInt8]) {
+    public func append(
+        _ event: Event, isLast: Bool, now: ClusterTime, writers: WriterNames, to out: inout [UInt8]
+    ) {
         let kind: StaticString =
             switch event.kind {
             case .put: "put"
@@ -76,6 +79,7 @@ extension WatchFormat {
         defer { out.escapeLineSeparators(from: start) }
         append(
             kind, id, event.revision, event.record, hasValue: event.kind == .put, now: now, to: &out)
+        out.append(writerOf: event.record.stamp, writers)
         if hasPrevious, let previous = event.previous {
             out.append(literal: ",\"previous\":")
             out.append(record: previous, now: now)
@@ -86,10 +90,12 @@ extension WatchFormat {
     /// Appends a current key as the put that wrote it.
     ///
     /// Its id is 0. A client that continues after it has not received all current keys, and gets them again.
-    public func append(current record: Record, now: ClusterTime, to out: inout [UInt8]) {
+    public func append(current record: Record, now: ClusterTime, writers: WriterNames, to out: inout [UInt8])
+    {
         let start = out.count
         defer { out.escapeLineSeparators(from: start) }
         append("put", .end(of: Revision(0)), record.revision, record, hasValue: true, now: now, to: &out)
+        out.append(writerOf: record.stamp, writers)
         end(to: &out)
     }
 
@@ -207,15 +213,15 @@ public struct CurrentKeys: Sendable {
 
     /// Appends events until `out` has about `bytesMax` bytes, and at least one if a key is left.
     public mutating func append(
-        _ form: WatchFormat, from store: borrowing Store, now: ClusterTime, bytesMax: Int,
-        to out: inout [UInt8]
+        _ form: WatchFormat, from store: borrowing Store, now: ClusterTime, writers: WriterNames,
+        bytesMax: Int, to out: inout [UInt8]
     ) {
         var last: Record?
         var isStopped = false
         store.forEach(in: range) { record in
             isStopped = last != nil && out.count >= bytesMax
             if isStopped { return false }
-            form.append(current: record, now: now, to: &out)
+            form.append(current: record, now: now, writers: writers, to: &out)
             last = record
             return true
         }

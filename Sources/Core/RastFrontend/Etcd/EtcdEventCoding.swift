@@ -19,7 +19,7 @@ struct EtcdEventCoding: EventCoding {
     var number: Int { 16 + 2 * Int(content.rawValue) + (coding == .json ? 1 : 0) }
     var hasPrevious: Bool { content == .eventWithPrevious }
 
-    func append(_ event: Event, isLast: Bool, now: ClusterTime, to out: inout [UInt8]) {
+    func append(_ event: Event, isLast: Bool, now: ClusterTime, writers: WriterNames, to out: inout [UInt8]) {
         guard content != .leader else { return coding.append(leader: event.record, to: &out) }
         coding.append(event, hasPrevious: hasPrevious, isLast: isLast, to: &out)
     }

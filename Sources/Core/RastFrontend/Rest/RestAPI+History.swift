@@ -64,9 +64,9 @@ extension RestAPI {
         call.write(.administer(.forget(range)))
     }
 
-    /// Answers a dry run, or a request for versions. Each reads many records, so another thread does it.
+    /// Answers a dry run, a diff, or a request for versions. Each reads many records, on another thread.
     static func respondHistory(_ store: Store, _ staleness: Staleness?, _ call: borrowing CallContext) {
-        let (key, listing) = (call.key.copied, call.request.listing)
+        let (key, listing, filter) = (call.key.copied, call.request.listing, call.request.versionFilter)
         let (revert, undo): (RevertRequest?, Undo?)
         do throws(Refusal) {
             revert = call.request.route == .revert ? try revertRequest(call) : nil
@@ -82,8 +82,11 @@ extension RestAPI {
             if let revert {
                 return .http(writer.parts(dryRunOf: revert, in: store, wallClockSeconds: seconds))
             }
+            if let listing, listing.isDiff {
+                return .http(writer.parts(differencesOf: listing, in: store, staleness: staleness))
+            }
             if let listing { return .http(writer.parts(changesOf: listing, in: store, staleness: staleness)) }
-            return .http(writer.parts(versionsOf: key, in: store, staleness: staleness))
+            return .http(writer.parts(versionsOf: key, matching: filter, in: store, staleness: staleness))
         }
     }
 }

@@ -8,7 +8,7 @@ internal import RastWire
 extension RestAPI {
     /// Answers a list, or a read of the past.
     static func read(from store: Store, _ staleness: Staleness?, _ call: borrowing CallContext) {
-        if call.request.isHistory || call.request.action == .revert {
+        if call.request.isHistory || call.request.listing?.isDiff == true || call.request.action == .revert {
             return respondHistory(store, staleness, call)
         }
         guard let past = call.request.pastPoint else { return list(store, staleness, call) }

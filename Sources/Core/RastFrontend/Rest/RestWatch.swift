@@ -75,7 +75,8 @@ final class RestWatch: RestHandler, EventReceiver {
         return LineStream { [form = request.form, start] service, lines in
             guard service.historyFloor <= start.revision else { return true }
             keys.append(
-                form, from: store, now: service.clusterTime, bytesMax: LineStream.chunkBytes, to: &lines)
+                form, from: store, now: service.clusterTime, writers: service.writers,
+                bytesMax: LineStream.chunkBytes, to: &lines)
             return keys.isOver
         }
     }
@@ -146,6 +147,6 @@ extension Record {
             guard let count = jsonStringCount(text) else { return (text.count + 2) / 3 * 4 }
             return count + lineSeparatorGrowth(of: text)
         }
-        return value + 6 * (keyCount + contentTypeCount) + 1_024
+        return value + 6 * (keyCount + contentTypeCount + AccessToken.nameBytesMax) + 1_024
     }
 }

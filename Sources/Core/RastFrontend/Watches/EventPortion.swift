@@ -7,7 +7,7 @@ protocol EventCoding: Sendable {
     var number: Int { get }
     var hasPrevious: Bool { get }
     /// `isLast`: no further event of its revision, or of its message, follows.
-    func append(_ event: Event, isLast: Bool, now: ClusterTime, to out: inout [UInt8])
+    func append(_ event: Event, isLast: Bool, now: ClusterTime, writers: WriterNames, to out: inout [UInt8])
     func encodedBytesMax(of event: Event) -> Int
 }
 
@@ -66,12 +66,13 @@ final class MatchedEvent {
 
     deinit { memory.eventBytes -= recordBytes + encodedBytes }
 
-    func encoded(in coding: any EventCoding, isLast: Bool, now: ClusterTime) -> [UInt8] {
+    func encoded(in coding: any EventCoding, isLast: Bool, now: ClusterTime, writers: WriterNames) -> [UInt8]
+    {
         let key = 2 * coding.number + (isLast ? 1 : 0)
         for encoding in encodings where encoding.key == key { return encoding.bytes }
         var bytes: [UInt8] = []
         bytes.reserveCapacity(event.limitedBytes(withPrevious: coding.hasPrevious))
-        coding.append(event, isLast: isLast, now: now, to: &bytes)
+        coding.append(event, isLast: isLast, now: now, writers: writers, to: &bytes)
         encodings.append((key, bytes))
         encodedBytes += bytes.capacity + Self.encodingOverheadBytes
         memory.eventBytes += bytes.capacity + Self.encodingOverheadBytes
@@ -117,9 +118,9 @@ final class EventPortion {
         return !isMessage && events[index].event.revision != events[index + 1].event.revision
     }
 
-    func encoded(in coding: any EventCoding, now: ClusterTime) -> [UInt8] {
+    func encoded(in coding: any EventCoding, now: ClusterTime, writers: WriterNames) -> [UInt8] {
         func part(_ index: Int) -> [UInt8] {
-            events[index].encoded(in: coding, isLast: isLast(index), now: now)
+            events[index].encoded(in: coding, isLast: isLast(index), now: now, writers: writers)
         }
         if events.count == 1 { return part(events.startIndex) }
         // No spare capacity, because a send buffer counts only the bytes.

@@ -54,8 +54,7 @@ struct LargePortions {
     /// Has another thread encode a portion, which takes at most `bytesMax`.
     mutating func encode(
         _ portion: EventPortion, _ coding: any EventCoding, bytesMax: Int, at now: UInt64,
-        _ time: ClusterTime,
-        on host: any FrontendHost
+        _ time: ClusterTime, _ writers: WriterNames, on host: any FrontendHost
     ) -> LargePortion {
         last += 1
         let large = LargePortion(portion, coding: coding.number, bytes: bytesMax, number: last, at: now)
@@ -65,7 +64,9 @@ struct LargePortions {
         let source = SingleChunk {
             var bytes: [UInt8] = []
             bytes.reserveCapacity(bytesMax)
-            for (event, isLast) in events { coding.append(event, isLast: isLast, now: time, to: &bytes) }
+            for (event, isLast) in events {
+                coding.append(event, isLast: isLast, now: time, writers: writers, to: &bytes)
+            }
             return bytes
         }
         host.makeNext(of: source, for: .watchers(ofEvent: last), on: .events)

@@ -135,7 +135,7 @@ extension WatchHub {
                 calls.wake(id)
                 break
             }
-            guard let portion = nextPortion(of: subscription, delivery, calls.service.clusterTime) else {
+            guard let portion = nextPortion(of: subscription, delivery, calls) else {
                 lose(subscription, &calls)
                 break
             }
@@ -165,13 +165,14 @@ extension WatchHub {
 
     /// The next events of a backlog, with their bytes unless they are large.
     private func nextPortion(
-        of subscription: Subscription, _ delivery: EventDelivery, _ time: ClusterTime
+        of subscription: Subscription, _ delivery: EventDelivery, _ calls: borrowing CallTable
     ) -> EventPortion? {
         let key = BacklogKey(subscription.backlog, of: subscription.topic, form: delivery.form)
         if key == lastBacklog, let lastPortion { return lastPortion }
         guard let portion = subscription.nextPortion(delivery) else { return nil }
         if portion.isLarge { return portion }
-        portion.bytes = portion.encoded(in: delivery.coding, now: time)
+        portion.bytes = portion.encoded(
+            in: delivery.coding, now: calls.service.clusterTime, writers: calls.service.writers)
         (lastPortion, lastBacklog) = (portion, key)
         return portion
     }
@@ -203,7 +204,9 @@ extension WatchHub {
             let bytes = portion.events.reduce(0) { $0 + coding.encodedBytesMax(of: $1.event) }
             guard calls.reserveForStream(bytes, for: id) else { return nil }
             let (now, time, host) = (calls.now, calls.service.clusterTime, calls.host)
-            large = calls.largePortions.encode(portion, coding, bytesMax: bytes, at: now, time, on: host)
+            let writers = calls.service.writers
+            large = calls.largePortions.encode(
+                portion, coding, bytesMax: bytes, at: now, time, writers, on: host)
             calls.updateEventMemory()
         }
         if let large, large.bytes == nil {

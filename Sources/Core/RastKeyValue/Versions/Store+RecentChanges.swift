@@ -57,47 +57,32 @@ extension Store {
     ///   - limit: the maximum number of revisions.
     ///   - includesExpiring: false leaves out the writes that give a key a TTL or lease, and the removals of
     ///     such keys.
+    ///   - filter: the period and the author.
+    ///   - busy: leaves out the revisions that have changed only these folders.
     ///   - effort: grows by the number of records that are read.
     /// - Returns: the changes, newest first.
     public func lastChanges(
-        in range: KeyRange, limit: Int, includesExpiring: Bool, effort: inout Int
+        in range: KeyRange, limit: Int, includesExpiring: Bool,
+        matching filter: ChangeFilter = ChangeFilter(),
+        hiding busy: [BusyFolder] = [], effort: inout Int
     ) -> [RevisionChanges] {
-        let kind: RecordKind = includesExpiring ? .all : .permanent
         // Two passes, so that the memory depends on the limit, and not on the number of keys.
-        let view = versions.view(of: range)
+        let search = ChangeSearch(in: range, of: self, includesExpiring: includesExpiring, matching: filter)
         var latest = LatestRevisions(limit: limit)
-        forEachChange(in: view, kind: kind, from: latest.first, effort: &effort) { record in
-            latest.add(record.revision)
+        effort += search.forEach { record in
+            if !busy.contains(where: { folder in record.withKey { folder.contains($0) } }) {
+                latest.add(record.revision)
+            }
             return latest.first.next
         }
         let revisions = latest.newestFirst()
-        guard let first = revisions.last else { return [] }
+        guard let first = revisions.last, let last = revisions.first else { return [] }
         var changes = revisions.map { RevisionChanges($0) }
         let places = Dictionary(uniqueKeysWithValues: zip(revisions, revisions.indices))
-        forEachChange(in: view, kind: kind, from: first, effort: &effort) { record in
+        effort += search.forEach(within: first...last) { record in
             if let place = places[record.revision] { changes[place].add(record) }
             return first
         }
         return changes
-    }
-
-    /// Calls `body` with the current records of a kind, and with the kept values and removals. It returns the
-    /// first revision that it still needs.
-    private func forEachChange(
-        in view: VersionView, kind: RecordKind, from first: Revision, effort: inout Int,
-        _ body: (Record) -> Revision
-    ) {
-        var first = first
-        forEachChangedKey(in: view, kind: kind, from: first, effort: &effort) { current, list in
-            if let current, current.revision >= first, kind.includes(current) { first = body(current) }
-            var before: VersionMark?
-            for entry in list.entries {
-                defer { before = entry.mark }
-                guard entry.revision >= first, entry.eventKind != nil else { continue }
-                let endsExpiringKey = before == .expiring && entry.mark != nil || entry.mark == .expired
-                if kind == .all || !endsExpiringKey { first = body(entry) }
-            }
-            return first
-        }
     }
 }

@@ -47,6 +47,8 @@ public struct ServiceState: Sendable {
     public internal(set) var storeBytesMax = Int.max
     /// The cluster's tokens, as far as this node has applied them.
     public internal(set) var tokens: TokenSet?
+    /// The names of the authors of all events up to ``revision``.
+    public internal(set) var writers = WriterNames()
     /// Clients need a token, even if this node knows none (rule 39).
     public internal(set) var requiresTokens = false
     /// This node is the only member of its cluster, so it needs no peers.

@@ -51,6 +51,21 @@ struct HistoryTests {
         }
     }
 
+    @Test("events have their author, if the node names one")
+    func authors() async throws {
+        let stream = """
+            HTTP/1.1 200 OK\r\n\r
+            {"event":"delete","id":"2","revision":2,"key":"a","by":"ci"}
+            {"event":"expire","id":"3","revision":3,"key":"b"}
+
+            """
+        let server = try ScriptedServer(.sendAndHang(stream))
+        let watch = try await client(of: server.url).watch(prefix: "", from: .after(revision: 1))
+        var authors: [String?] = []
+        for try await (_, by) in watch.withAuthor.prefix(2) { authors.append(by) }
+        #expect(authors == ["ci", nil])
+    }
+
     @Test("writes and events have the previous entry, also one that is too large for an idempotency key")
     func previous() async throws {
         try await withClient { client in

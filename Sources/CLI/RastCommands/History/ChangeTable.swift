@@ -1,0 +1,55 @@
+// Prints the changes of a folder for `rast history`, and the commands that show further ones.
+internal import RastClientCore
+
+struct ChangeTable {
+    let keys: KeySelection
+    /// The options of the selection, with durations as times, so that further pages select the same period.
+    let selection: [(name: StaticString, value: String)]
+    let otherWords: [String]
+
+    func write(_ document: JSONValue) throws {
+        let changes = document.list("changes")
+        guard let oldest = changes.last?["revision"]?.number else {
+            let limit = selection.isEmpty ? "" : " Only the last 10 versions of each key are searched."
+            return printError("no changes found for \(keys.text).\(limit)")
+        }
+        try writeTable([["REVISION", "TIME", "BY", "PUT", "DELETED", "KEYS"]] + changes.map(Self.row))
+        explain(busy: document.list("busy"))
+        if document["more"]?.boolean == true {
+            let kept = selection.filter { "\($0.name)" != "to" }.flatMap { ["--\($0.name)", $0.value] }
+            let words = kept + ["--to", "\(oldest - 1)"] + otherWords
+            printError("for older changes: \(keys.command("history", words))")
+            if selection.isEmpty {
+                printError("to search a period without its busy folders, add --from and --to.")
+            }
+        }
+        if let earliest = document["earliest"]?["revert"], let revision = earliest["revision"]?.number,
+            oldest <= revision
+        {
+            let detail = printable(earliest["detail"]?.bytes ?? [])
+            printError("a revert of all these keys can go back to revision \(revision). \(detail)")
+        }
+    }
+
+    private func explain(busy folders: [JSONValue]) {
+        if folders.isEmpty { return }
+        let names = folders.map { folder in
+            let place = folder["subfolders"]?.boolean == true ? "" : "the keys directly in "
+            return
+                "\(place)\(quoted(folder["prefix"]?.bytes ?? [])) (\(folder["writes"]?.number ?? 0) writes)"
+        }
+        printError("busy folders are hidden: \(names.joined(separator: ", ")). Add --busy to include them.")
+    }
+
+    /// `writeTable` escapes the cells.
+    private static func row(ofChange change: JSONValue) -> [String] {
+        let (put, deleted) = (change["put"]?.number ?? 0, change["deleted"]?.number ?? 0)
+        let keys = (change["keys"]?.elements ?? []).prefix(3).compactMap(\.string)
+        let others = Int(clamping: put &+ deleted) - keys.count
+        return [
+            change["revision"]?.digits ?? "", change["time"]?.string ?? "", change["by"]?.string ?? "",
+            "\(put)", "\(deleted)",
+            keys.joined(separator: ", ") + (others > 0 ? " and \(others) more" : ""),
+        ]
+    }
+}

@@ -1,0 +1,218 @@
+// Compares two states of a range, as far as they are known (rule 40).
+
+/// A page of the differences between two states.
+///
+/// A read of the past is exact or refused. That would be useless for a comparison: one counter that has lost
+/// its versions would hide the changes of all other keys. So a comparison names what it leaves out.
+public struct Differences: Sendable {
+    /// The keys whose value or content type differs, in byte order. A record is nil where its key is absent.
+    public private(set) var changed: [(old: Record?, new: Record?)] = []
+    /// The written keys that a revert would skip too: locks, and keys with a TTL or lease.
+    public private(set) var skipped: [Record] = []
+    /// The written keys for which one of the states is not known.
+    public private(set) var unknown: [Record] = []
+    /// The ranges in which removed keys may be missing, because all their versions were evicted.
+    public fileprivate(set) var gaps: [(first: [UInt8], last: [UInt8])] = []
+    /// The key after which the next page begins; nil on the last page.
+    public fileprivate(set) var lastKey: [UInt8]?
+    /// The revision of the new state, if it is known.
+    public fileprivate(set) var revision: Revision?
+
+    fileprivate static let gapsMax = 10
+
+    /// Takes keys in byte order, until the page is full.
+    fileprivate init(_ keys: [ComparedKey], limit: Int, bytesMax: Int) {
+        var bytes = 0
+        for (index, key) in keys.enumerated() {
+            if index == limit || bytes > bytesMax {
+                lastKey = keys[index - 1].name.key
+                return
+            }
+            bytes += key.name.keyCount
+            switch key.outcome {
+            case .changed(let old, let new):
+                changed.append((old, new))
+                bytes += (old?.storedBytes ?? 0) + (new?.storedBytes ?? 0)
+            case .skipped: skipped.append(key.name)
+            case .unknown: unknown.append(key.name)
+            }
+        }
+    }
+}
+
+private struct ComparedKey {
+    enum Outcome {
+        case changed(old: Record?, new: Record?)
+        case skipped, unknown
+    }
+
+    /// Any record of that key.
+    let name: Record
+    var outcome: Outcome
+}
+
+extension Store {
+    /// The differences between two states of a range. `new` may be the earlier one.
+    ///
+    /// A page has at most `limit` keys, and ends with the one that exceeds `bytesMax`. It may be empty,
+    /// although others follow.
+    ///
+    /// - Throws: if a revision lies in the future, a time is ambiguous, or a state is earlier than
+    ///   ``oldestComparable(in:)``.
+    public func differences(
+        in range: KeyRange, from old: PastPoint, to new: PastPoint, limit: Int, bytesMax: Int = .max
+    ) throws(OperationFailure) -> Differences {
+        let (oldRevision, newRevision) = (try revision(at: old), try revision(at: new))
+        var page: Differences
+        if let oldRevision, let newRevision, min(oldRevision, newRevision) >= oldestReadable {
+            let keys = compareEvents(in: range, from: oldRevision, to: newRevision, limit: limit + 1)
+            page = Differences(keys, limit: limit, bytesMax: bytesMax)
+        } else {
+            page = try compareVersions(
+                in: range, from: oldRevision.map(PastPoint.revision) ?? old,
+                to: newRevision.map(PastPoint.revision) ?? new, limit: limit, bytesMax: bytesMax)
+        }
+        page.revision = newRevision
+        return page
+    }
+
+    /// The earliest state of a range that can be compared. The cluster has no past before it, or an import
+    /// has replaced keys.
+    public func oldestComparable(in range: KeyRange) -> Revision {
+        min(oldestReadable, versionsStart(in: versions.view(of: range))?.revision ?? .largest)
+    }
+
+    private func versionsStart(in view: VersionView) -> WriteMoment? {
+        versions.summary.map {
+            view.latest(.imported, or: $0.floor.revision > $0.start.revision ? $0.floor : $0.start)
+        }
+    }
+
+    /// Nil if the states are equal.
+    private func compare(_ name: Record, _ old: PastState, _ new: PastState) -> ComparedKey? {
+        func result(_ outcome: ComparedKey.Outcome) -> ComparedKey {
+            ComparedKey(name: name, outcome: outcome)
+        }
+        if isLock(old.record) || isLock(new.record) { return result(.skipped) }
+        switch (old, new) {
+        case (.expiring, _), (_, .expiring): return result(.skipped)
+        case (.unknown, _), (_, .unknown): return result(.unknown)
+        case (.absent, .absent): return nil
+        case (.record(let old), .record(let new)) where old.hasContent(of: new): return nil
+        default: return result(.changed(old: old.record, new: new.record))
+        }
+    }
+
+    private func compareEvents(
+        in range: KeyRange, from old: Revision, to new: Revision, limit: Int
+    ) -> [ComparedKey] {
+        var (names, earlier, later) = (Tree(), Tree(), Tree())
+        history.forEach(after: .end(of: min(old, new)), in: range) { event in
+            guard event.revision <= max(old, new) else { return false }
+            if names.put(event.record) == nil, let previous = event.previous { earlier.put(previous) }
+            if event.kind == .put {
+                later.put(event.record)
+            } else {
+                event.record.withKey { _ = later.remove($0) }
+            }
+            return true
+        }
+        if new < old { swap(&earlier, &later) }
+        var keys: [ComparedKey] = []
+        names.forEach(in: .all) { name in
+            func state(in tree: Tree) -> PastState {
+                name.withKey { tree.record($0) }.map(PastState.record) ?? .absent
+            }
+            if let key = compare(name, state(in: earlier), state(in: later)) { keys.append(key) }
+            return keys.count < limit
+        }
+        return keys
+    }
+
+    private func compareVersions(
+        in range: KeyRange, from old: PastPoint, to new: PastPoint, limit: Int, bytesMax: Int
+    ) throws(OperationFailure) -> Differences {
+        func isEarlier(_ moment: WriteMoment) -> Bool { old.includes(moment) && new.includes(moment) }
+        // The view covers only this page, so that all pages together read each list once.
+        var written: [Record] = []
+        tree.forEach(in: range) { record in
+            if !isEarlier(record.moment) { written.append(record) }
+            return written.count <= limit
+        }
+        let lastKey = written.count > limit ? written[limit - 1].key : nil
+        let view = versions.view(of: KeyRange(start: range.start, end: lastKey.map { $0 + [0] } ?? range.end))
+        guard let start = versionsStart(in: view), isEarlier(start) else { throw .compacted }
+
+        var keys: [ComparedKey] = []
+        func add(_ name: Record, _ list: VersionList, current: Record?) {
+            func state(at point: PastPoint) -> PastState {
+                if let current, point.includes(current.moment) { return .record(current) }
+                let state = list.state(at: point, current: current, floor: start)
+                if case .unknown = state, isLock(current, withUnknownPast: list.entries) { return .expiring }
+                return state
+            }
+            if let key = compare(name, state(at: old), state(at: new)) { keys.append(key) }
+        }
+        for record in written.prefix(limit) {
+            add(record, record.withKey { view.list(of: $0) }, current: record)
+        }
+        view.forEachMarkedList { list in
+            if let last = list.entries.last, !isEarlier(last.moment), last.withKey({ tree.record($0) }) == nil
+            {
+                add(last, list, current: nil)
+            }
+            return true
+        }
+        keys.sort { $0.name.precedes($1.name) }
+        let displaced = view.gaps(.displaced).filter { !isEarlier($0.last) }
+        Self.doubtAbsences(of: &keys, in: displaced + view.gaps(.ended), from: old, to: new)
+
+        var page = Differences(keys, limit: limit, bytesMax: bytesMax)
+        page.lastKey = page.lastKey ?? lastKey
+        page.gaps = Self.bounds(of: displaced)
+        return page
+    }
+
+    /// A key that seems absent in a state may have existed, if a later gap covers it.
+    private static func doubtAbsences(
+        of keys: inout [ComparedKey], in gaps: [GapExtent], from old: PastPoint, to new: PastPoint
+    ) {
+        var (created, deleted, doubted) = (Tree(), Tree(), Tree())
+        for key in keys {
+            if case .changed(nil, _) = key.outcome { created.put(key.name) }
+            if case .changed(_, nil) = key.outcome { deleted.put(key.name) }
+        }
+        for (absent, point) in [(created, old), (deleted, new)] where absent.count > 0 {
+            for gap in gaps where !point.includes(gap.last) {
+                for name in absent.all(in: gap.keys) { doubted.put(name) }
+            }
+        }
+        for index in keys.indices where keys[index].name.withKey({ doubted.record($0) }) != nil {
+            keys[index].outcome = .unknown
+        }
+    }
+
+    /// The first and last keys of gaps. Many gaps are joined per folder, and then altogether.
+    private static func bounds(of gaps: [GapExtent]) -> [(first: [UInt8], last: [UInt8])] {
+        let all = gaps.map(\.keys).map { (first: $0.start, last: Array($0.end?.dropLast() ?? [])) }
+            .sorted { $0.first.lexicographicallyPrecedes($1.first) }
+        func folder(_ key: [UInt8]) -> ArraySlice<UInt8> {
+            key.lastIndex(where: isFolderSeparator).map { key[...$0] } ?? []
+        }
+        var joined: [(first: [UInt8], last: [UInt8])] = []
+        for gap in all {
+            guard let previous = joined.last,
+                joined.count == Differences.gapsMax || folder(previous.last) == folder(gap.first)
+            else {
+                joined.append(gap)
+                continue
+            }
+            if previous.last.lexicographicallyPrecedes(gap.last) { joined[joined.count - 1].last = gap.last }
+        }
+        return joined
+    }
+}
+
+extension PastState {
+    fileprivate var record: Record? { if case .record(let record) = self { record } else { nil } }
+}

@@ -87,6 +87,7 @@ function clearViews() {
   listing++;
   listed.folder = null;
   endSearch();
+  showFilter(false);
   openFeed(null);
   quotas = { all: [], nextAt: 0 };
   const filled = [

@@ -1,17 +1,38 @@
 // Shows the recent changes of the folder on display, with their diffs, and follows new ones.
 const feedPageSize = 20, feedMax = 500, feedOpenKeys = 2, feedRepeatsMin = 3;
 const noChangesText = 'No changes to show. Keys with a TTL or lease, such as locks, are not listed here.';
+const noMatchesText = 'No changes match. Only the last 10 versions of each key are searched.';
+/** @typedef {{prefix: string, subfolders: boolean, writes: number}} BusyFolder */
 
 /**
  * `revision` is that of the store before the last read. `expanded` holds the series that the user has expanded.
+ * `pageEnd` is the newest revision of an older page, and 0 on the first page.
  * @param {string | null} folder
  */
 const emptyFeed = folder => ({
   folder, limit: feedPageSize, revision: -1, nextAt: 0, isReading: false, isPaused: false,
+  filter: changeFilter(), pageEnd: 0, showsBusy: false,
   rows: /** @type {Map<string, HTMLElement>} */ (new Map()),
   changes: /** @type {Change[]} */ ([]), expanded: /** @type {Set<string>} */ (new Set()),
 });
 let feed = emptyFeed(null);
+
+/** The parameters for the period and the author in the form. They stay when another folder is opened. */
+function changeFilter() {
+  const [from, to] = ['changes-from', 'changes-to'].map(id => $(id).value && new Date($(id).value).toISOString());
+  const by = $('changes-by').value.trim();
+  return { ...(from && { from }), ...(to && { to }), ...(by && { by }) };
+}
+/**
+ * Closing the form clears it, so that no hidden filter applies.
+ * @param {boolean} isShown
+ */
+function showFilter(isShown) {
+  $('change-filter').hidden = !isShown;
+  $('filter-changes').setAttribute('aria-expanded', String(isShown));
+  setText($('filter-changes'), isShown ? 'Clear filter' : 'Filter');
+  if (isShown) $('changes-from').focus(); else $('change-filter').reset();
+}
 
 /** @param {string | null} folder */
 function openFeed(folder) {
@@ -19,7 +40,8 @@ function openFeed(folder) {
   $('change-list').replaceChildren();
   setText($('changes-note'), 'Loading…');
   setText($('pause-changes'), 'Pause');
-  $('more-changes').hidden = true;
+  $('busy-folders').replaceChildren();
+  $('more-changes').hidden = $('newest-changes').hidden = true;
   keepFeed();
 }
 /** Reads the changes at once, after an action of the user. */
@@ -36,24 +58,49 @@ async function keepFeed() {
   const { revision } = status.store;
   if (own.isReading || own.revision === revision || started < own.nextAt || (own.isPaused && own.revision > 0)) return;
   own.isReading = true;
-  const { changes, error } = await readChanges(folder, limit);
+  const isSearch = Object.keys(own.filter).length > 0;
+  const { changes, busy, hasMore, error } = await readChanges(folder, limit, {
+    ...own.filter, ...(own.pageEnd && { to: own.pageEnd }), ...(isSearch && !own.showsBusy && { busy: 'no' }),
+  });
   own.isReading = false;
   // The node visits every key of the folder, so a large one is read less often.
   own.nextAt = performance.now() + Math.min(15000, 10 * (performance.now() - started));
   if (own !== feed) return;
-  setText($('changes-note'), error ?? (changes.length ? '' : noChangesText));
+  setText($('changes-note'), error ?? (changes.length ? '' : isSearch ? noMatchesText : noChangesText));
   if (error) return;
   own.revision = revision;
   own.changes = changes;
   showChanges(folder);
-  const hasMore = changes.length >= limit && limit < feedMax;
+  showBusyFolders(busy);
+  $('newest-changes').hidden = !own.pageEnd;
   $('more-changes').hidden = !hasMore;
   // A few busy counters must not push all other changes off the page.
-  if (hasMore && own.rows.size < feedPageSize / 2) extendFeed();
+  if (hasMore && limit < feedMax && own.rows.size < feedPageSize / 2) extendFeed();
 }
+/** Lengthens the list. Once it is at its longest, the next page replaces it. */
 function extendFeed() {
+  const oldest = feed.changes.at(-1);
+  if (oldest && feed.changes.length >= feedMax) { turnPage(oldest.revision - 1); return; }
   feed.limit = Math.min(feedMax, feed.limit * 3);
   renewFeed();
+}
+/** @param {number} pageEnd */
+function turnPage(pageEnd) {
+  feed = { ...feed, pageEnd, limit: feedPageSize, changes: [] };
+  $('changes-title').focus();
+  renewFeed();
+}
+/**
+ * Names the folders that a search leaves out.
+ * @param {BusyFolder[]} busy
+ */
+function showBusyFolders(busy) {
+  const names = busy.map(({ prefix, subfolders, writes }) =>
+    `${subfolders ? '' : 'the keys directly in '}“${printable(prefix)}” (${count(writes, 'write')})`);
+  const text = `Busy folders are hidden: ${names.join(', ')}. `, note = $('busy-folders');
+  if (!busy.length) note.replaceChildren();
+  else if (note.firstChild) setText(note.firstChild, text);
+  else note.append(text, button('Include them', 'small', () => { feed.showsBusy = true; turnPage(0); }));
 }
 /** @param {string} folder */
 function showChanges(folder) {
@@ -95,13 +142,18 @@ function expandButton(folder, change, hiddenCount) {
  * and a few registered services would bury all other changes.
  * @param {string} folder
  * @param {number} limit
+ * @param {object} filter
+ * @returns {Promise<{changes: Change[], busy: BusyFolder[], hasMore: boolean, error?: string}>}
  */
-async function readChanges(folder, limit) {
+async function readChanges(folder, limit, filter) {
   /** @type {Map<number, Change>} */
-  const found = new Map();
+  const found = new Map(), busy = [];
+  let hasMore = false;
   for (const range of readableRanges(folder)) {
-    const answer = await readHistory(range, limit, { expiring: 'no' }, { patience: 30000 });
-    if (answer.status !== 200) return { changes: [], error: explainHistory(answer) };
+    const answer = await readHistory(range, limit, { ...filter, expiring: 'no' }, { patience: 30000 });
+    if (answer.status !== 200) return { changes: [], busy: [], hasMore: false, error: explainHistory(answer) };
+    busy.push(...answer.body.busy ?? []);
+    hasMore ||= !!answer.body.more;
     for (const change of answer.body.changes) {
       const { put, deleted, keys } = found.get(change.revision) ?? { put: 0, deleted: 0, keys: [] };
       found.set(change.revision, {
@@ -109,7 +161,8 @@ async function readChanges(folder, limit) {
       });
     }
   }
-  return { changes: [...found.values()].sort((a, b) => b.revision - a.revision).slice(0, limit) };
+  const changes = [...found.values()].sort((a, b) => b.revision - a.revision).slice(0, limit);
+  return { changes, busy, hasMore: hasMore || found.size > limit };
 }
 
 /** @param {string} folder @param {Change} change @param {number} hiddenCount */
@@ -163,6 +216,10 @@ addEventListener('scroll', keepDiffs, { passive: true });
 $('change-list').addEventListener('toggle', keepDiffs, true);
 $('to-changes').addEventListener('click', () => { $('changes-title').focus(); $('changes').scrollIntoView(); });
 $('more-changes').addEventListener('click', extendFeed);
+$('newest-changes').addEventListener('click', () => turnPage(0));
+$('filter-changes').addEventListener('click', () => { showFilter($('change-filter').hidden); openFeed(feed.folder); });
+$('change-filter').addEventListener('change', () => openFeed(feed.folder));
+$('change-filter').addEventListener('submit', (/** @type {Event} */ event) => event.preventDefault());
 $('pause-changes').addEventListener('click', () => {
   feed.isPaused = !feed.isPaused;
   setText($('pause-changes'), feed.isPaused ? 'Resume' : 'Pause');

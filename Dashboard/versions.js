@@ -36,9 +36,17 @@ async function keepVersions() {
   setText($('versions-note'), open.lease || open.ttl ? 'Keys with a TTL or lease keep no versions.' : note);
   own.rows = new Map(found.map((version, place) =>
     [version.revision, own.rows.get(version.revision) || versionRow(key, version, found[place + 1])]));
-  for (const [each, row] of own.rows) row.classList.toggle('is-current', each === revision);
+  const current = found.find(version => version.revision === revision);
+  for (const version of found) {
+    const { classList } = own.rows.get(version.revision);
+    classList.toggle('is-current', version === current);
+    // Restoring the value that the key already has would change nothing.
+    classList.toggle('is-same', isSameValue(version, current));
+  }
   setChildren($('version-list'), [...own.rows.values()]);
 }
+const isSameValue = (one, other) =>
+  !!other && ['value', 'encoding', 'contentType'].every(name => one[name] === other[name]);
 /** A short text itself; the size of any other value, and of a secret. */
 function shortValue(key, version) {
   const { value, encoding } = version, isShort = encoding !== 'base64' && /^[^\0-\x1f]{1,24}$/.test(value);
@@ -46,7 +54,7 @@ function shortValue(key, version) {
 }
 function versionRow(key, version, earlier) {
   const isPut = version.event === 'put', name = `revision ${version.revision}`;
-  const what = isPut ? shortValue(key, version) : `${version.event}d`;
+  const what = !isPut ? `${version.event}d` : isSameValue(version, earlier) ? 'same value' : shortValue(key, version);
   const details = make('details', null, make('summary', null, timeOf(version), ' ',
     make('span', { class: 'quiet' }, `${name} · ${what}${writerOf(version)}`), ' ', make('span', { class: 'pill' }, 'current')));
   details.addEventListener('toggle', () => {

@@ -1,4 +1,5 @@
 # Tests the dashboard's versions, undos, reverts, previews, export and import, with grants and through a follower.
+import datetime
 import json
 import pathlib
 import re
@@ -52,9 +53,10 @@ def run(visitor: Visitor, rast: pathlib.Path, folder: pathlib.Path) -> None:
             page = visitor.visit(follower, width, height, scheme, is_open=False)
             page.on("response", lambda each: refused.append(each.url) if each.status == 403 else None)
             sign_in(page, token)
-            for step in [previews, invalid_json, transfer, versions, folders, changes]:
+            for step in [previews, invalid_json, transfer, versions, folders, changes, search]:
                 step(page, store, f"app/{name}/{step.__name__}/", Camera(visitor, page, name))
             if name == "desktop":
+                older_pages(page, store)
                 large_import(page, store)
                 import_without_prefix(page, store)
                 page.context.close()
@@ -230,6 +232,51 @@ def changes(page: Page, store: Store, at: str, camera: Camera) -> None:
     check(store.values(at) == {f"{at}workers": "5", f"{at}password": "hunter2"}, "a change was not undone")
 
 
+def search(page: Page, store: Store, at: str, camera: Camera) -> None:
+    """A filter finds a change behind a busy folder, and applies until it is cleared."""
+    for value in ["good", "bad"]:
+        store.put({f"{at}config/limit": value})
+    for number in range(110):
+        store.put({f"{at}queue/{number}": ""})
+    open_folder(page, at)
+    rows = page.locator("#change-list li")
+    expect(rows.first).to_contain_text("queue/109")
+    press(page.locator("#filter-changes"))
+    for field, days in [("#changes-from", -2), ("#changes-to", 2)]:
+        page.fill(field, f"{datetime.date.today() + datetime.timedelta(days)}T09:00")
+    expect(rows).to_have_count(2)
+    expect(page.locator("#busy-folders")).to_contain_text(f"“{at}queue/” (110 writes)")
+    rows.first.scroll_into_view_if_needed()
+    expect(rows.first.locator("del, ins")).to_have_text(["- good", "+ bad"])
+    camera.take("search")
+    undo(page, rows.first.get_by_role("button", name="Undo…"), "1 restored, 0 deleted")
+    page.fill("#changes-by", "app")
+    page.keyboard.press("Enter")
+    expect(rows).to_have_count(1)
+    page.fill("#changes-by", "")
+    page.keyboard.press("Enter")
+    press(page.locator("#busy-folders button"))
+    expect(rows.nth(1)).to_contain_text("queue/109")
+    page.fill("#changes-to", f"{datetime.date.today() - datetime.timedelta(1)}T09:00")
+    expect(page.locator("#changes-note")).to_contain_text("No changes match")
+    press(page.locator("#filter-changes"))
+    expect(rows).to_have_count(20)
+
+
+def older_pages(page: Page, store: Store) -> None:
+    for number in range(505):
+        store.put({f"app/pages/{number}": ""})
+    open_folder(page, "app/pages/")
+    rows = page.locator("#change-list li")
+    for count in [20, 60, 180, 500]:
+        expect(rows).to_have_count(count)
+        press(page.locator("#more-changes"))
+    expect(rows.locator("a")).to_have_text(["4", "3", "2", "1", "0"])
+    expect(page.locator("#more-changes")).to_be_hidden()
+    press(page.locator("#newest-changes"))
+    expect(rows.first.locator("a")).to_have_text("504")
+
+
 def versions(page: Page, store: Store, at: str, camera: Camera) -> None:
     """A version shows its changes, and can be restored, also after a delete. A restore can be undone."""
     key = f"{at}config"
@@ -268,6 +315,9 @@ def versions(page: Page, store: Store, at: str, camera: Camera) -> None:
     press(page.locator("#ask-yes"))
     expect(page.locator("#value")).to_have_value(values[2])
     check(store.values(at) == {key: values[2]}, "a deleted key was not restored")
+    store.put({key: values[2]})
+    expect(rows.first).to_contain_text("same value")
+    expect(rows.nth(1).get_by_role("button")).to_have_count(0)
 
 
 def folders(page: Page, store: Store, at: str, camera: Camera) -> None:

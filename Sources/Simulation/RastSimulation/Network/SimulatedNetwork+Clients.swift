@@ -149,8 +149,9 @@ extension SimulatedNetwork {
             }
             // A node that is opening refuses a request before it reads the keys in its body.
             let body = JSONMembers(response.body)
-            let reason = body.text("detail") ?? body.text("message") ?? ""
-            if plan.foundingFormat != nil, reason.contains("has data of an older release") { return }
+            let isUnready =
+                body.text("code") == "not_ready" || body.text("message") == "etcdserver: request timed out"
+            if plan.foundingFormat != nil, isUnready { return }
             // A node that knows no token cannot judge one.
             if response.status >= 500, lacksTokensFile(connection) { return }
             throw Violation("access: \(line) gets \(response.status) without the right")

@@ -11,7 +11,7 @@ extension ResponseWriter {
         versionsOf key: [UInt8], matching filter: ChangeFilter, in store: Store, staleness: Staleness?
     ) -> HTTPParts {
         let all = store.lastVersions(of: key)
-        let versions = all.filter { filter.includes($0.record, writers: store.writers) }
+        let versions = all.filter { filter.includes($0.record.moment, writers: store.writers) }
         var body = PartedText()
         guard let newest = all.first else {
             let refusal = Refusal(404, .keyNotFound, "The key has no recorded versions.")

@@ -22,8 +22,8 @@ public struct ChangeFilter: Hashable, Sendable {
         }
     }
 
-    public func includes(_ record: Record, writers: WriterNames) -> Bool {
-        from?.includes(record.moment) != true && to?.includes(record.moment) != false
-            && (writer == nil || writers.name(of: record.stamp) == writer)
+    public func includes(_ moment: WriteMoment, writers: WriterNames) -> Bool {
+        from?.includes(moment) != true && to?.includes(moment) != false
+            && (writer == nil || writers.name(of: moment.stamp) == writer)
     }
 }

@@ -34,7 +34,7 @@ struct ChangeSearch {
         if case .revision(let to) = filter.to { last = min(last, to) }
         func visit(_ record: Record) {
             guard record.revision >= first, record.revision <= last else { return }
-            if filter.includes(record, writers: writers) {
+            if filter.includes(record.moment, writers: writers) {
                 first = max(first, body(record))
             } else if isOrdered, filter.from?.includes(record.moment) == true {
                 first = record.revision.next
@@ -48,7 +48,10 @@ struct ChangeSearch {
             visit(record)
             return first
         }
-        effort += view.forEachMarkedList(from: first) { list in
+        func isWanted(_ moment: WriteMoment) -> Bool {
+            moment.revision >= first && moment.revision <= last && filter.includes(moment, writers: writers)
+        }
+        effort += view.forEachMarkedList(from: first, at: isWanted) { list in
             var before: VersionMark?
             for entry in list.entries {
                 defer { before = entry.mark }
@@ -58,7 +61,10 @@ struct ChangeSearch {
             return first
         }
         guard first <= last else { return effort }
-        view.forEachList(around: first...last) { list in
+        func hasWantedValue(_ version: KeptVersion) -> Bool {
+            version.moment.revision >= first && !version.hadExpiry && isWanted(version.record.moment)
+        }
+        view.forEachList(having: hasWantedValue) { list in
             for entry in list.entries where entry.mark == nil { visit(entry) }
             effort += 1
             return true

@@ -41,7 +41,7 @@ enum VersionMark: UInt64 {
 }
 
 extension Record {
-    var moment: WriteMoment { WriteMoment(revision, stamp) }
+    public var moment: WriteMoment { WriteMoment(revision, stamp) }
     var mark: VersionMark? { version == 0 ? VersionMark(rawValue: createdRevision.rawValue) : nil }
 
     /// The earliest moment at which the key may have been created.

@@ -215,7 +215,11 @@ extension Store {
             try body(place, KeyChange(name: record, before: before, after: PastState(record)))
         }
         let view = range.start.isEmpty ? versions.view(of: .all) : nil
-        try view?.forEachList(around: first...last) { list throws(UndoRefusal) in
+        func isWanted(_ version: KeptVersion) -> Bool {
+            version.moment.revision >= first
+                && (version.moment.revision <= last || (first...last).contains(version.record.revision))
+        }
+        try view?.forEachList(having: isWanted) { list throws(UndoRefusal) in
             for (index, entry) in list.entries.enumerated() {
                 guard let place = place(of: entry) else { continue }
                 try add(entry, after: index > 0 ? list.entries[index - 1] : nil, at: place)

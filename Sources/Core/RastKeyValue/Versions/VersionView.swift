@@ -53,46 +53,46 @@ public struct VersionView {
 
     /// Calls `body` with the lists, until it returns false. Their order is the same on all members.
     ///
-    /// It may skip the lists that have no entry with one of the `revisions`.
+    /// Building a list takes much longer than testing a version. So it may skip the lists that have no wanted
+    /// version.
     public func forEachList<E: Error>(
-        around revisions: ClosedRange<Revision> = Revision(0)...Revision.largest,
-        _ body: (VersionList) throws(E) -> Bool
+        having isWanted: (KeptVersion) -> Bool = { _ in true }, _ body: (VersionList) throws(E) -> Bool
     ) throws(E) {
         try old.forEachList(in: range) { list throws(E) in try body(VersionList(entries: list.entries)) }
-        try forEachList(body) {
-            $0.moment.revision >= revisions.lowerBound
-                && ($0.moment.revision <= revisions.upperBound || revisions.contains($0.record.revision))
-        }
+        try forEachRunList(having: isWanted, body)
     }
 
     /// The same, but it may skip the lists without a mark of a removal, or of a new TTL or lease.
     func forEachMarkedList(_ body: (VersionList) -> Bool) {
-        old.forEachList(in: range) { body(VersionList(entries: $0.entries)) }
-        forEachList(body) { $0.end != .replaced }
+        forEachList(having: { $0.end != .replaced }, body)
     }
 
     /// Calls `body` with the lists that have a mark of a removal, or of a new TTL or lease, from the revision
-    /// `first` on. `body` returns the first revision that it still needs. Returns its effort.
-    func forEachMarkedList(from first: Revision, _ body: (VersionList) -> Revision) -> Int {
+    /// `first` on. `body` returns the first revision that it still needs. It may skip the lists
+    /// whose marks have no wanted moment. Returns its effort.
+    func forEachMarkedList(
+        from first: Revision, at isWanted: (WriteMoment) -> Bool = { _ in true },
+        _ body: (VersionList) -> Revision
+    ) -> Int {
         var (first, visits) = (first, (archived.count + recent.versions.count) / 64)
         visits += old.slots.forEachNewest(in: range, kind: .all, from: first) {
             body(VersionList(entries: old[Int($0.version)].entries))
         }
-        forEachList { list in
-            (first, visits) = (body(list), visits + 1)
+        forEachRunList(having: { $0.end != .replaced && $0.moment.revision >= first && isWanted($0.moment) })
+        {
+            (first, visits) = (body($0), visits + 1)
             return true
-        } having: {
-            $0.end != .replaced && $0.moment.revision >= first
         }
         return visits
     }
 
     /// Visits each key once that has a wanted version, and those with the newest ones first.
-    private func forEachList<E: Error>(
-        _ body: (VersionList) throws(E) -> Bool, having isWanted: (KeptVersion) -> Bool
+    private func forEachRunList<E: Error>(
+        having isWanted: (KeptVersion) -> Bool, _ body: (VersionList) throws(E) -> Bool
     ) throws(E) {
         var isVisited = [Bool](repeating: false, count: recent.versions.count)
         for position in isVisited.indices.reversed() where !isVisited[position] {
+            recent.versions.prefetch(max(0, position - 16))
             guard isWanted(recent.versions[position]) else { continue }
             let name = recent.versions[position].record
             let newer = name.withKey { recent.positions(of: $0) }

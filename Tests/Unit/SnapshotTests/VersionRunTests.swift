@@ -160,6 +160,36 @@ struct VersionRunTests {
         #expect(model.store.earliestStates(in: .all).read.moment == earliest)
     }
 
+    @Test("revisions of format 9 that have repeated some values can still be undone")
+    func repeatsBeforeActivation() throws {
+        var model = Modelled(events: 1, budget: 100_000, format: 9)
+        for value in ["1", "2", "3"] {
+            let steps: [Transaction.Step] = [("a", value), ("b", "1")].map {
+                .put(key: Array($0.utf8), value: Array($1.utf8), contentType: [], lifetime: .unbounded)
+            }
+            model.apply { Command.append(Transaction(then: steps), at: $0, to: &$1) }
+        }
+        for value in ["1", "2"] { model.put("other", value) }
+        model.activate(format: 10)
+        try model.reload()
+        model.undo([Revision(3), Revision(4)])
+        #expect(model.values(of: "a") == ["1", "3", "2", "1"])
+    }
+
+    @Test("a diff names no key outside its range, although a joined gap reaches beyond it")
+    func gapNames() throws {
+        var model = Modelled(events: 1, budget: 100_000)
+        model.put("t/1500x/a", "1")
+        let before = model.present
+        for number in 1_000..<4_000 {
+            model.put("t/\(number)/secret", "1")
+            model.delete(prefix: "t/\(number)/")
+        }
+        let range = Modelled.folder("t/1500x/")
+        let gaps = try model.store.differences(in: range, from: before, to: model.present, limit: 10).gaps
+        #expect(gaps.map { String(decoding: $0.first + $0.last, as: UTF8.self) } == ["t/1500x/t/1500x0"])
+    }
+
     @Test("a budget holds at least as many versions as in format 9", arguments: [1, 10], [1, 100, 5_000])
     func capacity(depth: Int, valueBytes: Int) {
         let counts = [9, 10].map { format in

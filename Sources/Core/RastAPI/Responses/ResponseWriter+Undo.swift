@@ -52,7 +52,7 @@ extension Refusal {
                 410, .compacted,
                 "No key and no kept version has revision \(revision). It only repeated values or changed "
                     + "keys with a TTL or lease, or its versions were dropped. Nothing was changed. "
-                    + revert)
+                    + "If you have named several revisions, leave this one out. \(revert)")
         case .beforeVersions(let revision):
             self.init(
                 410, .compacted,

@@ -29,6 +29,17 @@ public struct RevisionSizes: Sendable {
         if chunks[0].isEmpty { chunks.removeFirst() }
     }
 
+    /// The sizes without some keys of each revision.
+    func subtracting(_ keyCounts: [Revision: Int]) -> RevisionSizes {
+        var rest = RevisionSizes()
+        rest.floor = floor
+        for (revision, total) in all {
+            let keyCount = total - keyCounts[revision, default: 0]
+            if keyCount > 0 { rest.append((revision, keyCount)) }
+        }
+        return rest
+    }
+
     /// Nil for a revision with one change, or without any that counts.
     func keyCount(of revision: Revision) -> Int? {
         chunks.first { $0.last?.revision ?? .empty >= revision }?.first { $0.revision == revision }?.keyCount

@@ -22,12 +22,18 @@ extension Versions {
 
     /// Turns the lists into the first archive.
     mutating func convertLists(beside tree: Tree) {
+        var repeatCounts: [Revision: Int] = [:]
         lists.forEachList(in: .all) { list in
             let current = list.entries[0].withKey { tree.record($0) }
+            let next = list.entries.dropFirst() + [current].compactMap(\.self)
+            for (old, new) in zip(list.entries, next) where new.repeats(old) {
+                repeatCounts[new.revision, default: 0] += 1
+            }
             for version in list.keptVersions(before: current) { runs.archive.append(version) }
             return true
         }
         lists = lists.withoutLists
+        lists.sizes = lists.sizes.subtracting(repeatCounts)
         _ = runs.mergeAll()
     }
 }

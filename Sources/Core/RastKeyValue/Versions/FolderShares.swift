@@ -34,16 +34,17 @@ struct FolderShares {
         sums.reserveCapacity(count + 1)
     }
 
-    /// Adds an item with the key of `name`. `previous` has the key of the last item.
+    /// Adds an item. `previous` is the key of the last one.
     @inline(__always)
-    mutating func append(_ name: Record, after previous: Record?, bytes: Int) {
-        let sharedCount = previous.map { unsafe name.keyBytes.commonPrefix($0.keyBytes, limit: .max) } ?? 0
+    mutating func append(_ key: KeyBytes, after previous: KeyBytes?, bytes: Int) {
+        let sharedCount = unsafe previous.map { unsafe key.commonPrefix($0, limit: .max) } ?? 0
         var (own, shared) = (0, 0)
-        name.withKey { key in
-            for index in key.indices where isFolderSeparator(key[index]) {
-                own &+= 1
-                if index < sharedCount { shared = own }
+        for index in unsafe 0..<key.count {
+            guard unsafe isFolderSeparator(key.start.load(fromByteOffset: index, as: UInt8.self)) else {
+                continue
             }
+            own &+= 1
+            if index < sharedCount { shared = own }
         }
         depths.append((UInt8(clamping: own), UInt8(clamping: shared)))
         sums.append(sums[sums.count - 1] &+ bytes)

@@ -19,9 +19,9 @@ extension [KeptVersion] {
         while let (range, offset) = unsorted.popLast() {
             for place in range {
                 if place + 16 < range.upperBound { prefetch(Int(items[place + 16].index)) }
-                let record = self[Int(items[place].index)].record
-                items[place].head = unsafe record.keyBytes.head(at: offset)
-                items[place].length = UInt32(Swift.min(record.keyCount - offset, 9))
+                let key = unsafe key(at: Int(items[place].index))
+                items[place].head = unsafe key.head(at: offset)
+                items[place].length = unsafe UInt32(Swift.min(key.count - offset, 9))
             }
             items[range].sort { $0.head == $1.head ? $0.length < $1.length : $0.head < $1.head }
             var start = range.lowerBound

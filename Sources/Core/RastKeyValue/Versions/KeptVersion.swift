@@ -107,6 +107,10 @@ extension [KeptVersion] {
         self[start] = self[start].with(mark)
     }
 
+    /// It is valid while the array has that version.
+    @inline(__always)
+    func key(at index: Int) -> KeyBytes { unsafe self[index].record.keyBytes }
+
     /// Starts to load a record, which has usually left the processor's cache.
     @inline(__always)
     func prefetch(_ index: Int) {

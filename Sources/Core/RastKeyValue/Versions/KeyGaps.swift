@@ -124,7 +124,8 @@ struct KeyGaps: Sendable {
     private mutating func joinClosest(toFit bytesMax: Int) -> Bool {
         var outline = FolderShares()
         for (index, gap) in all.enumerated() {
-            outline.append(gap.first, after: index > 0 ? all[index - 1].first : nil, bytes: gap.bytes)
+            let previous = unsafe index > 0 ? all[index - 1].first.keyBytes : nil
+            unsafe outline.append(gap.first.keyBytes, after: previous, bytes: gap.bytes)
         }
         var isJoined = [Bool](repeating: false, count: all.count)
         for share in outline.exceededShares(of: bytesMax, dividingFrom: max(bytesMax / 1_024, 1 << 10)) {

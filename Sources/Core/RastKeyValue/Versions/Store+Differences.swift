@@ -169,7 +169,7 @@ extension Store {
 
         var page = Differences(keys, limit: limit, bytesMax: bytesMax)
         page.lastKey = page.lastKey ?? lastKey
-        page.gaps = Self.bounds(of: displaced)
+        page.gaps = Self.bounds(of: displaced.map { $0.keys.clipped(to: range) })
         return page
     }
 
@@ -193,9 +193,14 @@ extension Store {
     }
 
     /// The first and last keys of gaps. Many gaps are joined per folder, and then altogether.
-    private static func bounds(of gaps: [GapExtent]) -> [(first: [UInt8], last: [UInt8])] {
-        let all = gaps.map(\.keys).map { (first: $0.start, last: Array($0.end?.dropLast() ?? [])) }
-            .sorted { $0.first.lexicographicallyPrecedes($1.first) }
+    ///
+    /// The gaps must be clipped to the requested range, because the client may not read the keys beyond it.
+    private static func bounds(of gaps: [KeyRange]) -> [(first: [UInt8], last: [UInt8])] {
+        let all = gaps.map { gap in
+            let end = gap.end ?? []
+            return (first: gap.start, last: end.last == 0 ? Array(end.dropLast()) : end)
+        }
+        .sorted { $0.first.lexicographicallyPrecedes($1.first) }
         func folder(_ key: [UInt8]) -> ArraySlice<UInt8> {
             key.lastIndex(where: isFolderSeparator).map { key[...$0] } ?? []
         }

@@ -240,10 +240,9 @@ extension Store {
         let isEachKnown = changes.allSatisfy {
             if case .unknown = $0.before { isLock($0.after) } else { true }
         }
-        let kept = changes.filter(\.isBetweenKeptStates)
+        let size = versions.lists.sizes.keyCount(of: revision) ?? changes.lazy.map(\.name.revisionSize).max()
         return !changes.isEmpty && isEachKnown
-            && kept.count { !$0.isRepeat } >= changes.lazy.map(\.name.revisionSize).max() ?? 0
-            && kept.count >= versions.lists.sizes.keyCount(of: revision) ?? 0
+            && changes.count { $0.isBetweenKeptStates && !ignoresAsRepeat($0) } >= size ?? 0
     }
 
     /// The last write of each key after its revision in `since`, without those of the `revisions`. Both

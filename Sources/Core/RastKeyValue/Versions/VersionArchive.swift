@@ -13,7 +13,7 @@ public struct VersionArchive: Sendable {
 
     init(_ versions: [KeptVersion], gaps: [KeyGaps]) {
         (self.versions, self.gaps) = (versions, gaps)
-        bytes = versions.reduce(0) { $0 + $1.bytes }
+        for index in versions.indices { bytes += versions[index].bytes }
     }
 
     /// The memory of the gaps, which has its own limit.

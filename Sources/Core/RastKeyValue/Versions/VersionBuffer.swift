@@ -62,7 +62,11 @@ public struct VersionBuffer: Sendable {
     }
 
     func append(to versions: inout [KeptVersion]) {
-        for number in 0..<chunkCount { versions += self[chunk: number].versions }
+        for number in 0..<chunkCount {
+            let chunk = self[chunk: number].versions
+            for index in chunk.indices { chunk.prefetch(index) }
+            versions += chunk
+        }
     }
 
     func contains(where isWanted: (KeptVersion) -> Bool) -> Bool {

@@ -40,7 +40,7 @@ struct VersionMerge: Sendable {
         if versions.count < versions.capacity / 2 { versions = versions.map(\.self) }
         let gaps = zip(GapCause.allCases, archive.gaps).map { cause, old in
             var gaps = old
-            gaps.insert(recent.lazy.filter { $0.leavesGap(cause) }.map(KeyGap.init))
+            gaps.insert(recent.indices.lazy.filter { recent[$0].leavesGap(cause) }.map { KeyGap(recent[$0]) })
             if cause == .displaced { gaps.insert(displaced) }
             gaps.fit(into: KeyGaps.bytesMax(beside: budget))
             return gaps
@@ -49,29 +49,35 @@ struct VersionMerge: Sendable {
     }
 
     /// The versions of each key, and the folders of these keys.
+    ///
+    /// It compares bare keys, because retaining their records would take most of its time.
     private func lists(with recent: [KeptVersion]) -> ([KeptVersion], FolderShares) {
         let older = archive.versions
+        defer { withExtendedLifetime((older, recent)) {} }
         var (all, outline) = ([KeptVersion](), FolderShares())
         all.reserveCapacity(older.count + recent.count)
         outline.reserveCapacity(older.count + recent.count)
         var (i, j) = (0, 0)
+        var previous: KeyBytes? = nil
         while i < older.count || j < recent.count {
             let start = all.count
             let isOlderFirst =
-                j == recent.count || i < older.count && !recent[j].record.precedes(older[i].record)
-            let name = isOlderFirst ? older[i].record : recent[j].record
-            while i < older.count, older[i].record.hasKey(of: name) {
+                unsafe j == recent.count
+                || i < older.count && recent.key(at: j).compare(older.key(at: i)) >= 0
+            let key = unsafe isOlderFirst ? older.key(at: i) : recent.key(at: j)
+            while i < older.count, unsafe older.key(at: i).compare(key) == 0 {
                 older.prefetch(i + 16)
                 all.append(older[i])
                 i += 1
             }
-            while j < recent.count, recent[j].record.hasKey(of: name) {
+            while j < recent.count, unsafe recent.key(at: j).compare(key) == 0 {
                 recent.prefetch(j + 16)
                 all.extendList(at: start, with: recent[j])
                 j += 1
             }
             for index in start..<all.count {
-                outline.append(name, after: index > 0 ? all[index - 1].record : nil, bytes: all[index].bytes)
+                unsafe outline.append(key, after: previous, bytes: all[index].bytes)
+                unsafe previous = key
             }
         }
         return (all, outline)

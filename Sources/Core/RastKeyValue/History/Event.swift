@@ -62,3 +62,18 @@ public struct Event: Sendable {
     public var kind: Kind { Kind(rawValue: UInt8(truncatingIfNeeded: positionAndKind & 3)) ?? .put }
     public var id: EventID { EventID(revision, index: index) }
 }
+
+extension [Event] {
+    /// Starts to load the records of an event, which have usually left the processor's cache.
+    @inline(__always)
+    func prefetch(_ index: Int) {
+        guard index < count else { return }
+        unsafe withUnsafeBytes { events in
+            guard let first = events.baseAddress else { return }
+            // An event begins with its two references.
+            let event = unsafe first + index * MemoryLayout<Event>.stride
+            unsafe prefetchObject(referencedAt: event, bytes: 128)
+            unsafe prefetchObject(referencedAt: event + MemoryLayout<Record>.stride, bytes: 64)
+        }
+    }
+}

@@ -123,6 +123,7 @@ extension EventHistory {
         while true {
             let chunk = oldestChunk
             while trimmedCount < chunk.count, chunk[trimmedCount].revision == floor {
+                chunk.prefetch(trimmedCount &+ 4)
                 count &-= 1
                 bytes &-= Int(chunk[trimmedCount].bytes)
                 let dropped = chunk[trimmedCount].previous?.byteCount ?? 0

@@ -29,6 +29,7 @@ struct EventRun: Sendable {
         changes.reserveCapacity(events.count * EventHistory.chunkEvents)
         for (number, chunk) in events.enumerated() {
             for index in chunk.indices {
+                chunk.prefetch(index + 8)
                 unsafe keys.append(chunk[index].record.keyBytes)
                 let replaced = chunk[index].previous?.revision ?? .largest
                 changes.append((UInt16(number << 8 | index), Int16(chunk[index].keyGrowth), replaced))

@@ -96,6 +96,10 @@ extension FuzzTarget {
             #"{"at":99999,\#(slot),"revoke":"1"}"#,
             #"{"at":99999,\#(idempotencyKey),"grant":{"ttl":1000}}"#,
             #"{"by":"0000000000000007","file":true,"name":"ci","do":{"at":99999,"grant":{"ttl":1000}}}"#,
+            #"{"at":99999,"undo":{"revisions":[5,7]}}"#,
+            #"{"at":99999,"revert":{"range":{"start":""},"to":4}}"#,
+            // A lower budget merges the versions.
+            #"{"epoch":1800000000000,"keep":700,"do":{"at":99999,"put":{"key":"a","value":"y"}}}"#,
             #"{"at":99999,"deleteRange":{"start":""}}"#,
             #"{"at":99999,"settings":{"historyEvents":1,"historyBytes":1}}"#,
         ] {
@@ -155,14 +159,12 @@ extension FuzzTarget {
         var members = Membership(voters: [NodeID(1), NodeID(2)])
         if isNewest { members.roster.format = .newest }
         let lines = rows.split(separator: 0x0A).map { Array($0) }
-        func count(_ names: String...) -> Int {
-            lines.count { line in names.contains { line.starts(with: "{\"\($0)\":".utf8) } }
+        func named(_ names: String...) -> [[UInt8]] {
+            lines.filter { line in names.contains { line.starts(with: "{\"\($0)\":".utf8) } }
         }
-        let (leases, answers, events) = (
-            count("lease"), count("answer"), count("put", "delete", "expire")
-        )
-        let keys = lines.dropFirst(leases).dropLast(answers + events)
-        let first = events > 0 ? revision(ofRow: lines[lines.count - events]) : nil
+        let (leases, answers, keys) = (named("lease").count, named("answer").count, named("key"))
+        let events = named("put", "delete", "expire")
+        let first = events.first.map(revision(ofRow:))
         let head = SnapshotHead(
             cluster: ClusterID(high: 7, low: 9), last: EntryID(term: Term(2), index: LogIndex(40)),
             configuration: ClusterConfiguration(index: .zero, membership: members),
@@ -170,7 +172,7 @@ extension FuzzTarget {
             bytes: UInt64(keys.reduce(0) { $0 + size(ofRow: $1) }), leases: UInt64(leases),
             answers: UInt64(answers),
             history: SnapshotHead.HistorySummary(
-                events: UInt64(events), after: first.map { max($0, 2) - 1 } ?? 30, eventsMax: 100_000,
+                events: UInt64(events.count), after: first.map { max($0, 2) - 1 } ?? 30, eventsMax: 100_000,
                 bytesMax: 64 << 20))
         var file: [UInt8] = []
         head.encode(into: &file)

@@ -106,12 +106,12 @@ struct DurableState {
 
     private mutating func take(_ bytes: [UInt8], _ range: Range<Int>) throws(WireError) -> Int? {
         do throws(Violation) {
-            try logInSegments?.appendLines(bytes.span, range)
-            let first = try log.appendLines(bytes.span, range)
+            guard var written = logInSegments else { return try log.appendLines(bytes.span, range) }
+            // A snapshot is ahead of these batches, which may even have entries that it has replaced.
+            let first = try written.appendLines(bytes.span, range)
             // Equal records imply equal logs before them.
-            if let logInSegments, logInSegments.count == log.count, logInSegments.last == log.last {
-                self.logInSegments = nil
-            }
+            let hasCaughtUp = written.count >= log.count && written[log.count - 1] == log.last
+            (log, logInSegments) = hasCaughtUp ? (written, nil) : (log, written)
             return first
         } catch {
             throw WireError(offset: range.lowerBound, problem: .order)

@@ -135,7 +135,9 @@ final class LockCheck {
             calm = nil
             return
         }
-        let term = process.replica.raft.term
+        let (term, progress, _) = process.leaderProgress
+        // A connection that a fault has killed silently delays commits, and so expiries, until it is replaced.
+        if calm?.term != term, progress.applied < progress.last { return }
         let since = calm?.term == term ? calm?.since ?? world.now : world.now
         calm = (term, since)
         for (record, attempt) in contenders(at: process) {

@@ -62,7 +62,9 @@ struct UndoCommand: ParsableCommand {
         if output == .text { try result.writeText(isDryRun: dryRun) }
         printError("\(dryRun ? "would undo" : "undoing") \(named)\(more).")
         result.explain(
-            isDryRun: dryRun, unchanged: "nothing to undo: the keys already have their earlier values.")
+            isDryRun: dryRun,
+            unchanged: "nothing to undo: that change left the values as they were. If it repeated a value, "
+                + "also name the revision that introduced it, which `rast history KEY` lists.")
         if result.isChange, !dryRun { UndoLine.print(for: [result.revision], options, with: &client) }
     }
 

@@ -26,7 +26,7 @@ struct ChangeSearch {
     /// Calls `body` with the writes, in no order. `body` returns the first revision that it still needs.
     ///
     /// - Returns: the number of records that it has read.
-    func forEach(
+    func forEachWrite(
         within revisions: ClosedRange<Revision> = Revision(0)...Revision.largest, _ body: (Record) -> Revision
     ) -> Int {
         var (first, last) = (revisions.lowerBound, revisions.upperBound)

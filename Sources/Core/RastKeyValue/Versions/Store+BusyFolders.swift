@@ -98,7 +98,7 @@ extension Store {
         var tallies: [[UInt8]: WriteTally] = [:]
         var (names, name) = ([[UInt8]](), [UInt8]())
         let search = ChangeSearch(in: range, of: self, includesExpiring: includesExpiring, matching: filter)
-        _ = search.forEach { record in
+        _ = search.forEachWrite { record in
             name.removeAll(keepingCapacity: true)
             record.withKey { key in
                 let end = subfolderEnd(in: key, after: folder.count) ?? folder.count

@@ -69,7 +69,7 @@ extension Store {
         // Two passes, so that the memory depends on the limit, and not on the number of keys.
         let search = ChangeSearch(in: range, of: self, includesExpiring: includesExpiring, matching: filter)
         var latest = LatestRevisions(limit: limit)
-        effort += search.forEach { record in
+        effort += search.forEachWrite { record in
             if !busy.contains(where: { folder in record.withKey { folder.contains($0) } }) {
                 latest.add(record.revision)
             }
@@ -79,7 +79,7 @@ extension Store {
         guard let first = revisions.last, let last = revisions.first else { return [] }
         var changes = revisions.map { RevisionChanges($0) }
         let places = Dictionary(uniqueKeysWithValues: zip(revisions, revisions.indices))
-        effort += search.forEach(within: first...last) { record in
+        effort += search.forEachWrite(within: first...last) { record in
             if let place = places[record.revision] { changes[place].add(record) }
             return first
         }

@@ -78,8 +78,10 @@ public struct VersionView {
         visits += old.slots.forEachNewest(in: range, kind: .all, from: first) {
             body(VersionList(entries: old[Int($0.version)].entries))
         }
-        forEachRunList(having: { $0.end != .replaced && $0.moment.revision >= first && isWanted($0.moment) })
-        {
+        func hasWantedMark(_ version: KeptVersion) -> Bool {
+            version.end != .replaced && version.moment.revision >= first && isWanted(version.moment)
+        }
+        forEachRunList(having: hasWantedMark) {
             (first, visits) = (body($0), visits + 1)
             return true
         }

@@ -136,7 +136,7 @@ final class LockCheck {
             return
         }
         let (term, progress, _) = process.leaderProgress
-        // A connection that a fault has killed silently delays commits, and so expiries, until it is replaced.
+        // A connection that a fault has killed silently delays all expiries until it is replaced.
         if calm?.term != term, progress.applied < progress.last { return }
         let since = calm?.term == term ? calm?.since ?? world.now : world.now
         calm = (term, since)

@@ -53,7 +53,7 @@ public final class NodeCore {
         service.replica.wallClock = frontend.wallClock
         service.beginIteration(at: Instant(nanoseconds: now))
         exchanges.now = now
-        exchanges.keepConnected()
+        exchanges.keepConnected(leader: service.replica.raft.leader)
         exchanges.beginIteration(for: &service)
         frontend.beginIteration(at: now, service.state)
         frontend.reviewAccess()

@@ -28,7 +28,7 @@ private final class PeerPipes {
 
     /// Makes the connection for votes, without a request.
     func keepConnected() throws -> Link {
-        exchanges.keepConnected()
+        exchanges.keepConnected(leader: nil)
         return try accept()
     }
 

@@ -35,6 +35,8 @@ public struct PeerExchanges: ~Copyable {
     private var lostRequests: [(number: UInt64, wasSent: Bool)] = []
     /// The link for forwarded writes has failed, and the replica does not know it yet.
     private var hasFailedToForward = false
+    /// That link, until it has a connection again.
+    private var failedWriteLink: Int?
     /// Links that have something to send.
     private var touched: [Int] = []
     /// When connections that no request needs are made again.
@@ -122,12 +124,27 @@ public struct PeerExchanges: ~Copyable {
 
     /// Keeps a connection to each peer, though a follower has nothing to send to the other followers. So it
     /// notices when one of them ends, and the next election needs no new connections.
-    public mutating func keepConnected() {
+    public mutating func keepConnected(leader: NodeID?) {
         if now < reconnectAt { return }
         reconnectAt = now + 250_000_000
         for place in peers.indices where peers[place]?.isProbe == false {
             connectIfDue(link(at: place, .replica(.votes)))
         }
+        restoreWriteLink(to: leader)
+    }
+
+    /// Keeps dialing the leader after the connection for forwarded writes has failed (rule 36).
+    ///
+    /// Only failures in close succession count against a leader. If writes alone caused attempts, a follower
+    /// with few clients would fail each write, and yet never warn or withdraw its support.
+    private mutating func restoreWriteLink(to leader: NodeID?) {
+        guard let link = failedWriteLink, links[link].peer == leader else {
+            failedWriteLink = nil
+            return
+        }
+        // An attempt with several addresses, or with a handshake that hangs, takes many times as long.
+        if links[link].isConnecting, now > links[link].dialedAt + dialTime { hasFailedToForward = true }
+        connectIfDue(link)
     }
 
     private mutating func connectIfDue(_ link: Int) {
@@ -154,6 +171,7 @@ public struct PeerExchanges: ~Copyable {
     ) -> Bool {
         if isLatest(attempt) { note(on: attempt.link) { $0.isAccepting = true } }
         guard isAwaited(attempt) else { return false }
+        if attempt.link == failedWriteLink { failedWriteLink = nil }
         suspectSiblings(of: attempt.link, dialedBefore: links[attempt.link].dialedAt)
         links[attempt.link].opened(transport, session, at: now)
         touch(attempt.link)
@@ -177,7 +195,7 @@ public struct PeerExchanges: ~Copyable {
     mutating func disconnect(_ link: Int) {
         if links[link].purpose.isForwarding { lostRequests += links[link].clientsInFlight }
         if links[link].carriesWrites, links[link].isConnecting || !links[link].isIdle {
-            hasFailedToForward = true
+            (hasFailedToForward, failedWriteLink) = (true, link)
         }
         if links[link].isConnecting, links[link].isReplicating { renewAnnouncements(after: link) }
         let hadRequests = links[link].disconnect(at: now, jitter: jitter.next(), backOffMax: backOffMax)

@@ -8,7 +8,7 @@ public import RaftCore
 /// goes to every peer once per second, over a connection that stays open; a peer that leaves it unanswered is
 /// *silent*. A *forwarded write* uses a separate connection and can be large, so it also reveals a firewall
 /// that drops only new connections, or a wrong MTU. However, writes are forwarded only to the current leader,
-/// and only while clients send them.
+/// and only while clients send them. After a failure, the follower keeps dialing until it has a connection.
 ///
 /// The more disruptive a reaction is, the longer the evidence must last. With the default timeouts:
 ///

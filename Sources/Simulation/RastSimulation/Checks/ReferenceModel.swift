@@ -99,6 +99,7 @@ struct ReferenceModel {
         leases.follow(reply, at: index, in: store)
         versions.follow(command, of: entry, reply, from: before, to: store)
         problem = problem ?? versions.problem ?? versionsMemory.problem(from: before, to: store)
+        problem = problem ?? PastQueryCheck.problem(after: entry, in: store, versions)
         if let broken = idempotency.problem(with: command, reply, from: before, to: store) {
             problem = problem ?? "idempotency: entry \(index) \(broken)"
         }

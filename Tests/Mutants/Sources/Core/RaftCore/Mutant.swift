@@ -363,6 +363,12 @@ public enum Mutant: String, CaseIterable, Sendable {
     case changeEvictedInPart
     /// A change that exceeds the budget evicts the versions of other keys (rule 40).
     case oversizedChangeKept
+    /// A diff does not name the ranges in which removed keys have lost all their versions (rule 40).
+    case diffHidesGaps
+    /// A diff from before the events omits the keys that have been deleted (rule 40).
+    case diffOmitsDeletedKeys
+    /// A search of the history ignores its author if it has a period too (rule 40).
+    case searchIgnoresAuthor
     /// A listed time is refused as a future one after a clock went back (rule 40).
     case repeatedTimeInFuture
     /// The leader's own budget of versions applies to all members (rule 40).

@@ -1,0 +1,137 @@
+// Checks diffs and filtered searches of the history against every state of the model's keys (rule 40).
+internal import RaftCore
+internal import RastKeyValue
+internal import RastLocalNode
+
+/// One diff and one search in the store of the committed log.
+///
+/// The entry seeds their parameters, and they send no request, so they leave the course of a run unchanged.
+struct PastQueryCheck {
+    private let store: Store
+    private let model: VersionModel
+    private let prefix: String
+    private let keys: [String]
+    private var random: Random
+
+    static func problem(after entry: EntryID, in store: Store, _ model: VersionModel) -> String? {
+        var random = Random(seed: mix(entry.index.rawValue, store.revision.rawValue))
+        let prefix = VersionModel.prefix + ["", "a/", "b:"][random.index(3)]
+        let keys = VersionModel.keys(in: prefix)
+        guard keys.contains(where: { !model.changes(of: $0).isEmpty }) else { return nil }
+        var check = PastQueryCheck(store: store, model: model, prefix: prefix, keys: keys, random: random)
+        return check.problemOfDiff() ?? check.problemOfSearch()
+    }
+
+    private var range: KeyRange { KeyRange(prefix: Array(prefix.utf8)) }
+
+    private mutating func drawChange() -> VersionModel.Change? {
+        model.changes(of: keys[random.index(keys.count)]).dropLast(random.index(15)).last
+    }
+
+    /// The state before or after a recent change, or the end of its second.
+    private mutating func drawPoint() -> PastPoint {
+        let revision = drawChange()?.revision ?? store.revision
+        if random.happens(300_000) { return .time(seconds: Int(model.times.seconds(of: revision))) }
+        return .revision(Revision(revision.rawValue - random.draw(0...1)))
+    }
+
+    // Diffs -------------------------------------------------------------------------------------------------
+
+    private mutating func problemOfDiff() -> String? {
+        let present = PastPoint.revision(store.revision)
+        let (old, new) = (drawPoint(), random.happens(600_000) ? present : drawPoint())
+        let name = "diff: at revision \(store.revision), that of \(prefix) from \(old) to \(new)"
+        let isRevertible = new == present && (try? RevertPlan(range, to: old, in: store)) != nil
+        guard let pages = try? pages(from: old, to: new, limit: 1 + random.index(keys.count)) else {
+            return isRevertible ? "\(name) is refused, although a revert is possible" : nil
+        }
+        if isRevertible, pages.contains(where: { !$0.unknown.isEmpty || !$0.gaps.isEmpty }) {
+            return "\(name) is incomplete, although a revert is possible"
+        }
+        if [old, new].contains(where: { model.times.isAmbiguous($0, latest: store.revision) }) {
+            return "\(name) uses a time that a clock has passed twice"
+        }
+        let (from, to) = (model.times.revision(at: old), model.times.revision(at: new))
+        for key in keys {
+            if let text = problem(of: key, from: from, to: to, in: pages) { return "\(name) \(text)" }
+        }
+        return nil
+    }
+
+    private func pages(from old: PastPoint, to new: PastPoint, limit: Int) throws -> [Differences] {
+        var pages = [try store.differences(in: range, from: old, to: new, limit: limit)]
+        while let last = pages.last?.lastKey {
+            pages.append(try store.differences(in: range.after(last), from: old, to: new, limit: limit))
+        }
+        return pages
+    }
+
+    private func problem(of key: String, from: Revision, to: Revision, in pages: [Differences]) -> String? {
+        let (old, new) = (model.record(of: key, at: from), model.record(of: key, at: to))
+        let bytes = Array(key.utf8)
+        let changed = pages.flatMap(\.changed).filter { ($0.old ?? $0.new)?.key == bytes }
+        let skippedCount = pages.flatMap(\.skipped).count { $0.key == bytes }
+        let count = changed.count + skippedCount + pages.flatMap(\.unknown).count { $0.key == bytes }
+        if count > 1 { return "names \(key) twice" }
+        if skippedCount > 0, key != VersionModel.expiringKey { return "skips \(key)" }
+        if let change = changed.first {
+            let isTrue = change.old?.value == old?.value && change.new?.value == new?.value
+            return isTrue && old?.value != new?.value ? nil : "has a false difference for \(key)"
+        }
+        guard count == 0, old?.value != new?.value else { return nil }
+        let isInGap = pages.flatMap(\.gaps).contains {
+            !bytes.lexicographicallyPrecedes($0.first) && !$0.last.lexicographicallyPrecedes(bytes)
+        }
+        // Beyond the events, a key with a TTL that has ended leaves no name. A time at their start counts as
+        // beyond them, because no event shows its revision.
+        let isUnnamed =
+            old?.hasExpiry != false && new?.hasExpiry != false && min(from, to) <= store.oldestReadable
+        // Only a removed key can leave no trace. It may have been created again after both states.
+        let isRemoved = store.record(bytes.span).map { $0.createdRevision > max(from, to) } ?? true
+        return isRemoved && (isInGap || isUnnamed) ? nil : "omits \(key)"
+    }
+
+    // Searches ----------------------------------------------------------------------------------------------
+
+    private mutating func problemOfSearch() -> String? {
+        var filter = ChangeFilter()
+        if random.happens(600_000) { filter.from = drawPoint() }
+        if random.happens(600_000) { filter.to = drawPoint() }
+        if random.happens(500_000) { filter.writer = drawChange()?.writer.map { Array($0.utf8) } }
+        let limit = 1 + random.index(20)
+        var effort = 0
+        let found = store.lastChanges(
+            in: range, limit: limit, includesExpiring: true, matching: filter, effort: &effort)
+        let revisions = found.map(\.moment.revision)
+        func wrong(_ text: String) -> String {
+            "search: at revision \(store.revision), \(filter) finds \(revisions) in \(prefix), \(text)"
+        }
+        for result in found {
+            for key in result.keys.map({ String(decoding: $0, as: UTF8.self) }) {
+                let change = model.changes(of: key).last { $0.revision == result.moment.revision }
+                guard let change, keys.contains(key), matches(change, filter) else {
+                    return wrong("but \(key) has no such change at \(result.moment.revision)")
+                }
+            }
+        }
+        // Versions may be lost, but the write of a current value is always known.
+        let oldestDue = found.count < limit ? Revision.empty : revisions[limit - 1]
+        for change in keys.compactMap({ model.changes(of: $0).last }) where change.record != nil {
+            if change.revision > oldestDue, matches(change, filter), !revisions.contains(change.revision) {
+                return wrong("without \(change.revision)")
+            }
+        }
+        return nil
+    }
+
+    private func matches(_ change: VersionModel.Change, _ filter: ChangeFilter) -> Bool {
+        func isReached(by point: PastPoint) -> Bool {
+            switch point {
+            case .revision(let revision): change.revision <= revision
+            case .time(let time): model.times.seconds(of: change.revision) <= time / 1_000
+            }
+        }
+        return filter.from.map(isReached) != true && filter.to.map(isReached) != false
+            && (filter.writer == nil || filter.writer == change.writer.map { Array($0.utf8) })
+    }
+}

@@ -90,6 +90,9 @@ extension SimulationPlan {
     var mixesVersions: Bool {
         !isOperated && faults.contains(.versionChanged) && (seed % 8 == 4 || seed % 32 == 3)
     }
+    /// Whether the first node keeps the previous release until the faults end. Otherwise that release's
+    /// format lasts for seconds, which is too short to fill the budget of versions.
+    var upgradesLate: Bool { mixesVersions && seed % 16 == 12 }
     /// Whether the first node is a cluster of its own before the others are configured.
     var startsWithOneNode: Bool { !isOperated && nodes >= 3 && seed % 8 == 2 && !changesMembers }
     /// In these runs, nodes have `--tokens`. In further ones, the cluster gets its first token while it runs.

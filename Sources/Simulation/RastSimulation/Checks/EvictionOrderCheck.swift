@@ -25,7 +25,7 @@ struct EvictionOrderCheck {
 
     var problem: String? {
         guard let first = chosen.first else { return nil }
-        if isOversizedBesideFewVersions {
+        if isOversized {
             return "eviction: a change that exceeds the budget takes the versions of \(Self.name(of: first))"
         }
         for lost in chosen where Self.isFlat(lost) {
@@ -40,8 +40,9 @@ struct EvictionOrderCheck {
         return nil
     }
 
-    /// The smallest folders of an oversized change may take a quarter of the budget.
-    private var isOversizedBesideFewVersions: Bool {
+    /// Whether the entry exceeds the budget by itself, while no earlier eviction is pending. Such an entry
+    /// takes nothing from other keys: later entries make room for the folders that it spares.
+    private var isOversized: Bool {
         let budget = store.versions.summary?.bytesMax ?? 0
         var replacedBytes = 0
         before.forEach(in: .all) { old in
@@ -50,7 +51,7 @@ struct EvictionOrderCheck {
             if isReplaced, old.expiry == .none { replacedBytes += old.storedBytes + 160 }
             return true
         }
-        return replacedBytes > budget && before.versions.bytes <= budget / 4 * 3
+        return replacedBytes > budget && before.versions.bytes <= budget
     }
 
     /// A larger list counts as a subfolder.

@@ -25,6 +25,7 @@ extension FaultInjector {
     /// Upgrades or downgrades one node. After the faults, the upgrade is completed.
     func changeVersion() {
         let chosen = nodes[world.random.index(nodes.count)]
+        if world.hasFaults, plan.upgradesLate, chosen === nodes.first { return }
         for node in world.hasFaults ? [chosen] : nodes {
             let isOld = node.installation.format < .newest
             // Restarts all the time would leave no time for a leader of mixed versions.

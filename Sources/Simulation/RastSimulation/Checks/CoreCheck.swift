@@ -238,7 +238,10 @@ final class CoreCheck {
         guard let node = waiting.first(where: { world.now - excusedAt[$0.index] > Self.outageMax }) else {
             return
         }
-        guard let leader, limit.applies(to: leader) else { throw violation("node \(node.id) serves nothing") }
+        guard let leader, limit.applies(to: leader) else {
+            if limit.hasJustEnded { return }
+            throw violation("node \(node.id) serves nothing")
+        }
         if limit.hasOnlyWrongMTU(leader), world.now - max(lastServedAt, term.since) > Self.stallMax {
             throw violation("the followers keep a leader that serves nobody")
         }

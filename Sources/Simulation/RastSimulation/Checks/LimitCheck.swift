@@ -13,6 +13,11 @@ struct LimitCheck {
     /// The last term in which a warning has explained an outage, and in which the operator has acted.
     private var blamedTerm: UInt64 = 0
     private var replacedTerm: UInt64 = 0
+    /// The last time at which a warning has explained an outage under a leader that needs the operator.
+    private var explainedAt: UInt64?
+
+    /// The time for an election, and for the next probe of each node.
+    private static let recoveryMax = 5_000 * millisecond
 
     init(core: [Machine], _ network: SimulatedNetwork) {
         self.core = core
@@ -41,8 +46,13 @@ struct LimitCheck {
     mutating func noteWarnings(at node: Machine, under leader: Machine) {
         let codes: [NodeWarning.Code] = [.memberStuck, .behind, .linkDown, .leaderUnreachable]
         let warnings = [node, leader].flatMap { $0.process?.service.warnings ?? [] }
-        if warnings.contains(where: { codes.contains($0.code) }) { blamedTerm = leader.term }
+        guard warnings.contains(where: { codes.contains($0.code) }) else { return }
+        blamedTerm = leader.term
+        if applies(to: leader) { explainedAt = network.world.now }
     }
+
+    /// Such a leader may fail just before the operator would act. Its successor then needs an election too.
+    var hasJustEnded: Bool { explainedAt.map { network.world.now - $0 < Self.recoveryMax } ?? false }
 
     /// Returns a complaint if the outage of `node` has no warning, or has outlasted a transfer.
     mutating func replace(_ leader: Machine, for node: Machine) -> String? {

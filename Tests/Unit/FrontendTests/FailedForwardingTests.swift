@@ -12,7 +12,7 @@ private final class BlockedFollower {
     let leader: LocalNode
     private let node: LocalNode
     private var exchanges = PeerExchanges(electionTimeout: .milliseconds(500), seed: 1)
-    private let attemptTime: Interval
+    var attemptTime: Interval
     private var attempt: (LinkAttempt, endsAt: UInt64)?
     private(set) var attemptCount = 0
     var isBlocked = true
@@ -74,6 +74,20 @@ struct FailedForwardingTests {
         let count = follower.attemptCount
         follower.wait(tenths: 50)
         #expect(follower.attemptCount == count, "the former leader is no longer dialed")
+    }
+
+    @Test("a slow attempt that succeeds is no failure", arguments: [1_500, 3_500] as [UInt64])
+    func slowHandshake(milliseconds: UInt64) throws {
+        let follower = try BlockedFollower(attemptTime: .milliseconds(0))
+        follower.wait(tenths: 1)
+        follower.attemptTime = .milliseconds(milliseconds)
+        follower.isBlocked = false
+        for _ in 0..<100 {
+            follower.wait(tenths: 1)
+            try #require(!follower.warns)
+        }
+        #expect(follower.attemptCount == 2)
+        #expect(follower.cluster.leader === follower.leader)
     }
 
     @Test("a short fault causes no warning, and the leader stays")

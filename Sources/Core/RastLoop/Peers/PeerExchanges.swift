@@ -33,9 +33,10 @@ public struct PeerExchanges: ~Copyable {
     private var timers = Timers()
     /// Forwarded requests whose connection was lost, until the service learns of it.
     private var lostRequests: [(number: UInt64, wasSent: Bool)] = []
-    /// The link for forwarded writes has failed, and the replica does not know it yet.
-    private var hasFailedToForward = false
-    /// That link, until it has a connection again.
+    /// Set if the link for forwarded writes has failed, and the replica does not know it yet. The value is
+    /// the time that the link had spent connecting.
+    private var forwardingFailure: Interval?
+    /// The link for forwarded writes, from its failure until it has a connection again.
     private var failedWriteLink: Int?
     /// Links that have something to send.
     private var touched: [Int] = []
@@ -142,8 +143,6 @@ public struct PeerExchanges: ~Copyable {
             failedWriteLink = nil
             return
         }
-        // An attempt with several addresses, or with a handshake that hangs, takes many times as long.
-        if links[link].isConnecting, now > links[link].dialedAt + dialTime { hasFailedToForward = true }
         connectIfDue(link)
     }
 
@@ -195,7 +194,9 @@ public struct PeerExchanges: ~Copyable {
     mutating func disconnect(_ link: Int) {
         if links[link].purpose.isForwarding { lostRequests += links[link].clientsInFlight }
         if links[link].carriesWrites, links[link].isConnecting || !links[link].isIdle {
-            (hasFailedToForward, failedWriteLink) = (true, link)
+            forwardingFailure = Interval(
+                nanoseconds: links[link].isConnecting ? now - links[link].dialedAt : 0)
+            failedWriteLink = link
         }
         if links[link].isConnecting, links[link].isReplicating { renewAnnouncements(after: link) }
         let hadRequests = links[link].disconnect(at: now, jitter: jitter.next(), backOffMax: backOffMax)
@@ -278,7 +279,7 @@ public struct PeerExchanges: ~Copyable {
 
     /// Replies to clients whose requests were on a connection that was lost.
     public mutating func reportLostRequests(to service: inout Service) {
-        if exchange(&hasFailedToForward, with: false) { service.replica.noteForwardingFailed() }
+        if let time = forwardingFailure.take() { service.replica.noteForwardingFailed(afterConnecting: time) }
         if lostRequests.isEmpty { return }
         for request in lostRequests { service.notForwarded(request.number, wasSent: request.wasSent) }
         lostRequests.removeAll()

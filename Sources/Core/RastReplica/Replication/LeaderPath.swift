@@ -28,8 +28,9 @@ struct LeaderPath: Sendable {
     private let lagMax: Interval
     /// When the role, the term or the leader last changed.
     private var changedAt = Instant(nanoseconds: 0)
-    /// When the connection for forwarded writes has failed, since its last response.
-    private var forwardingFailures: (first: Instant, last: Instant)?
+    /// When the connection for forwarded writes has failed since its last response, and for how long
+    /// the last failure counts.
+    private var forwardingFailures: (first: Instant, last: Instant, validity: Interval)?
     /// The leaders to which forwarding has kept failing, since a forwarded write last reached any leader.
     private var unforwardedLeaders: [NodeID] = []
     /// When a forwarded write last timed out behind a congested link to the leader.
@@ -51,10 +52,15 @@ struct LeaderPath: Sendable {
 
     /// Failures are ignored while the leader is silent too. Otherwise they would still count after the
     /// partition has healed, because there may be no later write to refute them.
-    mutating func noteForwardingFailed(to leader: NodeID?, _ contact: Contact?, at now: Instant) {
+    ///
+    /// An attempt to connect can take longer than a stall may last, for example if a TLS handshake hangs. Its
+    /// failure then counts for long enough that the next attempt can continue it.
+    mutating func noteForwardingFailed(
+        to leader: NodeID?, _ contact: Contact?, afterConnecting time: Interval, at now: Instant
+    ) {
         if contact?.isSilent(at: now, for: electionTimeout) == true { return }
         let first = failsToForward(at: now, for: .milliseconds(0)) ? forwardingFailures?.first : nil
-        forwardingFailures = (first ?? now, now)
+        forwardingFailures = (first ?? now, now, max(lagMax, Interval(nanoseconds: 2 * time.nanoseconds)))
         guard let leader, failsToForward(at: now, for: electionTimeout) else { return }
         if !unforwardedLeaders.contains(leader) { unforwardedLeaders.append(leader) }
     }
@@ -68,8 +74,8 @@ struct LeaderPath: Sendable {
 
     /// Whether forwarded writes have kept failing for this time, and still do.
     private func failsToForward(at now: Instant, for time: Interval) -> Bool {
-        guard let (first, last) = forwardingFailures else { return false }
-        return last - first >= time && now - last < lagMax
+        guard let (first, last, validity) = forwardingFailures else { return false }
+        return last - first >= time && now - last < validity
     }
 
     // Conclusions -------------------------------------------------------------------------------------------
@@ -129,8 +135,8 @@ extension Replica {
     }
 
     /// The connection for forwarded writes could not be opened, or was closed with requests in flight.
-    public mutating func noteForwardingFailed() {
-        leaderPath.noteForwardingFailed(to: raft.leader, leaderContact, at: now)
+    public mutating func noteForwardingFailed(afterConnecting time: Interval = .milliseconds(0)) {
+        leaderPath.noteForwardingFailed(to: raft.leader, leaderContact, afterConnecting: time, at: now)
     }
 
     /// The leader has responded to a forwarded write, or this node has received one as the leader.

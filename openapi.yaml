@@ -560,7 +560,8 @@ paths:
       summary: Roll back a key or prefix
       description: |
         Changed and deleted keys are restored, and newer keys are deleted, at one new revision. Terraform's
-        locks, and keys that have a TTL or lease or had one then, are skipped.
+        locks, and keys that have a TTL or lease or had one then, are skipped. A permanent key that was created later is
+        deleted, even if an expiring key had its name before.
         Nothing changes after an error: `410` `compacted` if the past
         state is not known exactly, `400` `future_revision` for a future revision or time, `422` `too_many_keys` above
         100,000 changes, and `507` if the store is full.

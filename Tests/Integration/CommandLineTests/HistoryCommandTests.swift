@@ -344,7 +344,10 @@ extension CLI {
             let shell = try session()
             try shell.run("rast put other 1; rast put k 1; rast put k 1; rast revert k", 1, "no other value")
             try shell.run("rast put k 1 --content-type text/x-new && rast revert k", 0, "restored 1 key")
-            try shell.run("rast revert k --to 2", 0, "did not exist at revision 2", "not a version")
+            try shell.run("rast revert k --to 2", 0, "was created after revision 2", "not a version")
+            try shell.run(
+                "rast put t held --ttl 1h; rast delete t; rast put t new; rast revert t", 1, "had a TTL")
+            try shell.run("rast get t", 0, "new")
         }
 
         @Test("a duration counts by the cluster's clock")

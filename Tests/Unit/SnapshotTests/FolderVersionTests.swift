@@ -79,7 +79,7 @@ struct FolderVersionTests {
         #expect(model.plan("app/", to: good) == [120, 0])
     }
 
-    @Test("a delete that exceeds the budget only with earlier versions can be undone", arguments: [5, 6])
+    @Test("a delete that exceeds the budget only with earlier versions can be undone", arguments: [5, 6, 10])
     func deepLists(format: Int) {
         var model = Modelled(events: 1, budget: 100_000, format: format)
         let keys = (0..<20).map { "app/\($0)" }
@@ -87,6 +87,8 @@ struct FolderVersionTests {
         let before = model.present
         model.delete(prefix: "app/")
         for _ in 0..<2 { model.put("other", "x") }
+        // A lower budget makes format 10 merge its buffers.
+        if format == 10 { model.setClock(1_800_000_000_000, budget: 99_000) }
         #expect(model.store.versions.displacedCount > 0)
         #expect(model.plan("app/", to: before) == [20, 0])
     }
@@ -149,7 +151,8 @@ struct FolderVersionTests {
             if random.below(40) == 0 { model.delete(prefix: "\(parent)\(folder / 10)") }
             if step % 100 == 99 { try model.reload() }
         }
-        #expect(model.twin.versions.displacedCount > 10)
+        // Format 10 counts merges instead of versions.
+        #expect(model.twin.versions.displacedCount > (model.store.format < 10 ? 100 : 10))
     }
 
     @Test("a folder is large whatever the size of its first keys")
@@ -189,7 +192,8 @@ struct FolderVersionTests {
             if random.below(60) == 0 { model.delete(prefix: String(key.prefix(4))) }
             if step % 150 == 149 { try model.reload() }
         }
-        #expect(model.twin.versions.displacedCount > 10)
+        // Format 10 counts merges instead of versions.
+        #expect(model.twin.versions.displacedCount > (model.store.format < 10 ? 100 : 10))
     }
 
     @Test(

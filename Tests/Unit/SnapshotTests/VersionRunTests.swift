@@ -176,6 +176,106 @@ struct VersionRunTests {
         #expect(model.values(of: "a") == ["1", "3", "2", "1"])
     }
 
+    @Test(
+        "thousands of numbered folders displace nothing from the other folders beside them",
+        .needsOptimisation, arguments: ["", "shop/"], ["config/", "job-settings/", "production-eu/", "key"])
+    func numberedSiblings(parent: String, quiet: String) throws {
+        var model = Modelled(events: 1, budget: 400_000)
+        // Two versions fit into 1/1,024 of the budget.
+        let keys = [quiet, "production-us/"].flatMap { name in (0..<2).map { "\(parent)\(name)\($0)" } }
+        model.put(keys, "good")
+        let good = model.present
+        model.put(keys, "bad")
+        var recent = model.present
+        for number in 0..<20_000 {
+            model.put("\(parent)job-\(number)/body", "x")
+            if number == 18_500 { recent = model.present }
+            model.delete(prefix: "\(parent)job-\(number)/")
+        }
+        try model.reload()
+        #expect(model.values(of: "\(parent)job-5000/body").isEmpty)
+        #expect(model.plan(parent + quiet, to: good) == [2, 0])
+        // The numbered folders lose their oldest versions first, and use the rest of the budget.
+        #expect(model.plan("\(parent)job-18500/", to: recent) == [1, 0])
+    }
+
+    @Test("a busy folder takes nothing from thousands of siblings within their shares", .needsOptimisation)
+    func smallSiblings() throws {
+        var model = Modelled(events: 1, budget: 2_000_000)
+        let keys = (1_000..<3_000).map { "tenant-\($0)/config" }
+        for key in keys { model.put(key, String(repeating: "x", count: 700)) }
+        let good = model.present
+        for key in keys { model.put(key, "bad") }
+        for number in 0..<600 {
+            model.put("logs/\(number)", String(repeating: "x", count: 10_000))
+            model.delete(prefix: "logs/")
+        }
+        #expect(model.values(of: "logs/0").isEmpty)
+        #expect(model.plan("tenant-", to: good) == [2_000, 0])
+    }
+
+    @Test("the gaps of thousands of siblings are not joined across a quiet one", .needsOptimisation)
+    func quietSiblings() throws {
+        var model = Modelled(events: 1, budget: 1 << 20)
+        let quiet = stride(from: 1_055, to: 6_000, by: 100)
+        model.put(quiet.map { "tenants/\($0)/config/a" }, "good")
+        let good = model.present
+        model.put(quiet.map { "tenants/\($0)/config/a" }, "bad")
+        for round in 0..<2 {
+            for number in 1_000..<6_000 where number % 100 != 55 {
+                model.put(
+                    ["a", "b"].map { "tenants/\(number)/\(round)\($0)" }, String(repeating: "x", count: 400))
+                model.delete(prefix: "tenants/\(number)/")
+            }
+            try model.reload()
+        }
+        #expect(model.plan("tenants/1000/", to: good) == nil)
+        #expect(quiet.filter { model.plan("tenants/\($0)/", to: good) != [1, 0] } == [])
+    }
+
+    @Test(
+        "expiring keys in thousands of other folders prevent neither a revert nor a diff", .needsOptimisation)
+    func expiriesOfSiblings() throws {
+        var model = Modelled(events: 1, budget: 1 << 20)
+        let before = model.present
+        model.put("tenants/1500/config/new", "bad")
+        for number in 1_000..<6_000 {
+            model.put("tenants/\(number)/lock", "1", .ttl(milliseconds: 1_000))
+            model.delete(prefix: "tenants/\(number)/lock")
+        }
+        try model.reload()
+        for folder in ["tenants/1500/config/", "tenants/1500/"] {
+            #expect(model.plan(folder, to: before) == [0, 1])
+            let page = try model.store.differences(
+                in: Modelled.folder(folder), from: before, to: model.present, limit: 10)
+            #expect(page.changed.count == 1)
+            #expect(page.unknown.isEmpty)
+        }
+    }
+
+    @Test(
+        "a permanent key is new, although an expiring one had its name before", arguments: [1, 1_000],
+        [false, true])
+    func nameOfExpiredKey(events: Int, wasPermanent: Bool) throws {
+        var model = Modelled(events: events, budget: 100_000)
+        if wasPermanent { model.put("app/a", "first") }
+        model.put(["app/a", "app/persisted"], "held", .ttl(milliseconds: 1_000))
+        let held = model.present
+        model.delete(prefix: "app/a")
+        model.put(["app/a", "app/persisted"], "new")
+        model.put("other", "1")
+        let (range, now) = (Modelled.folder("app/a"), model.present)
+        #expect(model.plan("app/a", to: held) == [0, 1])
+        #expect(model.plan("app/persisted", to: held) == (events == 1 ? nil : [0, 0]))
+        let added = try model.store.differences(in: range, from: held, to: now, limit: 10).changed
+        #expect(added.map { $0.old == nil } == [true])
+        let removed = try model.store.differences(in: range, from: now, to: held, limit: 10).changed
+        #expect(removed.map { $0.new == nil } == [true])
+        // A read is exact or refused.
+        let read = try? model.store.rewound(to: held, for: PastKeys(range))
+        #expect(read?.count(in: range) == (events == 1 ? nil : 1))
+    }
+
     @Test("a diff names no key outside its range, although a joined gap reaches beyond it")
     func gapNames() throws {
         var model = Modelled(events: 1, budget: 100_000)

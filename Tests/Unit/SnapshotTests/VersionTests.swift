@@ -91,6 +91,10 @@ struct VersionTests {
         for key in Set(before.keys).union(then.keys).union(after.keys) {
             if !range.contains(key.span) || result.skippedKeys.contains(key) {
                 #expect(after[key] == before[key])
+            } else if let old = then[key], old.expiry != .none, model.store.format == 10,
+                let new = before[key], new.createdRevision > past, new.expiry == .none
+            {
+                #expect(after[key] == nil, "a new permanent key is not deleted")
             } else if then[key]?.expiry.end != nil {
                 #expect(
                     after[key] == then[key] || before[key] == nil && after[key] == nil,
@@ -117,7 +121,7 @@ struct VersionTests {
     }
 
     @Test(
-        "beyond the events, a revert is refused where a key with a TTL has ended, not where it is renewed",
+        "beyond the events, only formats before 10 refuse to delete a key that once had a TTL",
         arguments: [4, 5, 6, 10]
     )
     func endedKey(format: Int) throws {
@@ -133,8 +137,8 @@ struct VersionTests {
         model.put("renewed/t", "2", .ttl(milliseconds: 60_000))
         for store in [model.store, try decoded(encoded(model.store)).store] {
             func plan(_ range: KeyRange) -> RevertReply? { try? RevertPlan(range, to: past, in: store).reply }
-            #expect(plan(KeyRange(prefix: Array("ended/".utf8))) == nil)
-            #expect(plan(KeyRange(key: Array("ended/t".utf8))) == nil)
+            #expect(plan(KeyRange(prefix: Array("ended/".utf8)))?.deletedCount == (format < 10 ? nil : 1))
+            #expect(plan(KeyRange(key: Array("ended/t".utf8)))?.deletedCount == (format < 10 ? nil : 1))
             #expect(plan(KeyRange(key: Array("ended/t2".utf8)))?.restoredCount == 1)
             #expect(plan(KeyRange(prefix: Array("ended/u".utf8)))?.restoredCount == 1)
             #expect(plan(KeyRange(prefix: Array("renewed/".utf8)))?.skippedKeys == [Array("renewed/t".utf8)])

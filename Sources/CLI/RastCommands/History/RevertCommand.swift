@@ -10,7 +10,7 @@ struct RevertCommand: ParsableCommand {
         abstract: "Roll back a key or folder to an earlier state.",
         discussion: """
             Atomically restores changed and deleted keys, deletes keys that were created later, and prints \
-            the new revision. Locks and keys that have or had a TTL or lease are skipped. If the history is \
+            the new revision. Locks and keys with a TTL or lease are skipped. If the history is \
             incomplete, nothing is changed. Times without a time zone are local.
 
             To reverse a single change and keep later ones, use `rast undo`.
@@ -72,7 +72,7 @@ struct RevertCommand: ParsableCommand {
             let hint =
                 moment.isRevision ? " --to takes a revision of the store, not a version of the key." : ""
             printError(
-                "\(keys.text) did not exist at \(moment.text), so it \(dryRun ? "would be" : "was") deleted."
+                "\(keys.text) was created after \(moment.text), so it \(dryRun ? "would be" : "was") deleted."
                     + "\(hint) See its revisions: \(keys.command("history", options.words))")
         }
         guard result.isChange else { return }
@@ -98,6 +98,9 @@ struct RevertCommand: ParsableCommand {
         printError("the last change of \(key.text) is \(origin(of: target.lastChange)).")
         guard let previous = target.previous, let revision = previous["revision"]?.number else {
             throw failed("nothing was changed, because the history of \(key.text) has no other value.")
+        }
+        guard previous["ttl"] == nil, previous["lease"] == nil else {
+            throw failed("nothing was changed, because the previous value of \(key.text) had a TTL or lease.")
         }
         if target.isRestored {
             let dryRunWords = dryRun ? ["--dry-run"] : []

@@ -188,8 +188,8 @@ extension EarliestState {
         case .start: "The cluster has no history from before it was created, restored or upgraded."
         case .changes: "\(name ?? "A key") has changed more often than its 10 kept versions show."
         case .dropped:
-            "\(name ?? "A key there or in a neighboring folder") has lost versions: they were purged, or did "
-                + "not fit into --versions-bytes."
+            "\(name ?? "A key there or in a neighboring folder") has lost versions: they were purged, did "
+                + "not fit into --versions-bytes, or had a TTL or lease."
         case .imported: "An import from etcd has replaced keys, and discarded their history."
         case .expiring: "Keys with a TTL or lease have changed there, and they have no kept versions."
         }

@@ -8,10 +8,15 @@ func isFolderSeparator(_ byte: UInt8) -> Bool { byte == UInt8(ascii: "/") || byt
 ///
 /// The *share* of the root is the budget. A folder that exceeds its share divides it equally among its
 /// *parts*: each subfolder, and its own keys together. The large parts also get what the small ones do not
-/// need, and are divided in turn. If their shares would be too small to divide, they have one share together.
+/// need, and are divided in turn.
 ///
 /// For example, the budget is 64 MiB. `app/` has 1 MiB, `logs/` 70 MiB and `cart:` 40 MiB. Then `app/` keeps
 /// everything, and the others get 31.5 MiB each.
+///
+/// Among thousands of subfolders, an equal share would be too small to be useful. The large subfolders with
+/// similar names, such as `job-1/` to `job-99999/`, then form a *pool* with a single share. The few other
+/// parts, such as `config/`, each keep at least the minimum share, and together up to half of what the small
+/// parts leave.
 struct FolderShares {
     /// Items that exceed their share.
     struct Share {
@@ -23,18 +28,21 @@ struct FolderShares {
     /// For each item, the number of separators in its key, and in the prefix that it shares with the
     /// previous key.
     private var depths: [(own: UInt8, shared: UInt8)] = []
-    /// The bytes before each item, and then the total.
+    /// For each item, the length of that prefix.
+    private var sharedCounts: [UInt16] = []
+    /// The total size of the items before each item, followed by the total size of all items.
     private var sums = [0]
 
-    /// Deeper folders are not told apart, because each level takes a pass over its items.
+    /// Deeper folders get no shares of their own, because each level needs another pass over its items.
     private static let depthMax: UInt8 = 32
 
     mutating func reserveCapacity(_ count: Int) {
         depths.reserveCapacity(count)
+        sharedCounts.reserveCapacity(count)
         sums.reserveCapacity(count + 1)
     }
 
-    /// Adds an item. `previous` is the key of the last one.
+    /// Appends an item. `previous` is the key of the preceding item.
     @inline(__always)
     mutating func append(_ key: KeyBytes, after previous: KeyBytes?, bytes: Int) {
         let sharedCount = unsafe previous.map { unsafe key.commonPrefix($0, limit: .max) } ?? 0
@@ -47,32 +55,75 @@ struct FolderShares {
             if index < sharedCount { shared = own }
         }
         depths.append((UInt8(clamping: own), UInt8(clamping: shared)))
+        sharedCounts.append(UInt16(clamping: sharedCount))
         sums.append(sums[sums.count - 1] &+ bytes)
     }
 
-    /// The shares that are exceeded. One below `shareMin` is too small to divide.
+    /// The shares that are exceeded. Shares below `shareMin` are pooled.
     func exceededShares(of budget: Int, dividingFrom shareMin: Int) -> [Share] {
         var shares: [Share] = []
         var folders = [(items: depths.indices, depth: UInt8(0), share: budget)]
         while let (items, depth, share) = folders.popLast() {
             guard bytes(of: items) > share else { continue }
             let (subfolders, ownKeys) = parts(of: items, at: depth)
-            let ownBytes = ownKeys.reduce(0) { $0 + bytes(of: $1) }
-            let level = Self.level(of: subfolders.map(bytes(of:)) + [ownBytes], within: share)
-            let large = subfolders.filter { bytes(of: $0) > level }
-            guard level >= shareMin else {
-                let pooled = ownBytes > level ? large + ownKeys : large
-                let indexes = pooled.sorted { $0.lowerBound < $1.lowerBound }
-                shares.append(Share(indexes: indexes, excess: bytes(of: items) - share))
-                continue
+            let ownBytes = bytes(of: ownKeys)
+            let sizes = subfolders.map(bytes(of:)) + [ownBytes]
+            var (separate, level) = (subfolders, Self.level(of: sizes, within: share))
+            if level < shareMin {
+                let (similar, others) = splitByName(subfolders, othersMax: max(0, share / 2 / shareMin - 1))
+                let otherSizes = others.map(bytes(of:)) + [ownBytes]
+                let rest = sizes.reduce(share) { $1 > level ? $0 : $0 - $1 }
+                let generous = Self.level(of: otherSizes.filter { $0 > level }, within: rest / 2)
+                (separate, level) = (others, max(level, generous, min(shareMin, share / 2)))
+                let poolShare = otherSizes.reduce(share) { $0 - min($1, level) }
+                if let pool = exceededShare(of: similar, within: poolShare) { shares.append(pool) }
             }
             if ownBytes > level { shares.append(Share(indexes: ownKeys, excess: ownBytes - level)) }
-            folders += large.map { ($0, depth + 1, level) }
+            folders += separate.filter { bytes(of: $0) > level }.map { ($0, depth + 1, level) }
         }
         return shares
     }
 
+    /// The share of a pool, if it is exceeded. Members that are within an equal share lose nothing.
+    private func exceededShare(of pool: [Range<Int>], within share: Int) -> Share? {
+        let (level, excess) = (Self.level(of: pool.map(bytes(of:)), within: share), bytes(of: pool) - share)
+        return excess > 0 ? Share(indexes: pool.filter { bytes(of: $0) > level }, excess: excess) : nil
+    }
+
+    /// Separates the many subfolders with similar names from the others.
+    ///
+    /// The *similarity* of adjacent subfolders is the length of their common prefix. The subfolders are cut
+    /// into groups at the lowest similarities. Numbered or random names give large groups of similar size, so
+    /// the others are the groups that are much smaller than the average.
+    private func splitByName(
+        _ subfolders: [Range<Int>], othersMax: Int
+    ) -> (similar: [Range<Int>], others: [Range<Int>]) {
+        let similarities = zip(subfolders, subfolders.dropFirst()).map { one, next in
+            Int(sharedCounts[one.upperBound...next.lowerBound].min() ?? 0)
+        }
+        var counts = [Int](repeating: 0, count: (similarities.max() ?? 0) + 1)
+        for similarity in similarities { counts[similarity] += 1 }
+        let cutsMax = min(othersMax, subfolders.count / 16)
+        var (threshold, cutCount) = (0, 0)
+        while threshold < counts.count, cutCount + counts[threshold] <= cutsMax {
+            cutCount += counts[threshold]
+            threshold += 1
+        }
+        let cuts = similarities.indices.filter { similarities[$0] < threshold }.map { $0 + 1 }
+        let groups = zip([0] + cuts, cuts + [subfolders.count]).map { $0..<$1 }
+        let smallCountMax = subfolders.count / groups.count / 4
+        var (isOther, room) = ([Bool](repeating: false, count: groups.count), othersMax)
+        for index in groups.indices.sorted(by: { groups[$0].count < groups[$1].count }) {
+            room -= groups[index].count
+            isOther[index] = room >= 0 && groups[index].count <= smallCountMax
+        }
+        let similar = zip(groups, isOther).flatMap { $1 ? [] : subfolders[$0] }
+        return (similar, zip(groups, isOther).flatMap { $1 ? subfolders[$0] : [] })
+    }
+
     private func bytes(of items: Range<Int>) -> Int { sums[items.upperBound] - sums[items.lowerBound] }
+
+    private func bytes(of parts: [Range<Int>]) -> Int { parts.reduce(0) { $0 + bytes(of: $1) } }
 
     /// The subfolders of a folder with `depth` separators, and the runs of its own keys between them.
     private func parts(of items: Range<Int>, at depth: UInt8) -> ([Range<Int>], ownKeys: [Range<Int>]) {
@@ -93,13 +144,13 @@ struct FolderShares {
         return (subfolders, ownKeys)
     }
 
-    /// The share of each large part, when the parts together exceed `total`.
+    /// The share of each large part. If all parts fit into `total`, none of them exceeds the result.
     private static func level(of sizes: [Int], within total: Int) -> Int {
         var level = 0
         while true {
             var (rest, largeCount) = (total, 0)
             for size in sizes { if size > level { largeCount += 1 } else { rest -= size } }
-            guard rest / largeCount > level else { return level }
+            guard largeCount > 0, rest / largeCount > level else { return level }
             level = rest / largeCount
         }
     }

@@ -3,16 +3,16 @@
 /// The position of a version, and the part of its key that is being compared.
 private struct SortItem {
     var head: UInt64 = 0
-    /// The bytes of the key from the head on; 9 stands for more than the head has.
+    /// The number of key bytes from the start of `head`, or 9 if the key continues after `head`.
     var length: UInt32 = 0
     let index: UInt32
 }
 
 extension [KeptVersion] {
-    /// The versions of one key keep their order.
+    /// Sorts the versions by key. The sort is stable.
     ///
-    /// Comparing two records would wait for memory twice. This loads each key once per eight bytes that it
-    /// shares with another one.
+    /// Comparing two records directly would cause two cache misses. This sort loads each key only once per
+    /// eight bytes that it shares with another key.
     mutating func sortByKey() {
         var items = indices.map { SortItem(index: UInt32($0)) }
         var unsorted = [(range: items.indices, offset: 0)]

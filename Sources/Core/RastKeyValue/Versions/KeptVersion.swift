@@ -1,23 +1,24 @@
-// A record that is no longer current, with the write that ended it (rule 40).
+// A record that is no longer current, with the write that replaced or removed it (rule 40).
 
-/// One element of the archive or of a buffer. It takes 32 bytes beside its record.
+/// An element of the archive or of a buffer. It uses 32 bytes in addition to its record.
 public struct KeptVersion: Sendable {
-    /// What became of the record. The raw values are in snapshots.
+    /// Why the record is no longer current. The raw values are stored in snapshots.
     public enum End: UInt8, Sendable {
         case replaced
         /// It was replaced by a record with a TTL or lease.
         case expiring
         case deleted, expired
-        /// The key's past ends, and leaves only a gap: it was imported, or the budget is 0.
+        /// The key's earlier versions are discarded and leave only a gap, because the key was imported or the
+        /// budget is 0.
         case imported, displaced
     }
 
     /// The record, or a mark: `lost` if its value is gone, and `expiring` if it had a TTL or lease.
     public private(set) var record: Record
-    /// The write that ended it.
+    /// The write that replaced or removed the record.
     public private(set) var moment: WriteMoment
     private var recordBytes: UInt32
-    /// ``end``, the two flags and ``revisionSize``. They let a search pass it without loading the record.
+    /// ``end``, two flags and ``revisionSize``. They let a search skip a version without loading its record.
     private var details: UInt32
 
     private static var endMask: UInt32 { 0x0F }
@@ -37,26 +38,32 @@ public struct KeptVersion: Sendable {
     }
 
     public var end: End { End(rawValue: UInt8(truncatingIfNeeded: details & Self.endMask)) ?? .replaced }
-    /// The ``Record/revisionSize`` of the write that ended it.
+    /// The ``Record/revisionSize`` of the write at ``moment``.
     public var revisionSize: Int { Int(details &>> Self.sizeShift) }
     /// Whether later writes of the same value were folded into it.
     public var hasRepeats: Bool { details & Self.hasRepeatsFlag != 0 }
     var hadExpiry: Bool { details & Self.hadExpiryFlag != 0 }
     var endsPast: Bool { end == .imported || end == .displaced }
-    /// Its part of ``Versions/bytes``.
+    /// The memory that it adds to ``Versions/bytes``.
     public var bytes: Int { Int(recordBytes) &+ MemoryUse.keptVersionBytes }
 
-    /// Whether it stands for a gap of this cause.
+    /// Whether the merge turns this version into a gap with the given cause.
     func leavesGap(_ cause: GapCause) -> Bool {
         switch cause {
         case .displaced: end == .displaced
         case .imported: end == .imported
         case .vanished: hadExpiry
-        case .ended: hadExpiry && end != .replaced
+        case .ended: false
         }
     }
 
-    /// The same end with another record.
+    /// Whether the next version of its key has the same value, or both values are lost.
+    @inline(__always)
+    func isContinued(by next: KeptVersion) -> Bool {
+        end == .replaced && (next.record.repeats(record) || next.record.mark == .lost && record.mark == .lost)
+    }
+
+    /// Returns a copy with a different record.
     func with(_ record: Record, hasRepeats: Bool = false) -> KeptVersion {
         KeptVersion(
             record, end, at: moment, revisionSize: revisionSize, hasRepeats: hasRepeats || self.hasRepeats)
@@ -81,37 +88,30 @@ extension [KeptVersion] {
     mutating func extendList(at start: Int, with next: KeptVersion) {
         if next.endsPast { return removeSubrange(start...) }
         if next.hadExpiry {
-            // A key that has got its TTL later needs a mark where that has ended.
+            // Expiring records are not listed. However, if a permanent key was given a TTL, its list must
+            // show when the key was removed.
             guard next.end != .replaced, count > start, self[count - 1].end == .expiring else { return }
-        } else if count > start, self[count - 1].end == .replaced, foldIntoLast(next) {
+        } else if count > start, self[count - 1].isContinued(by: next) {
+            self[count - 1] = next.with(self[count - 1].record, hasRepeats: true)
             return
         }
         append(next)
         if count - start > VersionList.countMax { dropOldest(at: start) }
     }
 
-    /// Returns false unless the last version has the same value, or both values are lost.
-    private mutating func foldIntoLast(_ next: KeptVersion) -> Bool {
-        let last = self[count - 1].record
-        guard next.record.repeats(last) || next.record.mark == .lost && last.mark == .lost else {
-            return false
-        }
-        self[count - 1] = next.with(last, hasRepeats: true)
-        return true
-    }
-
-    /// The first version becomes a mark for all lost ones, which does not count among the ten.
+    /// Turns the oldest version into a mark that represents all lost versions. The mark does not count among
+    /// the ten values.
     private mutating func dropOldest(at start: Int) {
         let mark = self[start].record.lost
         if count - start > VersionList.countMax + 1 { remove(at: start) }
         self[start] = self[start].with(mark)
     }
 
-    /// It is valid while the array has that version.
+    /// The result is valid only while the array contains that version.
     @inline(__always)
     func key(at index: Int) -> KeyBytes { unsafe self[index].record.keyBytes }
 
-    /// Starts to load a record, which has usually left the processor's cache.
+    /// Prefetches a record, which is usually no longer in the CPU cache.
     @inline(__always)
     func prefetch(_ index: Int) {
         guard index < count else { return }
@@ -137,7 +137,7 @@ extension VersionList {
 }
 
 extension Record {
-    /// A record that has only a key.
+    /// Creates a record that contains only a key.
     init(name key: Span<UInt8>) {
         self.init(
             key: key, value: Span(), contentType: Span(), revision: .empty,

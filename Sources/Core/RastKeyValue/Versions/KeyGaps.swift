@@ -2,14 +2,15 @@
 
 /// A range of keys in which the states before ``moment`` are unknown for at least one key.
 struct KeyGap: Sendable {
-    /// Records with the first key and the last one.
+    /// Records that contain the first and the last key of the range.
     private(set) var first: Record
     private(set) var last: Record
     private(set) var moment: WriteMoment
-    /// Whether it covers other folders than that of its first key. Otherwise it leaves out even subfolders.
+    /// Whether the gap covers multiple folders. If not, it covers only keys directly in its first key's
+    /// folder.
     private(set) var spansFolders = false
 
-    /// The gap of a key up to the end of one of its versions.
+    /// Creates the gap of a single key, whose history is unknown until the given version was replaced.
     init(_ version: KeptVersion) { (first, last, moment) = (version.record, version.record, version.moment) }
 
     init(stored gap: VersionGap) {
@@ -18,7 +19,7 @@ struct KeyGap: Sendable {
         (moment, spansFolders) = (gap.moment, gap.spansFolders)
     }
 
-    /// The form that snapshots have.
+    /// Returns the representation that is stored in snapshots.
     func stored(as cause: GapCause) -> VersionGap {
         let lastKey = isOfOneKey ? [] : last.key
         return first.withKey {
@@ -33,24 +34,20 @@ struct KeyGap: Sendable {
         return MemoryUse.keyGapBytes + MemoryUse.record(first.keyCount) + lastBytes
     }
 
-    /// The length of the prefix that all its keys would have after ``extend(by:)``.
+    /// The length of the common prefix of all covered keys, if this gap were joined with `next`.
     fileprivate func closeness(to next: KeyGap) -> Int {
         let end = last.precedes(next.last) ? next.last : last
         return unsafe first.keyBytes.commonPrefix(end.keyBytes, limit: .max)
     }
 
-    /// - Precondition: `next` does not begin before it.
+    /// - Precondition: `next` does not begin before this gap.
     fileprivate mutating func extend(by next: KeyGap) {
-        let shared = unsafe first.keyBytes.commonPrefix(next.first.keyBytes, limit: .max)
-        func hasSeparator(_ name: Record) -> Bool {
-            name.withKey { key in (shared..<key.count).contains { isFolderSeparator(key[$0]) } }
-        }
-        spansFolders = spansFolders || next.spansFolders || hasSeparator(first) || hasSeparator(next.first)
+        spansFolders = spansFolders || next.spansFolders || !first.isInFolder(of: next.first)
         if last.precedes(next.last) { last = next.last }
         if next.moment.revision > moment.revision { moment = next.moment }
     }
 
-    /// Releases the values of the records that have supplied its keys.
+    /// Replaces the records by copies without values, so that the gap does not keep these values in memory.
     fileprivate mutating func keepOnlyKeys() {
         func name(_ record: Record) -> Record {
             record.byteCount == record.keyCount ? record : record.withKey { Record(name: $0) }
@@ -62,16 +59,17 @@ struct KeyGap: Sendable {
 
 /// The gaps of one cause, in the order of their first keys. They may overlap.
 ///
-/// A gap begins with one key. When the gaps exceed their memory, the folders that exceed their
-/// ``FolderShares`` join their closest neighbours. A joined gap also refuses the past of the keys between
-/// them, so only the folder with too many gaps loses precision.
+/// A new gap covers a single key. When the gaps exceed their memory limit, the gaps with the most similar
+/// keys are joined, but only in folders that exceed their ``FolderShares``. A joined gap also covers the keys
+/// between the original gaps, so reads of their history are refused too. Gaps are therefore joined across the
+/// older versions of a quiet folder only as a last resort.
 struct KeyGaps: Sendable {
     private(set) var all: [KeyGap] = []
     private(set) var bytes = 0
-    /// Whether gaps were inserted since ``fit(into:)``.
+    /// Whether gaps were inserted since ``fit(into:sparing:)``.
     private var hasChanged = false
 
-    /// With the default budget, that is enough for about 15,000 keys.
+    /// The memory limit per cause. With the default budget, it is enough for about 15,000 gaps.
     static func bytesMax(beside budget: Int) -> Int { min(max(budget / 32, 64 << 10), 2 << 20) }
 
     /// Calls `body` with the gaps that may cover a key of the range.
@@ -88,7 +86,7 @@ struct KeyGaps: Sendable {
         }
     }
 
-    /// Adds the next gap of another store. Returns false if it is out of order.
+    /// Appends a gap from a snapshot. Returns false if the gap is out of order.
     mutating func restore(_ gap: KeyGap) -> Bool {
         if let last = all.last, gap.first.precedes(last.first) { return false }
         all.append(gap)
@@ -96,7 +94,7 @@ struct KeyGaps: Sendable {
         return true
     }
 
-    /// Adds sorted gaps of single keys. ``fit(into:)`` must follow.
+    /// Inserts sorted single-key gaps. Call ``fit(into:sparing:)`` afterwards.
     mutating func insert(_ new: some Sequence<KeyGap>) {
         var (merged, older) = ([KeyGap](), all[...])
         for gap in new {
@@ -112,16 +110,17 @@ struct KeyGaps: Sendable {
         if !merged.isEmpty { (all, hasChanged) = (merged + older, true) }
     }
 
-    /// Joins gaps until they fit, or until each share has only one.
-    mutating func fit(into bytesMax: Int) {
+    /// Joins gaps until they fit the limit, or until each share has only one gap left.
+    /// It avoids covering the versions in `archive`.
+    mutating func fit(into bytesMax: Int, sparing archive: VersionArchive) {
         guard exchange(&hasChanged, with: false) || bytes > bytesMax else { return }
-        while joinClosest(toFit: bytesMax) {}
+        while joinClosest(toFit: bytesMax, sparing: archive) {}
         for index in all.indices { all[index].keepOnlyKeys() }
         bytes = all.reduce(0) { $0 + $1.bytes }
     }
 
-    /// Returns whether it has joined any.
-    private mutating func joinClosest(toFit bytesMax: Int) -> Bool {
+    /// Returns false if no gaps were joined.
+    private mutating func joinClosest(toFit bytesMax: Int, sparing archive: VersionArchive) -> Bool {
         var outline = FolderShares()
         for (index, gap) in all.enumerated() {
             let previous = unsafe index > 0 ? all[index - 1].first.keyBytes : nil
@@ -131,9 +130,9 @@ struct KeyGaps: Sendable {
         for share in outline.exceededShares(of: bytesMax, dividingFrom: max(bytesMax / 1_024, 1 << 10)) {
             let indexes = Array(share.indexes.joined())
             let bytes = indexes.reduce(0) { $0 + all[$1].bytes }
-            // A joined gap has a second key, so it takes up to twice the memory.
+            // A joined gap stores both its first and last key, so it can use up to twice as much memory.
             let keptCount = max(1, indexes.count * (bytes - share.excess) / bytes / 2)
-            let scores = zip(indexes, indexes.dropFirst()).map { all[$0].closeness(to: all[$1]) }
+            let scores = joinScores(of: indexes, sparing: archive)
             var owner = indexes[0]
             for (index, joins) in zip(
                 indexes.dropFirst(), Self.highest(indexes.count - keptCount, of: scores))
@@ -147,7 +146,29 @@ struct KeyGaps: Sendable {
         return true
     }
 
-    /// Chooses `count` of the highest scores. Among equal ones, its choices are evenly spread.
+    /// Rates each pair of adjacent gaps. The pairs with the highest scores are joined first.
+    ///
+    /// A join is harmful if it newly covers a folder that has lost nothing, but has a version from before the
+    /// latest gap: the revert that restores this version would be refused.
+    private func joinScores(of indexes: [Int], sparing archive: VersionArchive) -> [Int] {
+        let latest = indexes.lazy.map { all[$0].moment.revision }.max() ?? .empty
+        let lastKey = indexes.lazy.map { all[$0].last }.max { $0.precedes($1) }?.key ?? []
+        let covered = archive.indexes(in: KeyRange(start: all[indexes[0]].first.key, end: lastKey + [0]))
+        var older = covered.filter { archive.versions[$0].moment.revision <= latest }[...]
+        var reach = all[indexes[0]].last
+        return zip(indexes, indexes.dropFirst()).map { one, next in
+            if reach.precedes(all[one].last) { reach = all[one].last }
+            let passed = older.prefix { archive.versions[$0].record.precedes(all[next].first) }
+            older = older.dropFirst(passed.count)
+            let isHarmless = passed.lazy.map { archive.versions[$0].record }.allSatisfy { name in
+                !reach.precedes(name) || name.isInFolder(of: reach) || name.isInFolder(of: all[next].first)
+            }
+            return all[one].closeness(to: all[next]) + (isHarmless ? Command.keyBytesMax + 1 : 0)
+        }
+    }
+
+    /// Selects the `count` highest scores. Ties are spread evenly, so that no joined gap becomes much wider
+    /// than the others.
     private static func highest(_ count: Int, of scores: [Int]) -> [Bool] {
         var counts = [Int](repeating: 0, count: (scores.max() ?? 0) + 1)
         for score in scores { counts[score] += 1 }
@@ -163,5 +184,16 @@ struct KeyGaps: Sendable {
             defer { credit %= counts[lowest] }
             return credit >= counts[lowest]
         }
+    }
+}
+
+extension Record {
+    /// Whether both keys are directly in the same folder.
+    fileprivate func isInFolder(of other: Record) -> Bool {
+        let shared = unsafe keyBytes.commonPrefix(other.keyBytes, limit: .max)
+        func hasSeparator(_ name: Record) -> Bool {
+            name.withKey { key in (shared..<key.count).contains { isFolderSeparator(key[$0]) } }
+        }
+        return !hasSeparator(self) && !hasSeparator(other)
     }
 }

@@ -3,8 +3,8 @@ internal import Synchronization
 
 /// Lets another thread compute a merge before the store needs it.
 ///
-/// The result is the same whoever computes it, and whenever. So the store needs no message from that thread,
-/// and copies of the store can share this object.
+/// The result does not depend on which thread computes it, or when. The store therefore needs no message from
+/// that thread, and copies of the store can share this object.
 public final class PendingMerge: Sendable {
     private enum Phase {
         case due(VersionMerge)
@@ -26,7 +26,7 @@ public final class PendingMerge: Sendable {
         _ = result()
     }
 
-    /// It waits if another thread is computing the result.
+    /// Returns the result, and waits for it if another thread is computing it.
     func result() -> VersionMerge.Result {
         phase.withLock { phase in
             switch phase {

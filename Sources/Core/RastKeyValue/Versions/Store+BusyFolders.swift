@@ -6,7 +6,7 @@
 /// `shop/queue/` and `shop/counters/`. The list can leave such folders out, and name them instead.
 public struct BusyFolder: Sendable {
     public let prefix: [UInt8]
-    /// False if it stands only for the keys directly in the folder.
+    /// If false, only the keys directly in the folder are busy.
     public let includesSubfolders: Bool
     /// The number of selected puts and removals.
     public let writeCount: Int
@@ -30,7 +30,7 @@ private func subfolderEnd(in key: Span<UInt8>, after start: Int) -> Int? {
 /// The selected writes to some keys.
 private struct WriteTally {
     private(set) var writeCount = 0
-    /// It stops growing once the keys are busy.
+    /// Limited in size: no revisions are added once the keys count as busy.
     private var seenRevisions: Set<Revision> = []
 
     var isBusy: Bool { seenRevisions.count > BusyFolder.changesMax }
@@ -90,8 +90,8 @@ extension Store {
         return Array(division.busy.sorted { $0.writeCount > $1.writeCount }.prefix(Self.busyFoldersMax))
     }
 
-    /// The writes to each subfolder in byte order, after those to the keys directly in `folder`, which have
-    /// its name. It is empty if there are too many subfolders.
+    /// Counts the writes to each subfolder, in byte order. The keys directly in `folder` come first, under
+    /// the name of `folder`. The result is empty if there are too many subfolders.
     private func tallies(
         below folder: [UInt8], in range: KeyRange, _ includesExpiring: Bool, _ filter: ChangeFilter
     ) -> [(name: [UInt8], tally: WriteTally)] {

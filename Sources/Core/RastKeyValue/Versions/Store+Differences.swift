@@ -2,8 +2,9 @@
 
 /// A page of the differences between two states.
 ///
-/// A read of the past is exact or refused. That would be useless for a comparison: one counter that has lost
-/// its versions would hide the changes of all other keys. So a comparison names what it leaves out.
+/// A read of the past is either exact or refused. For a diff, that would mean that one counter with lost
+/// versions hides the changes to all other keys. A diff therefore reports what is known, and lists what it
+/// omits.
 public struct Differences: Sendable {
     /// The keys whose value or content type differs, in byte order. A record is nil where its key is absent.
     public private(set) var changed: [(old: Record?, new: Record?)] = []
@@ -54,8 +55,8 @@ private struct ComparedKey {
 extension Store {
     /// The differences between two states of a range. `new` may be the earlier one.
     ///
-    /// A page has at most `limit` keys, and ends with the one that exceeds `bytesMax`. It may be empty,
-    /// although others follow.
+    /// A page contains at most `limit` keys, and ends with the key that exceeds `bytesMax`. A page can be
+    /// empty even though more pages follow.
     ///
     /// - Throws: if a revision lies in the future, a time is ambiguous, or a state is earlier than
     ///   ``oldestComparable(in:)``.
@@ -76,8 +77,8 @@ extension Store {
         return page
     }
 
-    /// The earliest state of a range that can be compared. The cluster has no past before it, or an import
-    /// has replaced keys.
+    /// The earliest state of a range that can be compared. Earlier states either predate the cluster's
+    /// history, or were replaced by an import.
     public func oldestComparable(in range: KeyRange) -> Revision {
         min(oldestReadable, versionsStart(in: versions.view(of: range))?.revision ?? .largest)
     }
@@ -88,11 +89,12 @@ extension Store {
         }
     }
 
-    /// Nil if the states are equal.
+    /// Returns nil if the states are equal.
     private func compare(_ name: Record, _ old: PastState, _ new: PastState) -> ComparedKey? {
         func result(_ outcome: ComparedKey.Outcome) -> ComparedKey {
             ComparedKey(name: name, outcome: outcome)
         }
+        let (old, new) = (effectiveState(old, beside: new.record), effectiveState(new, beside: old.record))
         if isLock(old.record) || isLock(new.record) { return result(.skipped) }
         switch (old, new) {
         case (.expiring, _), (_, .expiring): return result(.skipped)
@@ -148,8 +150,10 @@ extension Store {
             func state(at point: PastPoint) -> PastState {
                 if let current, point.includes(current.moment) { return .record(current) }
                 let state = list.state(at: point, current: current, floor: start)
-                if case .unknown = state, isLock(current, withUnknownPast: list.entries) { return .expiring }
-                return state
+                guard case .unknown = state, isLock(current, withUnknownPast: list.entries) else {
+                    return state
+                }
+                return .expiring(since: .largest)
             }
             if let key = compare(name, state(at: old), state(at: new)) { keys.append(key) }
         }
@@ -165,7 +169,7 @@ extension Store {
         }
         keys.sort { $0.name.precedes($1.name) }
         let displaced = view.gaps(.displaced).filter { !isEarlier($0.last) }
-        Self.doubtAbsences(of: &keys, in: displaced + view.gaps(.ended), from: old, to: new)
+        Self.doubtAbsences(of: &keys, in: displaced + view.endedGaps, from: old, to: new)
 
         var page = Differences(keys, limit: limit, bytesMax: bytesMax)
         page.lastKey = page.lastKey ?? lastKey

@@ -105,6 +105,22 @@ extension Store {
         record.map { $0.expiry != .none || rules.keepsVersionsPerFolder && $0.isTerraformLock } ?? false
     }
 
+    /// The state that a revert or a diff assumes for a key that has the record `other` in the other state.
+    ///
+    /// A permanent key counts as new even if an expiring key had the same name before its creation. Otherwise
+    /// the store would have to remember the name of every key that has ever expired, and the expiries in
+    /// other folders would eventually prevent a revert.
+    func effectiveState(_ state: PastState, beside other: @autoclosure () -> Record?) -> PastState {
+        let since: Revision
+        switch state {
+        case .expiring(let revision): since = revision
+        case .record(let record) where record.expiry != .none: since = record.revision
+        case .record, .absent, .unknown: return state
+        }
+        guard rules.keepsSortedRuns, let other = other(), other.expiry == .none else { return state }
+        return other.createdRevision > since ? .absent : state
+    }
+
     /// Whether a revert writes or deletes this key.
     func revertWrites(_ key: ChangedKey) -> Bool {
         let current = key.name.withKey { record($0) }

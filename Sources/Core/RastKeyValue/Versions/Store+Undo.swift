@@ -27,10 +27,14 @@ extension KeyChange {
 
 extension PastState {
     fileprivate init(_ record: Record?) {
-        switch record?.mark {
-        case nil: self = record.map { $0.expiry == .none ? .record($0) : .expiring } ?? .absent
+        guard let record else {
+            self = .absent
+            return
+        }
+        switch record.mark {
+        case nil where record.expiry == .none: self = .record(record)
+        case nil, .expiring: self = .expiring(since: record.revision)
         case .deleted, .expired: self = .absent
-        case .expiring: self = .expiring
         case .lost: self = .unknown
         }
     }

@@ -87,6 +87,7 @@ extension Store {
     private func readableChanges(
         in range: KeyRange, since point: PastPoint, _ budget: inout ScanBudget
     ) throws(OperationFailure) -> (changed: [ChangedKey], last: Revision) {
+        try budget.spend(versions.runs.bufferedCount)
         let view = versions.view(of: range)
         let (changed, last) = try keptChanges(in: view, since: point, &budget)
         for key in changed {
@@ -124,7 +125,7 @@ extension Store {
         var budget = ScanBudget(limit: Self.revertScansMax)
         let view = versions.view(of: range)
         let changed = try keptChanges(in: view, since: point, writesMax: writesMax, &budget).changed
-        // A key that seems absent at that point may have had a TTL or a lease.
+        // Before format 10, it matters whether a key that seems absent at that point had a TTL or a lease.
         guard rules.keepsVersionsPerFolder else {
             guard isKnownKey(range, changed) || !versions.lists.ended.hasAny(in: range, after: point) else {
                 throw .compacted
@@ -132,7 +133,7 @@ extension Store {
             return changed
         }
         // That matters only for the keys that the revert would delete.
-        let ended = view.gaps(.ended).filter { !point.includes($0.last) }
+        let ended = view.endedGaps.filter { !point.includes($0.last) }
         var deleted = Tree()
         for key in changed where key.past.isAbsent && !ended.isEmpty {
             if key.name.withKey({ tree.record($0) })?.expiry == KeyExpiry.none { deleted.put(key.name) }
@@ -159,7 +160,9 @@ extension Store {
         var (seen, changed) = (Tree(), ChangedKeys(writesMax: writesMax))
         history.forEach(after: .end(of: past), in: range) { event in
             if seen.put(event.record) == nil {
-                let state = event.previous.map(PastState.record) ?? .absent
+                let state = effectiveState(
+                    event.previous.map(PastState.record) ?? .absent,
+                    beside: event.record.withKey { tree.record($0) })
                 changed.append(ChangedKey(name: event.record, past: state), of: self)
             }
             return changed.hasRoom
@@ -185,7 +188,7 @@ extension Store {
         func add(_ name: Record, _ list: VersionList, current: Record?) {
             let entry = list.entries.last { point.includes($0.moment) }
             last = max(last, entry?.revision ?? last)
-            let past = list.state(at: point, current: current, floor: floor)
+            let past = effectiveState(list.state(at: point, current: current, floor: floor), beside: current)
             var key = ChangedKey(name: name, past: past)
             if case .unknown = past { key.entries = list.entries }
             changed.append(key, of: self)
@@ -220,7 +223,9 @@ extension Store {
     public func lastVersions(of key: [UInt8]) -> [(kind: Event.Kind, record: Record)] {
         var found = (versions.list(of: key).entries + [record(key.span)].compactMap { $0 })
             .compactMap { record in record.eventKind.map { (kind: $0, record: record) } }
-        history.forEach(after: .end(of: Revision(0)), in: KeyRange(key: key)) { event in
+        // A frequently written key has many events, but only those after its last kept values can be listed.
+        let start = found.dropLast(VersionList.countMax).last?.record.revision ?? Revision(0)
+        history.forEach(after: .end(of: start), in: KeyRange(key: key)) { event in
             if let previous = event.previous, previous.revision <= oldestReadable {
                 found.append((.put, previous))
             }

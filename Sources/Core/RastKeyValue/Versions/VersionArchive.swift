@@ -1,18 +1,18 @@
 // The result of a merge: versions and gaps in the order of their keys (rule 40).
 
-/// The versions that merges have kept. Only the next merge adds or drops any.
+/// The versions that merges have kept. Only a merge adds or drops versions.
 public struct VersionArchive: Sendable {
-    /// By key, and then by revision.
+    /// Sorted by key, and then by revision.
     public private(set) var versions: [KeptVersion] = []
     /// The memory of the versions.
     public private(set) var bytes = 0
-    /// By the raw value of their cause.
+    /// Indexed by the raw value of their cause.
     var gaps = GapCause.allCases.map { _ in KeyGaps() }
 
     init() {}
 
-    init(_ versions: [KeptVersion], gaps: [KeyGaps]) {
-        (self.versions, self.gaps) = (versions, gaps)
+    init(_ versions: [KeptVersion]) {
+        self.versions = versions
         for index in versions.indices { bytes += versions[index].bytes }
     }
 
@@ -24,13 +24,13 @@ public struct VersionArchive: Sendable {
         zip(GapCause.allCases, gaps).flatMap { cause, gaps in gaps.all.map { $0.stored(as: cause).record } }
     }
 
-    /// - Precondition: it follows all other versions.
+    /// - Precondition: the version sorts after all versions in the archive.
     mutating func append(_ version: KeptVersion) {
         versions.append(version)
         bytes += version.bytes
     }
 
-    /// Replaces the versions for which `replacement` returns one with the same key.
+    /// Replaces each version for which `replacement` returns a result. The key must not change.
     mutating func replace(at indexes: Range<Int>, _ replacement: (KeptVersion) -> KeptVersion?) {
         bytes += versions.replace(at: indexes, replacement)
     }
@@ -53,7 +53,7 @@ public struct VersionArchive: Sendable {
         return first..<end
     }
 
-    /// The positions of the versions that have the same key as one of them.
+    /// The positions of all versions with the same key as the version at `index`.
     func indexes(around index: Int) -> Range<Int> {
         let name = versions[index].record
         var (first, end) = (index, index + 1)

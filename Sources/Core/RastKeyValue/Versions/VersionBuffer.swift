@@ -1,15 +1,11 @@
 // The versions that writes have appended, in the order of these writes (rule 40).
 
-/// An append-only sequence of versions. It is in chunks, so a write after a copy of the store duplicates
-/// only the last one.
+/// An append-only sequence of versions. It is stored in chunks, so the first write after the store was copied
+/// duplicates only the last chunk.
 public struct VersionBuffer: Sendable {
     private struct Chunk {
         var versions: [KeptVersion] = []
-        /// Of their keys, so that a search for one key reads 4 bytes per version, and loads no record.
-        var hashes: [UInt32] = []
-
-        /// Without an early exit, the compiler can use vector instructions.
-        func has(_ hash: UInt32) -> Bool { hashes.reduce(0) { $0 | ($1 == hash ? UInt32(1) : 0) } != 0 }
+        var tags: [VersionTag] = []
     }
 
     private var fullChunks: [Chunk] = []
@@ -30,17 +26,10 @@ public struct VersionBuffer: Sendable {
         set { if number < fullChunks.count { fullChunks[number] = newValue } else { lastChunk = newValue } }
     }
 
-    /// Each process has its own seed, so clients cannot choose keys that collide. No result depends on it.
-    static func hash(of key: Span<UInt8>) -> UInt32 {
-        var hasher = Hasher()
-        unsafe key.withUnsafeBytes { unsafe hasher.combine(bytes: $0) }
-        return UInt32(truncatingIfNeeded: hasher.finalize())
-    }
-
     @inline(__always)
     mutating func append(_ version: KeptVersion) {
         lastChunk.versions.append(version)
-        lastChunk.hashes.append(version.record.withKey(Self.hash))
+        lastChunk.tags.append(VersionTag(version))
         bytes &+= version.bytes
         if lastChunk.versions.count == Self.chunkVersions { closeChunk() }
     }
@@ -49,10 +38,10 @@ public struct VersionBuffer: Sendable {
     private mutating func closeChunk() {
         fullChunks.append(exchange(&lastChunk, with: Chunk()))
         lastChunk.versions.reserveCapacity(Self.chunkVersions)
-        lastChunk.hashes.reserveCapacity(Self.chunkVersions)
+        lastChunk.tags.reserveCapacity(Self.chunkVersions)
     }
 
-    /// The versions of its last revision; empty if they exceed `bytesMax`.
+    /// Returns the versions of the last revision, or an empty buffer if they exceed `bytesMax`.
     func lastChange(bytesMax: Int) -> VersionBuffer {
         var (first, change) = (count, VersionBuffer())
         while first > 0, self[first - 1].moment.revision == self[count - 1].moment.revision { first -= 1 }
@@ -73,23 +62,37 @@ public struct VersionBuffer: Sendable {
         (0..<chunkCount).contains { self[chunk: $0].versions.contains(where: isWanted) }
     }
 
-    /// Calls `body` with the versions of a range, and the hashes of their keys.
-    func forEach(in range: KeyRange, _ body: (KeptVersion, UInt32) -> Void) {
-        let wanted = range.isOneKey ? Self.hash(of: range.start.span) : nil
-        func search(_ chunk: borrowing Chunk) {
-            if let wanted, !chunk.has(wanted) { return }
-            for index in chunk.hashes.indices where wanted == nil || wanted == chunk.hashes[index] {
-                if wanted == nil { chunk.versions.prefetch(index + 16) }
-                guard chunk.versions[index].record.withKey({ range.contains($0) }) else { continue }
-                body(chunk.versions[index], chunk.hashes[index])
+    /// Calls `body` with the versions of a range, and their tags.
+    func forEach(in range: KeyRange, _ body: (KeptVersion, VersionTag) -> Void) {
+        let (start, end, hasEnd) = (range.start, range.end ?? [], range.end != nil)
+        let (low, high) = (start.span, end.span)
+        for number in 0..<chunkCount {
+            let chunk = self[chunk: number]
+            let versions = chunk.versions.span
+            for index in versions.indices {
+                chunk.versions.prefetch(index + 16)
+                let isInRange = versions[index].record.withKey { key in
+                    compareBytes(key, low) >= 0 && (!hasEnd || compareBytes(key, high) < 0)
+                }
+                if isInRange { body(versions[index], chunk.tags[index]) }
+            }
+        }
+    }
+
+    /// Adds the versions whose keys have a hash. `offset` is the position of the buffer's first version.
+    func addCandidates(with hash: UInt32, from offset: Int, to selection: inout DecisiveVersions) {
+        func search(_ chunk: borrowing Chunk, number: Int) {
+            let tags = chunk.tags.span
+            for index in tags.indices where tags[index].hash == hash {
+                selection.addCandidate(tags[index], at: offset + number * Self.chunkVersions + index)
             }
         }
         let chunks = fullChunks.span
-        for number in chunks.indices { search(chunks[number]) }
-        search(lastChunk)
+        for number in chunks.indices { search(chunks[number], number: number) }
+        search(lastChunk, number: chunks.count)
     }
 
-    /// Replaces the versions of a chunk for which `replacement` returns one with the same key.
+    /// Replaces each version in a chunk for which `replacement` returns a result. The key must not change.
     mutating func replace(inChunk number: Int, _ replacement: (KeptVersion) -> KeptVersion?) {
         var chunk = self[chunk: number]
         bytes += chunk.versions.replace(at: chunk.versions.indices, replacement)

@@ -8,7 +8,7 @@ enum GapCause: UInt64, CaseIterable {
     case imported
     /// A key with a TTL or a lease was overwritten or removed.
     case vanished
-    /// A key with a TTL or a lease was removed.
+    /// A key with a TTL or a lease was removed. Format 10 does not record this cause.
     case ended
 }
 

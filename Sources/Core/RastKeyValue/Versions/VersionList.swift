@@ -4,8 +4,8 @@
 enum PastState {
     case record(Record)
     case absent
-    /// It had a TTL or a lease.
-    case expiring
+    /// The key had a TTL or a lease. `since` is the revision of one of its writes.
+    case expiring(since: Revision)
     case unknown
 
     var isAbsent: Bool { if case .absent = self { true } else { false } }
@@ -31,7 +31,7 @@ public struct VersionList: Sendable {
             switch entries[count - 1].mark {
             case nil: return .record(entries[count - 1])
             case .lost: return .unknown
-            case .expiring: return .expiring
+            case .expiring: return .expiring(since: entries[count - 1].revision)
             case .deleted, .expired: break
             }
         } else if !point.includes(floor) {
@@ -39,6 +39,6 @@ public struct VersionList: Sendable {
         }
         guard let next = count < entries.count ? entries[count] : current, point.includes(next.creation)
         else { return .absent }
-        return next.expiry == .none ? .unknown : .expiring
+        return next.expiry == .none ? .unknown : .expiring(since: next.revision)
     }
 }

@@ -2,13 +2,13 @@
 
 /// A pure function from an archive, buffers and a budget to the next archive.
 ///
-/// It keeps ten different values per key. If these exceed the budget, each folder gets its ``FolderShares``,
-/// and within a share the oldest versions are dropped. The age of a version is that of the write that ended
+/// It keeps ten different values per key. If these exceed the budget, ``FolderShares`` divides the budget,
+/// and the oldest versions within each share are dropped. A version's age counts from the write that replaced
 /// it, so a value that was current for a year is new when it is overwritten.
 struct VersionMerge: Sendable {
     struct Result: Sendable {
         let archive: VersionArchive
-        /// Whether the budget has taken versions.
+        /// Whether versions were dropped to fit the budget.
         let hasDisplaced: Bool
     }
 
@@ -17,7 +17,7 @@ struct VersionMerge: Sendable {
     private let omittedCount: Int
     private let budget: Int
 
-    /// `buffers` has the oldest one first. Their last `omittedCount` versions are left out.
+    /// `buffers` must be in order, oldest first. Their last `omittedCount` versions are not merged.
     init(
         _ archive: VersionArchive, _ buffers: [VersionBuffer], withoutLast omittedCount: Int = 0, budget: Int
     ) {
@@ -36,19 +36,22 @@ struct VersionMerge: Sendable {
         let count = versions.count
         let displaced = Self.fit(&versions, outline, into: budget)
         outline = FolderShares()
-        // The archive lives for long, and an array keeps its capacity.
+        // Release unused capacity, because the archive may be kept for a long time.
         if versions.count < versions.capacity / 2 { versions = versions.map(\.self) }
-        let gaps = zip(GapCause.allCases, archive.gaps).map { cause, old in
+        var merged = VersionArchive(versions)
+        merged.gaps = zip(GapCause.allCases, archive.gaps).map { [merged] cause, old in
             var gaps = old
             gaps.insert(recent.indices.lazy.filter { recent[$0].leavesGap(cause) }.map { KeyGap(recent[$0]) })
             if cause == .displaced { gaps.insert(displaced) }
-            gaps.fit(into: KeyGaps.bytesMax(beside: budget))
+            // Of the gaps that traffic causes, only displaced versions can prevent a revert.
+            let spared = cause == .displaced ? merged : VersionArchive()
+            gaps.fit(into: KeyGaps.bytesMax(beside: budget), sparing: spared)
             return gaps
         }
-        return Result(archive: VersionArchive(versions, gaps: gaps), hasDisplaced: versions.count < count)
+        return Result(archive: merged, hasDisplaced: versions.count < count)
     }
 
-    /// The versions of each key, and the folders of these keys.
+    /// Returns the merged versions of all keys, and the sizes of their folders.
     ///
     /// It compares bare keys, because retaining their records would take most of its time.
     private func lists(with recent: [KeptVersion]) -> ([KeptVersion], FolderShares) {
@@ -67,7 +70,12 @@ struct VersionMerge: Sendable {
             let key = unsafe isOlderFirst ? older.key(at: i) : recent.key(at: j)
             while i < older.count, unsafe older.key(at: i).compare(key) == 0 {
                 older.prefetch(i + 16)
-                all.append(older[i])
+                // A purge leaves adjacent marks, which count as one version.
+                if older[i].record.mark == nil {
+                    all.append(older[i])
+                } else {
+                    all.extendList(at: start, with: older[i])
+                }
                 i += 1
             }
             while j < recent.count, unsafe recent.key(at: j).compare(key) == 0 {
@@ -105,7 +113,7 @@ struct VersionMerge: Sendable {
                 keptCount += 1
                 continue
             }
-            // A later record tells that its key had earlier values, but not that it was removed before.
+            // A key's later records reveal that it had earlier values, but not that it was once removed.
             if versions[index].end != .replaced || versions[index].record.mark == .lost {
                 gaps.append(KeyGap(versions[index]))
             }

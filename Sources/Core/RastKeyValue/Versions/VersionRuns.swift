@@ -1,15 +1,16 @@
 // The kept versions as an archive and two buffers (rule 40).
 
-/// Keeps versions at the price of one append per write.
+/// Stores versions at the cost of one append per write.
 ///
-/// A structure that is always sorted and within its budget makes each write search and evict in memory that
-/// has left the processor's cache. So this one does that work in batches, and on another thread.
+/// Keeping the versions sorted and within the budget at all times would make each write search and evict in
+/// memory that is no longer in the CPU cache. This type does that work in batches instead, on another thread.
 ///
-/// A write appends the record that it replaces to the **open** buffer. When that has a quarter of the budget
-/// at the end of an entry, it is **sealed**. A ``VersionMerge`` then computes a new **archive** from the
-/// sealed buffer and the present archive; only a merge drops versions. Its result takes effect when the next
-/// buffer is sealed. Another thread thus has a whole buffer's time, and all members switch at the same entry,
-/// however fast they are. A node whose result is not ready by then waits for it, or computes it.
+/// A write appends the record that it replaces to the **open** buffer. When the open buffer has reached a
+/// quarter of the budget at the end of an entry, it is **sealed**. A ``VersionMerge`` then computes a new
+/// **archive** from the sealed buffer and the current archive; only a merge drops versions. The result takes
+/// effect when the next buffer is sealed. The merge can therefore take as long as a buffer takes to fill, and
+/// all members switch at the same entry, however fast they are. A node whose result is not ready by then
+/// waits for it, or computes it.
 ///
 /// The latest change is always in a buffer, so it can be undone whatever the share of its folder is. A change
 /// that exceeds the budget is merged immediately, and so is everything when the budget is lowered.
@@ -17,7 +18,7 @@
 /// **Example.** The budget is 64 MiB, and a version of a 100-byte value takes 224 bytes. Every 75,000
 /// overwrites seal a buffer. The archive holds 300,000 versions, and the buffers up to 150,000 more.
 public struct VersionRuns: Sendable {
-    /// The raw values begin the rows of snapshots.
+    /// The raw values are the names of the rows in snapshots.
     public enum Part: String, CaseIterable, Sendable {
         case archived, sealed, open
     }
@@ -31,11 +32,11 @@ public struct VersionRuns: Sendable {
     /// The bytes that the entry being applied has added.
     private var entryBytes = 0
 
-    // These do not belong to the state.
+    // The following properties are not part of the replicated state.
     private(set) var displacedCount = 0
-    /// Nil until ``takeMerge()``, and again if the merge's input has changed.
+    /// Created by ``takeMerge()``, and discarded if the merge's input changes.
     private var pending: PendingMerge?
-    /// The input of the last merge, which the thread of the next one frees.
+    /// The input of the previous merge. The thread that runs the next merge frees it.
     private var retired: VersionMerge?
 
     /// A tiny budget must not cause a merge for each write.
@@ -47,6 +48,25 @@ public struct VersionRuns: Sendable {
     var hasLists: Bool {
         func isListed(_ version: KeptVersion) -> Bool { !version.hadExpiry && !version.endsPast }
         return archive.bytes > 0 || sealed.contains(where: isListed) || open.contains(where: isListed)
+    }
+
+    /// Calls `body` with the buffered versions of a range and their tags, in the order of their writes. For a
+    /// single key, it visits only the ``DecisiveVersions``.
+    func forEachBuffered(in range: KeyRange, _ body: (KeptVersion, VersionTag) -> Void) {
+        guard range.isOneKey else {
+            sealed.forEach(in: range, body)
+            return open.forEach(in: range, body)
+        }
+        let (key, sealedCount) = (range.start, sealed.count)
+        let hash = VersionTag.hash(of: key.span)
+        var selection = DecisiveVersions()
+        sealed.addCandidates(with: hash, from: 0, to: &selection)
+        open.addCandidates(with: hash, from: sealedCount, to: &selection)
+        let versions = selection.select { position in
+            let version = position < sealedCount ? sealed[position] : open[position - sealedCount]
+            return version.record.withKey { compareBytes($0, key.span) == 0 } ? version : nil
+        }
+        for version in versions { body(version, VersionTag(version)) }
     }
 
     @inline(__always)
@@ -69,7 +89,7 @@ public struct VersionRuns: Sendable {
         entryBytes &+= version.bytes
     }
 
-    /// Follows each entry. Returns its effort.
+    /// Must be called after each entry. Returns the work done, for ``Store/effort``.
     @inline(__always)
     mutating func endEntry() -> Int {
         let added = exchange(&entryBytes, with: 0)
@@ -79,7 +99,8 @@ public struct VersionRuns: Sendable {
 
     @inline(never)
     private mutating func seal(after addedBytes: Int) -> Int {
-        // A merge reads all gaps, which may outweigh a small budget.
+        // Each merge reads all gaps. With a small budget they can be larger than a buffer, so merge less
+        // often then.
         guard open.bytes >= max(Self.sealedBytesMin, archive.gapBytes / 4) else { return 0 }
         guard addedBytes <= budget else { return mergeAll() }
         let merge = VersionMerge(archive, [sealed], budget: budget)
@@ -163,7 +184,7 @@ extension VersionRuns {
         return buffered < sealed.count ? (.sealed, sealed[buffered]) : (.open, open[buffered - sealed.count])
     }
 
-    /// Adds the next version of another store. Returns false if it is out of order.
+    /// Appends a version from a snapshot. Returns false if the version is out of order.
     mutating func restore(_ version: KeptVersion, to part: Part) -> Bool {
         let last = count > 0 ? self[count - 1] : nil
         let isLater = last?.version.moment.revision ?? .empty <= version.moment.revision
@@ -187,6 +208,6 @@ extension VersionRuns {
 
     mutating func restore(_ gap: VersionGap, of cause: GapCause) -> Bool {
         if cause == .imported { lastImport = max(lastImport, gap.moment.revision) }
-        return archive.gaps[Int(cause.rawValue)].restore(KeyGap(stored: gap))
+        return cause != .ended && archive.gaps[Int(cause.rawValue)].restore(KeyGap(stored: gap))
     }
 }

@@ -1,6 +1,7 @@
 // Presents the versions of a range as one list per key, and as gaps (rule 40).
 
-/// The kept versions of a range, for reading. Creating it scans the buffers, so a request creates only one.
+/// A read-only view of the versions of a range. Creating a view scans the buffers, so a request should reuse
+/// it.
 public struct VersionView {
     let range: KeyRange
     private let old: VersionLists
@@ -9,7 +10,7 @@ public struct VersionView {
     private let archived: Range<Int>
     /// The buffers' versions that belong to lists.
     private var recent = RecentVersions()
-    /// The buffers' versions that stand for gaps.
+    /// The buffered versions that a merge would turn into gaps.
     private var traces: [KeptVersion] = []
     /// The ``Store/effort`` of its creation.
     let effort: Int
@@ -19,23 +20,22 @@ public struct VersionView {
         (self.range, old, archive) = (range, versions.lists, runs.archive)
         archived = archive.indexes(in: range)
         effort = runs.bufferedCount / (range.isOneKey ? 4_096 : 64)
-        // Most keys with a TTL or lease have no list. Searching one for each of their writes would be slow.
+        // Expiring records affect a list only if their key was once permanent. Tracking these few keys lets
+        // the view skip all other expiring records.
         var gotExpiry = Tree()
         for index in archived where archive.versions[index].end == .expiring {
             gotExpiry.put(archive.versions[index].record)
         }
-        for buffer in [runs.sealed, runs.open] {
-            buffer.forEach(in: range) { version, hash in
-                if version.end == .expiring { gotExpiry.put(version.record) }
-                if version.hadExpiry || version.endsPast { traces.append(version) }
-                if version.hadExpiry, version.record.withKey({ gotExpiry.record($0) }) == nil { return }
-                recent.append(version, hash: hash)
-            }
+        runs.forEachBuffered(in: range) { version, tag in
+            if version.end == .expiring { gotExpiry.put(version.record) }
+            if version.hadExpiry || version.endsPast { traces.append(version) }
+            if version.hadExpiry, version.record.withKey({ gotExpiry.record($0) }) == nil { return }
+            recent.append(version, tag: tag)
         }
         recent.buildIndex()
     }
 
-    /// The visits of records that a search of all its lists takes.
+    /// An estimate of the number of records that a search of all lists reads.
     var scanCount: Int { 8 * old.slots.count(in: range) + 2 * (archived.count + recent.versions.count) }
 
     /// - Precondition: the key is in the range.
@@ -47,14 +47,14 @@ public struct VersionView {
     private func list(_ older: Range<Int>, _ newer: [Int]) -> VersionList {
         var versions: [KeptVersion] = []
         for index in older { versions.extendList(at: 0, with: archive.versions[index]) }
-        for position in newer { versions.extendList(at: 0, with: recent.versions[position]) }
+        for version in recent.decisiveVersions(at: newer) { versions.extendList(at: 0, with: version) }
         return VersionList(versions)
     }
 
     /// Calls `body` with the lists, until it returns false. Their order is the same on all members.
     ///
-    /// Building a list takes much longer than testing a version. So it may skip the lists that have no wanted
-    /// version.
+    /// Lists without a version that satisfies `isWanted` may be skipped, because building a list takes much
+    /// longer than testing a version.
     public func forEachList<E: Error>(
         having isWanted: (KeptVersion) -> Bool = { _ in true }, _ body: (VersionList) throws(E) -> Bool
     ) throws(E) {
@@ -62,14 +62,14 @@ public struct VersionView {
         try forEachRunList(having: isWanted, body)
     }
 
-    /// The same, but it may skip the lists without a mark of a removal, or of a new TTL or lease.
+    /// Calls `body` with at least those lists that contain a mark for a removal, or for a new TTL or lease.
     func forEachMarkedList(_ body: (VersionList) -> Bool) {
         forEachList(having: { $0.end != .replaced }, body)
     }
 
-    /// Calls `body` with the lists that have a mark of a removal, or of a new TTL or lease, from the revision
-    /// `first` on. `body` returns the first revision that it still needs. It may skip the lists
-    /// whose marks have no wanted moment. Returns its effort.
+    /// Calls `body` with the lists that contain a mark for a removal, or for a new TTL or lease, at revision
+    /// `first` or later. `body` returns the lowest revision that it still needs. Lists may be skipped if none
+    /// of their marks satisfies `isWanted`. Returns the work done, for ``Store/effort``.
     func forEachMarkedList(
         from first: Revision, at isWanted: (WriteMoment) -> Bool = { _ in true },
         _ body: (VersionList) -> Revision
@@ -88,7 +88,7 @@ public struct VersionView {
         return visits
     }
 
-    /// Visits each key once that has a wanted version, and those with the newest ones first.
+    /// Visits each key that has a wanted version once, beginning with the most recently written keys.
     private func forEachRunList<E: Error>(
         having isWanted: (KeptVersion) -> Bool, _ body: (VersionList) throws(E) -> Bool
     ) throws(E) {
@@ -127,7 +127,10 @@ extension VersionView {
         return found
     }
 
-    /// The latest of a moment and of those gaps.
+    /// The ranges in which an expiring key was removed. Only the rules before format 10 need them.
+    var endedGaps: [GapExtent] { old.rules.keepsSortedRuns ? [] : old.gaps(.ended, in: range) }
+
+    /// Returns the moment of the latest gap with this cause, or `moment` if that is later.
     func latest(_ cause: GapCause, or moment: WriteMoment) -> WriteMoment {
         gaps(cause).reduce(moment) { $1.last.revision > $0.revision ? $1.last : $0 }
     }
@@ -153,33 +156,42 @@ extension Versions {
 /// Versions in the order of their writes, with a hash table of their keys.
 private struct RecentVersions {
     private(set) var versions: [KeptVersion] = []
-    private var hashes: [UInt32] = []
+    private var tags: [VersionTag] = []
     /// The first position in each bucket, and for each position the next one; -1 ends a bucket.
     private var firsts: [Int32] = []
     private var nexts: [Int32] = []
 
-    mutating func append(_ version: KeptVersion, hash: UInt32) {
+    mutating func append(_ version: KeptVersion, tag: VersionTag) {
         versions.append(version)
-        hashes.append(hash)
+        tags.append(tag)
     }
 
     mutating func buildIndex() {
         firsts = Array(repeating: -1, count: versions.count)
         nexts = firsts
-        for (position, hash) in hashes.enumerated().reversed() {
-            nexts[position] = exchange(&firsts[bucket(of: hash)], with: Int32(position))
+        for position in tags.indices.reversed() {
+            nexts[position] = exchange(&firsts[bucket(of: tags[position].hash)], with: Int32(position))
         }
     }
 
     private func bucket(of hash: UInt32) -> Int { (Int(hash) &* firsts.count) &>> UInt32.bitWidth }
 
+    /// The versions at the positions of one key, without those that cannot affect its list.
+    func decisiveVersions(at positions: [Int]) -> [KeptVersion] {
+        guard positions.count > VersionList.countMax else { return positions.map { versions[$0] } }
+        var selection = DecisiveVersions()
+        for position in positions { selection.addCandidate(tags[position], at: position) }
+        return selection.select { versions[$0] }
+    }
+
     /// The positions of a key's versions, in ascending order.
     func positions(of key: Span<UInt8>) -> [Int] {
         if versions.isEmpty { return [] }
-        let hash = VersionBuffer.hash(of: key)
+        let hash = VersionTag.hash(of: key)
         var (found, next) = ([Int](), Int(firsts[bucket(of: hash)]))
+        let all = versions.span
         while next >= 0 {
-            if hashes[next] == hash, versions[next].record.withKey({ compareBytes($0, key) == 0 }) {
+            if tags[next].hash == hash, all[next].record.withKey({ compareBytes($0, key) == 0 }) {
                 found.append(next)
             }
             next = Int(nexts[next])

@@ -75,8 +75,18 @@ struct PastQueryCheck {
         if count > 1 { return "names \(key) twice" }
         if skippedCount > 0, key != VersionModel.expiringKey { return "skips \(key)" }
         if let change = changed.first {
-            let isTrue = change.old?.value == old?.value && change.new?.value == new?.value
-            return isTrue && old?.value != new?.value ? nil : "has a false difference for \(key)"
+            // From format 10 on, an expiring key is not compared with a permanent one that reuses its name.
+            func isShown(_ record: Record?, as shown: Record?, beside other: Record?) -> Bool {
+                let isNamesake = store.rules.keepsSortedRuns && record?.isExpiringNamesake(of: other) == true
+                // Beyond the events, a later expiring key may also have ended without leaving its name.
+                let isEarlier = record?.revision ?? .empty < other?.revision ?? .empty
+                let isExcused = isNamesake && (isEarlier || min(from, to) <= store.oldestReadable)
+                return shown?.value == (isExcused ? nil : record?.value)
+            }
+            let isTrue =
+                isShown(old, as: change.old, beside: new) && isShown(new, as: change.new, beside: old)
+            return isTrue && change.old?.value != change.new?.value
+                ? nil : "has a false difference for \(key)"
         }
         guard count == 0, old?.value != new?.value else { return nil }
         let isInGap = pages.flatMap(\.gaps).contains {

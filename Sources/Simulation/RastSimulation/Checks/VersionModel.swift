@@ -300,7 +300,12 @@ struct VersionModel {
         let skipped = body["skippedKeys"].texts
         var (restored, deleted) = ([String](), [String]())
         for key in Self.keys(in: prefix) {
-            let (old, current) = (record(of: key, at: past), record(of: key, at: before))
+            let current = record(of: key, at: before)
+            var old = record(of: key, at: past)
+            // From format 10 on, a permanent key is new, whichever expiring key had its name before. A revert
+            // at the revision of the activation may have preceded it.
+            let isFormat10 = before > runsSince || before == runsSince && !skipped.contains(key)
+            if isFormat10, old?.isExpiringNamesake(of: current) == true { old = nil }
             if skipped.contains(key) {
                 guard old?.hasExpiry == true || current?.hasExpiry == true else {
                     throw wrong("skips \(key)")
@@ -333,6 +338,11 @@ struct VersionModel {
 
 extension Record {
     var hasExpiry: Bool { expiry != KeyExpiry.none }
+
+    /// Whether this record has a TTL, and `other` is a permanent record from another lifetime of its key.
+    func isExpiringNamesake(of other: Record?) -> Bool {
+        hasExpiry && other?.hasExpiry == false && other?.createdRevision != createdRevision
+    }
 
     func isRepeat(of earlier: Record) -> Bool {
         version > 0 && earlier.version > 0 && !hasExpiry && !earlier.hasExpiry

@@ -383,8 +383,12 @@ public enum Mutant: String, CaseIterable, Sendable {
     case leaderDiskShortensPast
     /// Versions and history keep their limits on a majority of small disks (rule 40).
     case smallDisksIgnored
-    /// A revert takes a key whose TTL has ended for one that did not exist (rule 40).
+    /// In format 9, a revert takes a key whose TTL has ended for one that did not exist (rule 40).
     case endedKeyTakenForAbsent
+    /// A revert skips a new permanent key, because an expiring key had its name before (rule 40).
+    case expiredNameProtectsKey
+    /// A reader omits the first buffered version of a frequently written key (rule 40).
+    case firstVersionSkipped
     /// An import takes the next revision, although its source is further (rule 41).
     case importKeepsRevision
     /// A write with `ttl=keep` makes its key permanent.

@@ -30,6 +30,8 @@ public enum StoreMutants {
     nonisolated(unsafe) public static var searchIgnoresAuthor = false
     nonisolated(unsafe) public static var repeatedTimeInFuture = false
     nonisolated(unsafe) public static var endedKeyTakenForAbsent = false
+    nonisolated(unsafe) public static var expiredNameProtectsKey = false
+    nonisolated(unsafe) public static var firstVersionSkipped = false
     nonisolated(unsafe) public static var importKeepsRevision = false
     nonisolated(unsafe) public static var keptExpiryLost = false
     nonisolated(unsafe) public static var keptExpiryCreatesKey = false

@@ -69,7 +69,8 @@ struct FailedForwardingTests {
             hasWarned = hasWarned || follower.warns
         }
         #expect(hasWarned)
-        #expect(try #require(follower.cluster.leader) !== follower.leader)
+        let successor = try #require(follower.cluster.leader)
+        #expect(successor !== follower.leader)
 
         let count = follower.attemptCount
         follower.wait(tenths: 50)

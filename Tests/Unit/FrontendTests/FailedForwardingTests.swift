@@ -40,6 +40,11 @@ private final class BlockedFollower {
         }
     }
 
+    /// Advances only the clock of the connections, so that the pause causes no election.
+    func pause(for time: Interval) { exchanges.now += time.nanoseconds }
+
+    func failOnce() { node.service.replica.noteForwardingFailed(afterConnecting: .milliseconds(0)) }
+
     private func continueAttempt() {
         for case .connect(let new) in exchange(&exchanges.events, with: [])
         where PeerExchanges.isForwarding(new.link) {
@@ -82,19 +87,29 @@ struct FailedForwardingTests {
         let follower = try BlockedFollower(attemptTime: .milliseconds(0))
         follower.wait(tenths: 1)
         follower.attemptTime = .milliseconds(milliseconds)
-        follower.isBlocked = false
-        for _ in 0..<100 {
-            follower.wait(tenths: 1)
-            try #require(!follower.warns)
-        }
-        #expect(follower.attemptCount == 2)
-        #expect(follower.cluster.leader === follower.leader)
+        try expectQuietRecovery(of: follower)
     }
 
     @Test("a short fault causes no warning, and the leader stays")
     func shortFault() throws {
         let follower = try BlockedFollower(attemptTime: .milliseconds(1_000))
         follower.wait(tenths: 15)
+        try expectQuietRecovery(of: follower)
+    }
+
+    @Test("a pause during an attempt does not connect its failure with a much later one")
+    func pausedAttempt() throws {
+        let follower = try BlockedFollower(attemptTime: .milliseconds(1_000))
+        follower.wait(tenths: 1)
+        follower.pause(for: .milliseconds(600_000))
+        follower.wait(tenths: 1)
+        try expectQuietRecovery(of: follower)
+        follower.failOnce()
+        try expectQuietRecovery(of: follower)
+    }
+
+    /// Unblocks the follower. For the next 10 seconds it must not warn, and the leader must stay.
+    private func expectQuietRecovery(of follower: BlockedFollower) throws {
         follower.isBlocked = false
         for _ in 0..<100 {
             follower.wait(tenths: 1)

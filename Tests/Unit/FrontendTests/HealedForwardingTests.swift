@@ -16,7 +16,9 @@ struct HealedForwardingTests {
     private func refuseForwarding() throws -> LocalNode {
         let faulty = try #require(cluster.leader)
         for _ in 0..<100 where cluster.leader === faulty {
-            for node in cluster.nodes where node !== faulty { node.service.replica.noteForwardingFailed() }
+            for node in cluster.nodes where node !== faulty {
+                node.service.replica.noteForwardingFailed(afterConnecting: .milliseconds(0))
+            }
             cluster.run(milliseconds: 100)
         }
         cluster.run(milliseconds: 2_000)

@@ -151,7 +151,7 @@ import Testing
         network.advance(2_000)
         for step in 0..<20 where network.leader == 0 {
             for at in followers {
-                network.members[at].replica.noteForwardingFailed()
+                network.members[at].replica.noteForwardingFailed(afterConnecting: .milliseconds(0))
                 if isIntermittent, step % 4 == 3 { network.members[at].replica.noteForwardingWorks() }
             }
             network.advance(500)
@@ -166,7 +166,7 @@ import Testing
         network.advance(2_000)
         let term = network.members[0].replica.raft.term
         for _ in 0..<120 {
-            network.members[2].replica.noteForwardingFailed()
+            network.members[2].replica.noteForwardingFailed(afterConnecting: .milliseconds(0))
             network.advance(500)
         }
         #expect(network.leader == 1)
@@ -183,7 +183,7 @@ import Testing
             let term = network.members[0].replica.raft.term
             for _ in 0..<2 * seconds {
                 for at in network.members.indices where at != network.leader {
-                    network.members[at].replica.noteForwardingFailed()
+                    network.members[at].replica.noteForwardingFailed(afterConnecting: .milliseconds(0))
                 }
                 network.advance(500)
             }
@@ -205,7 +205,7 @@ import Testing
                 if faulty.count < 2 { faulty.insert(leader) }
                 guard faulty.contains(leader) else { break }
                 for at in network.members.indices where at != leader {
-                    network.members[at].replica.noteForwardingFailed()
+                    network.members[at].replica.noteForwardingFailed(afterConnecting: .milliseconds(0))
                 }
             }
             network.advance(500)
@@ -219,7 +219,7 @@ import Testing
         var network = try TestNetwork.led(3)
         network.advance(2_000)
         for _ in 0..<8 {
-            network.members[2].replica.noteForwardingFailed()
+            network.members[2].replica.noteForwardingFailed(afterConnecting: .milliseconds(0))
             network.advance(500)
         }
         #expect(network.members[2].replica.ownWarnings.map(\.code) == [.leaderUnreachable])
@@ -323,7 +323,7 @@ import Testing
         for _ in 0..<2 * seconds {
             let leader = try #require(network.leader)
             network.members[(leader + 1) % 3].replica.noteForwardingWorks()
-            network.members[(leader + 2) % 3].replica.noteForwardingFailed()
+            network.members[(leader + 2) % 3].replica.noteForwardingFailed(afterConnecting: .milliseconds(0))
             network.advance(500)
         }
         return network.members[0].replica.raft.term.rawValue - term.rawValue
@@ -378,13 +378,13 @@ import Testing
         network.losesAnnouncements = [2]
         network.advance(2_000)
         for _ in 0..<8 {
-            network.members[2].replica.noteForwardingFailed()
+            network.members[2].replica.noteForwardingFailed(afterConnecting: .milliseconds(0))
             network.advance(500)
         }
         network.losesAnnouncements = []
         // The last attempt to connect times out after the cut.
         network.advance(1_500)
-        network.members[2].replica.noteForwardingFailed()
+        network.members[2].replica.noteForwardingFailed(afterConnecting: .milliseconds(0))
         #expect(!network.members[2].replica.ownWarnings.map(\.code).contains(.leaderUnreachable))
         network.advance(10_000)
         #expect(network.members[0].replica.raft.term == term)

@@ -194,8 +194,9 @@ public struct PeerExchanges: ~Copyable {
     mutating func disconnect(_ link: Int) {
         if links[link].purpose.isForwarding { lostRequests += links[link].clientsInFlight }
         if links[link].carriesWrites, links[link].isConnecting || !links[link].isIdle {
-            forwardingFailure = Interval(
-                nanoseconds: links[link].isConnecting ? now - links[link].dialedAt : 0)
+            // An attempt exceeds its timeouts if the process was paused.
+            let time = min(now - links[link].dialedAt, dialTime + handshakeTime)
+            forwardingFailure = Interval(nanoseconds: links[link].isConnecting ? time : 0)
             failedWriteLink = link
         }
         if links[link].isConnecting, links[link].isReplicating { renewAnnouncements(after: link) }
@@ -341,6 +342,9 @@ public struct PeerExchanges: ~Copyable {
     /// How long the connection to one address may take. Another address may be better.
     /// A silent machine sends no refusal.
     public var dialTime: UInt64 { max(1_000_000_000, 2 * electionTimeout) }
+
+    /// How long TLS and the challenge may take. They need up to three round trips.
+    public var handshakeTime: UInt64 { 3 * dialTime }
 
     /// How long a response may take.
     private func patience(_ link: Int) -> UInt64 {

@@ -135,7 +135,7 @@ extension Replica {
     }
 
     /// The connection for forwarded writes could not be opened, or was closed with requests in flight.
-    public mutating func noteForwardingFailed(afterConnecting time: Interval = .milliseconds(0)) {
+    public mutating func noteForwardingFailed(afterConnecting time: Interval) {
         leaderPath.noteForwardingFailed(to: raft.leader, leaderContact, afterConnecting: time, at: now)
     }
 

@@ -48,9 +48,9 @@ extension PeerDialer {
             return open(link, transport, nil, &exchanges)
         }
         dials[link].phase = .securing
-        // The socket stays registered with the pollers. TLS and the challenge take up to three round trips.
+        // The socket stays registered with the pollers.
         let handshake = PeerHandshake(
-            transport.takeSocket(), to: url, until: exchanges.now + 3 * exchanges.dialTime)
+            transport.takeSocket(), to: url, until: exchanges.now + exchanges.handshakeTime)
         do throws(SystemError) {
             try handshakes.start(handshake, link: link, generation: dials[link].generation)
         } catch {

@@ -199,6 +199,23 @@ struct VersionRunTests {
         #expect(model.plan("\(parent)job-18500/", to: recent) == [1, 0])
     }
 
+    @Test("among thousands of random names, a folder keeps an equal share", .needsOptimisation)
+    func randomSiblings() throws {
+        var model = Modelled(events: 1, budget: 1_000_000)
+        model.put("config/a", "good")
+        let good = model.present
+        model.put("config/a", "bad")
+        let folders = (1...2_000 as ClosedRange<UInt64>).map {
+            String($0 &* 0x9E37_79B9_7F4A_7C15, radix: 16)
+        }
+        for folder in folders {
+            model.put("\(folder)/body", String(repeating: "x", count: 2_000))
+            model.delete(prefix: "\(folder)/")
+        }
+        #expect(model.values(of: "\(folders[0])/body").isEmpty)
+        #expect(model.plan("config/", to: good) == [1, 0])
+    }
+
     @Test("a busy folder takes nothing from thousands of siblings within their shares", .needsOptimisation)
     func smallSiblings() throws {
         var model = Modelled(events: 1, budget: 2_000_000)

@@ -40,8 +40,9 @@ struct EvictionOrderCheck {
         return nil
     }
 
-    /// Whether the entry exceeds the budget by itself, while no earlier eviction is pending. Such an entry
-    /// takes nothing from other keys: later entries make room for the folders that it spares.
+    /// Whether the versions created by this entry alone exceed the budget, and no eviction is pending. Such
+    /// an entry must not evict versions of other keys. Subsequent entries free the space for any folders
+    /// that it retains.
     private var isOversized: Bool {
         let budget = store.versions.summary?.bytesMax ?? 0
         var replacedBytes = 0

@@ -1,9 +1,9 @@
-// Checks diffs and filtered searches of the history against every state of the model's keys (rule 40).
+// Checks diffs, filtered searches and planned reverts against every state of the model's keys (rule 40).
 internal import RaftCore
 internal import RastKeyValue
 internal import RastLocalNode
 
-/// One diff and one search in the store of the committed log.
+/// One diff, one search and one planned revert in the store of the committed log.
 ///
 /// The entry seeds their parameters, and they send no request, so they leave the course of a run unchanged.
 struct PastQueryCheck {
@@ -19,7 +19,7 @@ struct PastQueryCheck {
         let keys = VersionModel.keys(in: prefix)
         guard keys.contains(where: { !model.changes(of: $0).isEmpty }) else { return nil }
         var check = PastQueryCheck(store: store, model: model, prefix: prefix, keys: keys, random: random)
-        return check.problemOfDiff() ?? check.problemOfSearch()
+        return check.problemOfDiff() ?? check.problemOfSearch() ?? check.problemOfRevert()
     }
 
     private var range: KeyRange { KeyRange(prefix: Array(prefix.utf8)) }
@@ -99,6 +99,34 @@ struct PastQueryCheck {
         // Only a removed key can leave no trace. It may have been created again after both states.
         let isRemoved = store.record(bytes.span).map { $0.createdRevision > max(from, to) } ?? true
         return isRemoved && (isInGap || isUnnamed) ? nil : "omits \(key)"
+    }
+
+    // Reverts -----------------------------------------------------------------------------------------------
+
+    /// Clients revert to recent states. This plans a revert to a state of any age, which may be refused.
+    private mutating func problemOfRevert() -> String? {
+        let key = keys[random.index(keys.count)]
+        let changes = model.changes(of: key)
+        guard !changes.isEmpty else { return nil }
+        let past = changes[random.index(changes.count)].revision
+        let isFolder = random.happens(500_000)
+        let target = isFolder ? range : KeyRange(key: Array(key.utf8))
+        guard let plan = try? RevertPlan(target, to: .revision(past), in: store) else { return nil }
+        let wrongKey = (isFolder ? keys : [key]).first { !restores($0, to: past, plan) }
+        return wrongKey.map { "revert: at revision \(store.revision), that to \(past) is wrong for \($0)" }
+    }
+
+    /// Whether the plan gives a key its past value. It must leave a key alone that has or had a TTL.
+    private func restores(_ key: String, to past: Revision, _ plan: RevertPlan) -> Bool {
+        let bytes = Array(key.utf8)
+        let (old, current) = (model.record(of: key, at: past), store.record(bytes.span))
+        let restored = plan.restored.first { $0.key == bytes }
+        let result = plan.deleted.contains { $0.key == bytes } ? nil : restored ?? current
+        if store.rules.keepsSortedRuns, old?.isExpiringNamesake(of: current) == true, result == nil {
+            return true
+        }
+        let isSkipped = old?.hasExpiry == true || current?.hasExpiry == true
+        return result?.value == (isSkipped ? current : old)?.value
     }
 
     // Searches ----------------------------------------------------------------------------------------------

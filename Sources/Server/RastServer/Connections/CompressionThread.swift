@@ -90,7 +90,7 @@ struct Compression: Sendable {
         events = try CompressionThread(named: "events", niceness: 0)
         responses = try CompressionThread(named: "compressor", niceness: 5)
         longResponses = ioThreads == 0 ? responses : try CompressionThread(named: "long", niceness: 5)
-        scans = try CompressionThread(named: "scans", niceness: 10)
+        scans = try CompressionThread(named: "scans", niceness: 5)
         backups = try CompressionThread(named: "backup", niceness: 10, throttledBy: log)
     }
 

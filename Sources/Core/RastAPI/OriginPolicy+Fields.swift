@@ -1,4 +1,4 @@
-// Lets pages of accepted origins read responses: the CORS protocol of the Fetch standard (http-api.md §11).
+// Lets pages of accepted origins read responses: the CORS protocol of the Fetch standard (http-api.md §9).
 public import RastHTTP
 internal import RastJSON
 

@@ -1,4 +1,4 @@
-// Checks the Origin and Host fields, against cross-origin requests and DNS rebinding (http-api.md §11).
+// Checks the Origin and Host fields, against cross-origin requests and DNS rebinding (http-api.md §9).
 public import RastHTTP
 internal import RastJSON
 

@@ -1,4 +1,4 @@
-// The callers that each route is for (http-api.md §9, §11).
+// The callers that each route is for (http-api.md §9).
 public import RastAPI
 public import RastHTTP
 

@@ -1,4 +1,4 @@
-// The rights that each request needs, and whether a token has them (http-api.md §11).
+// The rights that each request needs, and whether a token has them (http-api.md §9).
 public import RastAPI
 public import RastKeyValue
 

@@ -1,4 +1,4 @@
-// Pages that --allow-origin accepts can read every response (http-api.md §11, Fetch standard).
+// Pages that --allow-origin accepts can read every response (http-api.md §9, Fetch standard).
 import Testing
 
 @Suite("Cross-origin requests")

@@ -1,4 +1,4 @@
-// Which origins and hosts a node accepts (http-api.md §11).
+// Which origins and hosts a node accepts (http-api.md §9).
 import Testing
 
 @Suite struct OriginTests {

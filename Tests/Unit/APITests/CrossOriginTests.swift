@@ -1,5 +1,5 @@
 // Web pages of other origins: which ones are accepted, and the fields that let them read responses
-// (http-api.md §11, Fetch standard).
+// (http-api.md §9, Fetch standard).
 import Foundation
 import RastAPI
 import RastHTTP

@@ -1,4 +1,4 @@
-// Errors of requests that lack a token, a certificate or a right (http-api.md §11).
+// Errors of requests that lack a token, a certificate or a right (http-api.md §9).
 public import RastKeyValue
 
 extension Refusal {

@@ -1,4 +1,4 @@
-// Writes responses about tokens, and about the proofs of peers (http-api.md §9, §11).
+// Writes responses about tokens, and about the proofs of peers (http-api.md §9).
 internal import RastJSON
 public import RastKeyValue
 

@@ -1,4 +1,4 @@
-// Decides who a sender is, and whether it may use a route (http-api.md §9, §11).
+// Decides who a sender is, and whether it may use a route (http-api.md §9).
 internal import RastAPI
 public import RastAccess
 internal import RastHTTP

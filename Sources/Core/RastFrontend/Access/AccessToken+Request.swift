@@ -1,4 +1,4 @@
-// Reads the token that a request wants to create or update (http-api.md §11).
+// Reads the token that a request wants to create or update (http-api.md §9).
 internal import RastAPI
 internal import RastJSON
 internal import RastKeyValue

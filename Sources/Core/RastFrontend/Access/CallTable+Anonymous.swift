@@ -1,4 +1,4 @@
-// Keeps a node that authenticates nobody closed to other machines and to web pages (http-api.md §11).
+// Keeps a node that authenticates nobody closed to other machines and to web pages (http-api.md §9).
 internal import RastAPI
 internal import RastAccess
 internal import RastCollections

@@ -1,4 +1,4 @@
-// Checks a request before its body is read (http-api.md §5, §10, §11).
+// Checks a request before its body is read (http-api.md §5, §9, §10).
 internal import RaftCore
 internal import RastAPI
 internal import RastAccess

@@ -1,4 +1,4 @@
-// Creates, updates and revokes the cluster's tokens (http-api.md §11).
+// Creates, updates and revokes the cluster's tokens (http-api.md §9).
 internal import RaftCore
 internal import RastAPI
 internal import RastAccess

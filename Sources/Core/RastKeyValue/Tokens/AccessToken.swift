@@ -1,4 +1,4 @@
-// A token as nodes know it: its name, the hash of its secret, and its rights (http-api.md §11).
+// A token as nodes know it: its name, the hash of its secret, and its rights (http-api.md §9).
 public import RastJSON
 
 /// The right to read or write the keys with a prefix.

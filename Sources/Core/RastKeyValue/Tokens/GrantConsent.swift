@@ -1,4 +1,4 @@
-// The members of a request that allow grants which cover more than a folder (http-api.md §11).
+// The members of a request that allow grants which cover more than a folder (http-api.md §9).
 internal import RastJSON
 
 /// The unusually wide grants that a request to create or update a token asks for. It is not stored.

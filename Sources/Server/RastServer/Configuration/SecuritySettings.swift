@@ -1,4 +1,4 @@
-// The flags for TLS, tokens and the proofs of peers, and the checks between them (http-api.md §9, §11).
+// The flags for TLS, tokens and the proofs of peers, and the checks between them (http-api.md §9).
 internal import RaftCore
 internal import RastAccess
 internal import RastProgramSupport

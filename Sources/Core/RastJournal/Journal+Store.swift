@@ -40,6 +40,18 @@ extension Journal {
         if let cluster { writeIdentity(cluster, .intermediate, into: &operations) }
     }
 
+    /// Creates or removes `requires-tokens`. The change is durable before any later operation begins.
+    public mutating func store(hasTokensMark: Bool, into operations: inout [DiskOperation]) {
+        precondition(plan == nil, "a journal is started first")
+        guard failure == nil else { return }
+        if hasTokensMark {
+            enqueue(.write(.tokensMark, offset: 0, [], isSynced: true), to: &operations)
+        } else {
+            enqueue(.remove(.tokensMark), reaching: .removed(.tokensMark), to: &operations)
+        }
+        enqueue(.syncFolder(.root), to: &operations)
+    }
+
     /// Records durably that the log is corrupted. Reported as `.storedCorruption`.
     public mutating func store(corruption: Corruption, into operations: inout [DiskOperation]) {
         precondition(plan == nil, "a journal is started first")

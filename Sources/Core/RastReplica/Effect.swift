@@ -127,6 +127,8 @@ public enum Effect: Sendable {
     case storeFormat(FormatVersion)
     /// Records durably that this node lost its data, before it is readmitted. A restart must not forget this.
     case storeDataLoss
+    /// Records whether this node has inherited the requirement for tokens, before all later writes.
+    case storeTokensMark(Bool)
     case clearCorruption
     /// A peer has reported the URL at which clients reach it.
     case learnURL(NodeID, [UInt8])

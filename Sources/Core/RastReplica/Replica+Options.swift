@@ -141,11 +141,13 @@ extension Replica {
         public var isCorrupted: Bool
         /// Term and vote are lost.
         public var hasLostData: Bool
+        /// The node has inherited the requirement for tokens, which its log may not contain.
+        public var hasTokensMark: Bool
         public init(
             incarnation: Incarnation, cluster: ClusterID?, hardState: HardState?,
             snapshot: StoredSnapshot? = nil,
             base: EntryID = .zero, runs: [Message.Run], commit: LogIndex, tail: [EntryBlock], replay: Replay,
-            isCorrupted: Bool, hasLostData: Bool
+            isCorrupted: Bool, hasLostData: Bool, hasTokensMark: Bool
         ) {
             self.incarnation = incarnation
             self.cluster = cluster
@@ -158,6 +160,7 @@ extension Replica {
             self.replay = replay
             self.isCorrupted = isCorrupted
             self.hasLostData = hasLostData
+            self.hasTokensMark = hasTokensMark
         }
 
         /// All configurations back to the last one that cannot be removed: that of the snapshot or the

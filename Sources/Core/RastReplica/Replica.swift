@@ -39,7 +39,7 @@ public struct Replica: Sendable {
     var opened: OpenedSnapshot?
     var identity = NodeIdentity()
     public internal(set) var contacts = ContactList()
-    public var protection = OwnProtection()
+    public var protection: OwnProtection
     /// The sender of the writes that are proposed next. The caller resets it after them.
     public var author: Author?
     public var forwarded = ForwardedEntries()
@@ -98,6 +98,7 @@ public struct Replica: Sendable {
         cache = LogCache(recovered.tail)
         let log = LogShape(base: recovered.base, runs: recovered.runs)
         submitted = log.lastIndex
+        protection = OwnProtection(isLogEmpty: log.lastIndex == .zero, isMarked: recovered.hasTokensMark)
         proposalBytes = cache.bytes
         var raftSettings = Raft.Settings(id: settings.node)
         raftSettings.heartbeat = settings.heartbeat

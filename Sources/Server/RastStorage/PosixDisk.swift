@@ -102,7 +102,7 @@ package final class PosixDisk {
         let (otherFolder, otherName) = other.location
         let (from, to) = (directory.raw(of: folder), directory.raw(of: otherFolder))
         switch other {
-        case .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd: break
+        case .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd, .tokensMark: break
         case .segment, .spare, .snapshot, .snapshotDraft, .incoming:
             let result = directory.calls.renameNew(name, in: from, to: otherName, in: to)
             guard result == -EEXIST, case .snapshot = other else { return result }
@@ -272,7 +272,7 @@ extension File {
     fileprivate var isLog: Bool {
         switch self {
         case .segment, .spare: true
-        case .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd, .snapshot,
+        case .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd, .tokensMark, .snapshot,
             .snapshotDraft,
             .incoming:
             false

@@ -58,6 +58,29 @@ extension CLI {
             }
         }
 
+        @Test("a founder without --tokens stays closed when it restarts before the cluster has recorded that")
+        func founder() throws {
+            try withCluster(isStarted: false) { cluster in
+                let files = try TestCredentials(for: cluster)
+                let guarded = ["--tokens", files.path("tokens")] + files.secretFlags
+                let mark = cluster[3].data + "/requires-tokens"
+                // Without node 2, no leader is elected.
+                try cluster.start(1, guarded)
+                try cluster.start(3, files.secretFlags)
+                try #require(Clock.poll(seconds: 20) { FileManager.default.fileExists(atPath: mark) })
+                cluster.kill(1)
+                cluster.kill(3)
+                try cluster.start(3, files.secretFlags)
+                try #require(Clock.poll(seconds: 20) { cluster.get(3, "/status")?.status == 401 })
+
+                for id in [1, 2] { try cluster.start(id, guarded) }
+                try #require(Clock.poll(seconds: 30) { !FileManager.default.fileExists(atPath: mark) })
+                for id in cluster.ids { cluster.kill(id) }
+                try cluster.start(3, files.secretFlags)
+                try #require(Clock.poll(seconds: 20) { cluster.get(3, "/status")?.status == 401 })
+            }
+        }
+
         @Test("a token of a file is listed, and its revocation fails while a member would still accept it")
         func fileTokens() throws {
             try withCluster(isStarted: false) { cluster in

@@ -207,7 +207,8 @@ private struct Follower {
         let origin = Replica.RecoveredState(
             incarnation: Incarnation(1), cluster: cluster,
             hardState: HardState(term: Term(1), vote: nil, count: 1), runs: [],
-            commit: .zero, tail: [], replay: Replay(), isCorrupted: false, hasLostData: false)
+            commit: .zero, tail: [], replay: Replay(), isCorrupted: false, hasLostData: false,
+            hasTokensMark: false)
         replica = Replica(
             settings: Replica.Options(node: Self.id, peers: [Self.leader, Self.id]), recovered: origin,
             seed: 1)

@@ -1,35 +1,6 @@
 // Records the protection of each member, and warns about differences between them (rule 39).
 public import RaftCore
-public import RastKeyValue
-public import RastWire
-
-/// Decides whether a node must refuse clients without a token, though it may know no token itself.
-public struct OwnProtection: Sendable {
-    /// The host keeps it current.
-    public var report = ProtectionReport()
-    /// The content of `--tokens`. The host keeps it current.
-    public var fileTokens: TokenSet?
-    /// The node has the files of `rast init`, so advice names that command. The host sets it.
-    public var isFromInit = false
-    public private(set) var requiresTokens = false
-    /// This node came with an empty disk to members that require tokens, and its record does not say so yet.
-    private var hasJoinedClosed = false
-
-    /// Members that were there before keep serving, so that a cluster can get tokens node by node.
-    mutating func update(of node: NodeID, in roster: Roster, peers: [Contact], isJoining: Bool) {
-        let all = peers.reduce(roster.protection) { $0.union($1.report?.protection?.options ?? []) }
-        let isRecorded = roster[node]?.protection.contains(.requiresTokens) == true
-        hasJoinedClosed =
-            (hasJoinedClosed || isJoining) && !isRecorded && all.hasTokens
-        requiresTokens = isRecorded || hasJoinedClosed
-    }
-
-    var announced: ProtectionReport {
-        var report = report
-        if hasJoinedClosed { report.options.insert(.requiresTokens) }
-        return report
-    }
-}
+internal import RastWire
 
 extension MemberSurvey {
     /// The options for a further member.

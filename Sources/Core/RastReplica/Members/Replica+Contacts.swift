@@ -102,13 +102,12 @@ extension Replica {
         reviewStoreLimit()
         contacts.probe(addressesToProbe, in: bootstrap.cluster)
         updateFormerAddress()
-        // A founder that starts late has lost no data, but is as new as any other joining node.
         // A rising learner may have restarted before a leader recorded its protection.
         let isRising = [latest, known.membership].contains { $0.rising.contains(settings.node) }
-        let isNew =
-            (raft.log.lastIndex == .zero || isRising) && !protection.report.options.contains(.tokensFile)
         protection.update(
-            of: settings.node, in: latest.roster, peers: all, isJoining: bootstrap.hasLostData || isNew)
+            in: raft, roster: latest.roster, peers: all, hasLostData: bootstrap.hasLostData,
+            isRising: isRising)
+        if isStarted { protection.markDirectory(&effects) }
         contacts.version += 1
         bootstrap.setPeers(all.map(\.id))
         let isRemoved =

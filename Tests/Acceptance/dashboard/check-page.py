@@ -53,7 +53,8 @@ def kill(node):
 def start(node, *flags):
     """Starts a killed node again. Returns its process."""
     command = serve_command(options.rast.resolve(), node, urls, f"{data.name}/{node}")
-    return Process(f"restarted-{node}", [*command, "--segment-size", str(1 << 20), *flags], data.name)
+    command += ["--peer-secret-file", f"{data.name}/peer-secret", "--segment-size", str(1 << 20)]
+    return Process(f"restarted-{node}", [*command, *flags], data.name)
 
 
 def members(visitor, leader, follower):
@@ -82,6 +83,7 @@ def answers(visitor, node):
     full = {"code": "store_full", "severity": "critical", "member": node, "message": "The store is full."}
     even = {"code": "even_voters", "severity": "notice", "message": "Add one."}
     behind = {"code": "behind", "member": node, "message": "It is behind its leader."}
+    leaderless = {key: value for key, value in state["cluster"].items() if key != "leader"} | {"id": "another"}
     cases = [
         (503, {"status": 503, "code": "not_ready", "detail": "41 % of the data is read."}, "Starting", "41 %"),
         (403, {"code": "client_certificate_required", "detail": "No certificate."}, "No access", "No certificate."),
@@ -90,7 +92,7 @@ def answers(visitor, node):
         (200, state | {"warnings": [even]}, "Healthy", "All 3 members are up."),
         (200, state | {"warnings": [slow, behind]}, "Behind", "It is behind its leader."),
         (502, None, "Unreachable", "The proxy in front of this node gets no response"),
-        (200, state | {"cluster": {"id": "another", "term": 1}}, "No leader", "A leader is being elected"),
+        (200, state | {"cluster": leaderless}, "No leader", "A leader is being elected"),
     ]
     for code, body, head, text in cases:
         answer = {"json": body} if body else {"body": "<html>", "content_type": "text/html"}

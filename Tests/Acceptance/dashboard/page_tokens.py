@@ -24,6 +24,7 @@ def run(visitor: Visitor, rast: str, folder: pathlib.Path) -> None:
         page = visitor.visit(follower, address="#/cluster")
         page.context.grant_permissions(["clipboard-read", "clipboard-write"])
         other_nodes(page, status)
+        page.click("#to-tokens")
         admin = first_token(page)
         phone = visitor.visit(follower, 375, 667, "dark", "#/tokens", is_open=False)
         sign_in(phone, admin)

@@ -195,7 +195,7 @@ final class GoClient {
     // Keepalives --------------------------------------------------------------------------------------------
 
     private func keepAlive(on channel: GoChannel) {
-        flush(channel)
+        guard channel.http.output.isEmpty else { return }
         keepAlives = KeepAliveStream(channel: channel, stream: channel.http.call("Lease/LeaseKeepAlive"))
         sendKeepAlives(
             through: random.happens(300_000) ? 1 + random.index(Self.keepAliveCount) : Self.keepAliveCount)
@@ -213,10 +213,10 @@ final class GoClient {
 
     /// Keepalives that arrive together share a round to the quorum, and so are answered together.
     ///
-    /// A node reads 1 KiB of frames at a time, so the client flushes other calls before a batch. A node that
-    /// was paused still finds it behind the frames that have queued up. One boundary between its reads may
-    /// then divide the batch, and the second response must contain all the rest. A stream may end before
-    /// that only with an error.
+    /// A node reads 1 KiB of frames at a time, so the client begins no stream together with other calls. A
+    /// node that was paused still finds a batch behind the frames that have queued up. One boundary between
+    /// its reads may then divide the batch, and the second response must contain all the rest. A stream may
+    /// end before that only with an error.
     private func readKeepAlives(on channel: GoChannel) {
         guard let call = keepAlives, call.channel === channel else { return }
         let count = call.stream.takeMessages().count

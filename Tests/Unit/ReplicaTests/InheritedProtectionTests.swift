@@ -49,6 +49,24 @@ struct InheritedProtectionTests {
         #expect(!net.members[new].replica.protection.requiresTokens)
     }
 
+    @Test(
+        "the requirement ends if the last tokens file is dropped, but not if its member is removed",
+        arguments: [true, false])
+    func lastFile(isRemoved: Bool) throws {
+        var net = TestNetwork(3)
+        net.members[0].replica.protection.report = Self.tokensFile
+        net.advance(5_000)
+        for member in net.members[1...] { try #require(member.replica.protection.requiresTokens) }
+        if isRemoved {
+            try #require(net.change(.remove(NodeID(1))) == .success(.done))
+            net.isDown = [0]
+        } else {
+            net.members[0].replica.protection.report = ProtectionReport()
+        }
+        net.advance(8_000)
+        for member in net.members[1...] { #expect(member.replica.protection.requiresTokens == isRemoved) }
+    }
+
     @Test("only a marked node is closed after a restart with entries", arguments: [true, false])
     func restart(isMarked: Bool) {
         let runs = [Message.Run(term: Term(1), count: 3)]

@@ -18,8 +18,12 @@ extension MemberSurvey {
 
     /// `isComplete`: all members have reported.
     func recordProtection(_ reports: [NodeReport], isComplete: Bool, in roster: inout Roster) {
-        let isOpen =
-            isComplete && reports.allSatisfy { $0.protection?.options.contains(.tokensFile) == false }
+        let lacksFiles = reports.allSatisfy { $0.protection?.options.contains(.tokensFile) == false }
+        // Removing the last member with a tokens file must not open the others.
+        let hasOpenMember = reports.contains {
+            $0.protection?.options.hasTokens == false && !roster.requiresTokens($0.node)
+        }
+        let isOpen = isComplete && lacksFiles && hasOpenMember
         for record in roster.records {
             let report = reports.first {
                 $0.node == record.id && !roster.supersedes($0.incarnation, of: $0.node)

@@ -67,7 +67,7 @@ public struct OwnProtection: Sendable {
 }
 
 extension Roster {
-    fileprivate func requiresTokens(_ node: NodeID) -> Bool {
+    func requiresTokens(_ node: NodeID) -> Bool {
         self[node]?.protection.contains(.requiresTokens) == true
     }
 }

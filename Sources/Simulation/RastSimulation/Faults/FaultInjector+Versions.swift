@@ -6,13 +6,13 @@ internal import RastReplica
 internal import RastWire
 
 extension FaultInjector {
-    /// The operator may forget `--tokens` on the new machine of the last node, until the faults end. The
-    /// cluster knows by then that its members have the option (rule 39).
+    /// The operator may forget `--tokens` on the last node, until the faults end. This happens on a new
+    /// machine once the cluster knows that its members have the option, and in some runs at the first start
+    /// (rule 39).
     func installTokensFile(on node: Machine, isEmpty: Bool) {
-        let record = admin.committed?.membership.roster[node.id]
-        let forgets =
-            isEmpty && node === nodes.last && nodes.count > 2
-            && record?.protection.contains(.tokensFile) == true
+        let isRecorded = admin.committed?.membership.roster[node.id]?.protection.contains(.tokensFile) == true
+        let isFounder = admin.committed == nil && plan.hasTokensFile && plan.seed % 15 == 1
+        let forgets = isEmpty && node === nodes.last && nodes.count > 2 && (isRecorded || isFounder)
         if forgets {
             world.counts.count(.tokensFileForgotten)
             node.installation.hasLackedTokensFile = true

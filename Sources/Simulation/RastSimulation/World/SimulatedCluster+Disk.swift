@@ -32,6 +32,15 @@ extension SimulatedCluster {
         }
     }
 
+    /// A node has the file `requires-tokens` and entries only briefly, so random crashes would rarely hit it.
+    private func crashWhileMarked(_ node: Machine, after action: DiskAction) {
+        guard world.hasFaults, node.installation.hasLackedTokensFile, case .write(.segment, _, _, _) = action,
+            (try? node.disk.read(.tokensMark, offset: 0, count: 1)) != nil,
+            node.random.happens(world.profile.crashWhileMarked)
+        else { return }
+        scheduleCrash(of: node, within: millisecond)
+    }
+
     func diskOperationEnded(_ node: Machine) throws(Violation) {
         guard node.isDiskBusy else { return }
         node.isDiskBusy = false
@@ -43,6 +52,7 @@ extension SimulatedCluster {
         } else {
             node.disk.perform(operation.action, plan.bug)
             try recordDurable(operation.action, node)
+            crashWhileMarked(node, after: operation.action)
         }
         world.trace.begin(world.now)
         world.trace.node(node.index)

@@ -11,7 +11,9 @@ extension FaultInjector {
     /// (rule 39).
     func installTokensFile(on node: Machine, isEmpty: Bool) {
         let isRecorded = admin.committed?.membership.roster[node.id]?.protection.contains(.tokensFile) == true
-        let isFounder = admin.committed == nil && plan.hasTokensFile && plan.seed % 15 == 1
+        // A run that measures availability has no fault besides its lasting one.
+        let mayBeFounder = plan.hasTokensFile && plan.seed % 15 == 1 && availability.lastingFault == nil
+        let isFounder = mayBeFounder && admin.committed == nil
         let forgets = isEmpty && node === nodes.last && nodes.count > 2 && (isRecorded || isFounder)
         if forgets {
             world.counts.count(.tokensFileForgotten)

@@ -57,7 +57,8 @@ extension CLI {
             for (command, advice) in [
                 ("exec '' --upper -- env", "add --all"), ("exec --upper -- env", "add --all"),
                 ("exec tenants/ --all -- env", "cannot be used together"),
-                ("export '' --format yaml", "omit it"), ("import e --prefix ''", "--prefix is empty"),
+                ("export ''", "omit it"), ("export '' --format yaml", "omit it"),
+                ("import e --prefix ''", "--prefix is empty"),
                 ("import before --select ''", "--select is empty"),
             ] {
                 try shell.run("rast \(command)", 2, advice)

@@ -57,7 +57,7 @@ struct ExportCommand: ParsableCommand {
         if upper || !allow.isEmpty, format != .env {
             throw UsageError("--upper and --allow require --format env.")
         }
-        if writesSettings, prefix == "" {
+        if prefix == "" {
             throw UsageError("PREFIX is empty. To export all keys, omit it.")
         }
         let prefix = try argumentBytes(prefix ?? "", "PREFIX")

@@ -47,7 +47,7 @@ private struct FuzzedMember {
             hardState: isKnown ? HardState(term: Term(3), vote: nil, count: 1) : nil, runs: runs,
             commit: .zero,
             tail: count > 0 ? [tail] : [], replay: Replay(), isCorrupted: flags & 4 != 0,
-            hasLostData: flags & 8 != 0, hasTokensMark: false)
+            hasLostData: flags & 8 != 0, hasRequirementFile: (flags >> 4) % 3 == 2)
         replica = Replica(settings: settings, recovered: origin, seed: UInt64(flags))
         replica.started()
     }
@@ -278,7 +278,7 @@ private struct FuzzedMember {
                 if sentRequests.count > 16 { sentRequests.removeFirst() }
             case .replied, .readable, .failed, .answer, .refuse, .learnURL, .load, .report, .snapshotted,
                 .compact, .release, .rejoined, .storeDataLoss, .setDataAside, .refuseToOpen, .storeFormat,
-                .changedMembers, .storeTokensMark:
+                .changedMembers, .storeRequirementFile:
                 continue
             }
         }

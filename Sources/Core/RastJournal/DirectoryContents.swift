@@ -30,7 +30,7 @@ struct DirectoryContents {
     /// The file `stopped` exists, valid or not.
     private(set) var hasLogEnd = false
     /// The file `requires-tokens` exists.
-    private(set) var hasTokensMark = false
+    private(set) var hasRequirementFile = false
 
     private let allowsMisnamedSegments: Bool
 
@@ -43,7 +43,7 @@ struct DirectoryContents {
         snapshots.sort { $0.description < $1.description }
         try readVote(storage)
         try readLogEnd(storage)
-        hasTokensMark = try Self.read(storage, .tokensMark, count: 1) != nil
+        hasRequirementFile = try Self.read(storage, .tokenRequirement, count: 1) != nil
         if let bytes = try Self.read(storage, .corruption, count: pageBytes + 1) {
             let unreadable = Corruption(reason: .record, segment: 0, offset: 0, index: .zero)
             corruption = (try? Corruption(bytes.span)) ?? unreadable

@@ -22,7 +22,7 @@ public enum File: Hashable, Sendable {
     /// `stopped`: the end of the log, from a clean stop until the next start.
     case logEnd
     /// `requires-tokens`: empty. Exists while only this node knows that it requires tokens (rule 39).
-    case tokensMark
+    case tokenRequirement
     /// `snapshot/<index>-<term>.ndjson`: the state after that entry, verified.
     case snapshot(EntryID)
     /// `snapshot/<index>-<term>.new`: a snapshot that this node is writing.
@@ -35,7 +35,7 @@ public enum File: Hashable, Sendable {
         switch self {
         case .snapshotDraft, .incoming: true
         case .segment, .spare, .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd,
-            .tokensMark,
+            .tokenRequirement,
             .snapshot:
             false
         }
@@ -46,7 +46,8 @@ public enum File: Hashable, Sendable {
     public var isUsableIfCorrupted: Bool {
         switch self {
         case .segment: true
-        case .spare, .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd, .tokensMark,
+        case .spare, .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd,
+            .tokenRequirement,
             .snapshot,
             .snapshotDraft, .incoming:
             false
@@ -57,7 +58,8 @@ public enum File: Hashable, Sendable {
     public var folder: Folder {
         switch self {
         case .segment, .spare: .log
-        case .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd, .tokensMark: .root
+        case .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd, .tokenRequirement:
+            .root
         case .snapshot, .snapshotDraft, .incoming: .snapshot
         }
     }
@@ -108,7 +110,7 @@ public enum DiskAction: Sendable {
     public func mayFail(by failure: DiskFailure) -> Bool {
         switch self {
         case .prepare, .write(.incoming, _, _, _): failure.reason == .full
-        case .write(.logEnd, _, _, _), .remove(.logEnd), .remove(.tokensMark): true
+        case .write(.logEnd, _, _, _), .remove(.logEnd), .remove(.tokenRequirement): true
         case .remove(.segment), .remove(.snapshot), .remove(.snapshotDraft), .remove(.incoming), .keep:
             true
         case .rename(.segment, to: .spare), .remove(.spare): true

@@ -183,7 +183,7 @@ extension Journal {
         journal.countRecoveredFiles(in: directory)
         let recovered = RecoveryReport(
             cluster: directory.cluster, incarnation: incarnation, hardState: vote.held,
-            hasLostData: vote.hasLostData, hasTokensMark: directory.hasTokensMark,
+            hasLostData: vote.hasLostData, hasRequirementFile: directory.hasRequirementFile,
             base: log.base, runs: log.runs, last: log.last, commit: log.commit,
             tail: log.window.blocks(after: log.commit), corruption: corruption, invalidated: log.invalidated,
             unneededCorruption: log.lost == nil ? directory.unneededCorruption + log.corrupted : [],

@@ -41,13 +41,13 @@ extension Journal {
     }
 
     /// Creates or removes `requires-tokens`. The change is durable before any later operation begins.
-    public mutating func store(hasTokensMark: Bool, into operations: inout [DiskOperation]) {
+    public mutating func store(hasRequirementFile: Bool, into operations: inout [DiskOperation]) {
         precondition(plan == nil, "a journal is started first")
         guard failure == nil else { return }
-        if hasTokensMark {
-            enqueue(.write(.tokensMark, offset: 0, [], isSynced: true), to: &operations)
+        if hasRequirementFile {
+            enqueue(.write(.tokenRequirement, offset: 0, [], isSynced: true), to: &operations)
         } else {
-            enqueue(.remove(.tokensMark), reaching: .removed(.tokensMark), to: &operations)
+            enqueue(.remove(.tokenRequirement), reaching: .removed(.tokenRequirement), to: &operations)
         }
         enqueue(.syncFolder(.root), to: &operations)
     }

@@ -135,7 +135,7 @@ extension File: CustomStringConvertible {
         case .corruption: "damaged"
         case .corruptionDraft: "damaged.new"
         case .logEnd: "stopped"
-        case .tokensMark: "requires-tokens"
+        case .tokenRequirement: "requires-tokens"
         case .snapshot(let id): "snapshot/\(id.index)-\(id.term).ndjson"
         case .snapshotDraft(let id): "snapshot/\(id.index)-\(id.term).new"
         case .incoming: "snapshot/incoming.new"

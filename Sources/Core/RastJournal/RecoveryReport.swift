@@ -14,7 +14,7 @@ public struct RecoveryReport: Sendable {
     /// Whether term and vote are lost, though other files exist. The node must not vote or campaign.
     public internal(set) var hasLostData: Bool
     /// Whether the node has inherited the requirement for tokens, which its log may not contain (rule 39).
-    public let hasTokensMark: Bool
+    public let hasRequirementFile: Bool
     /// The entry after which the log begins: zero, or an entry that the snapshot covers.
     public let base: EntryID
     /// The terms of the entries after `base`, run-length encoded.

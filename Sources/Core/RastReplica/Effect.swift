@@ -128,7 +128,7 @@ public enum Effect: Sendable {
     /// Records durably that this node lost its data, before it is readmitted. A restart must not forget this.
     case storeDataLoss
     /// Records whether this node has inherited the requirement for tokens, before all later writes.
-    case storeTokensMark(Bool)
+    case storeRequirementFile(Bool)
     case clearCorruption
     /// A peer has reported the URL at which clients reach it.
     case learnURL(NodeID, [UInt8])

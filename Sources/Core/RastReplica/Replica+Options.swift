@@ -142,12 +142,12 @@ extension Replica {
         /// Term and vote are lost.
         public var hasLostData: Bool
         /// The node has inherited the requirement for tokens, which its log may not contain.
-        public var hasTokensMark: Bool
+        public var hasRequirementFile: Bool
         public init(
             incarnation: Incarnation, cluster: ClusterID?, hardState: HardState?,
             snapshot: StoredSnapshot? = nil,
             base: EntryID = .zero, runs: [Message.Run], commit: LogIndex, tail: [EntryBlock], replay: Replay,
-            isCorrupted: Bool, hasLostData: Bool, hasTokensMark: Bool
+            isCorrupted: Bool, hasLostData: Bool, hasRequirementFile: Bool
         ) {
             self.incarnation = incarnation
             self.cluster = cluster
@@ -160,7 +160,7 @@ extension Replica {
             self.replay = replay
             self.isCorrupted = isCorrupted
             self.hasLostData = hasLostData
-            self.hasTokensMark = hasTokensMark
+            self.hasRequirementFile = hasRequirementFile
         }
 
         /// All configurations back to the last one that cannot be removed: that of the snapshot or the

@@ -98,7 +98,6 @@ public struct Replica: Sendable {
         cache = LogCache(recovered.tail)
         let log = LogShape(base: recovered.base, runs: recovered.runs)
         submitted = log.lastIndex
-        protection = OwnProtection(isLogEmpty: log.lastIndex == .zero, isMarked: recovered.hasTokensMark)
         proposalBytes = cache.bytes
         var raftSettings = Raft.Settings(id: settings.node)
         raftSettings.heartbeat = settings.heartbeat
@@ -120,6 +119,7 @@ public struct Replica: Sendable {
             incarnation: recovered.incarnation,
             hardState: hardState, log: log, commit: recovered.commit,
             votingStatus: status, seed: random.next())
+        protection = OwnProtection(in: raft, hasRequirementFile: recovered.hasRequirementFile)
         let hasHistory =
             hardState.term > .zero || log.lastIndex > .zero || recovered.isCorrupted || recovered.hasLostData
         bootstrap = Bootstrap(

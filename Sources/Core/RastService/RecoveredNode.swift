@@ -144,7 +144,8 @@ public struct RecoveredNode {
         Replica.RecoveredState(
             incarnation: log.incarnation, cluster: log.cluster, hardState: log.hardState, snapshot: snapshot,
             base: log.base, runs: log.runs, commit: log.commit, tail: log.tail, replay: replay,
-            isCorrupted: log.corruption != nil, hasLostData: log.hasLostData, hasTokensMark: log.hasTokensMark
+            isCorrupted: log.corruption != nil, hasLostData: log.hasLostData,
+            hasRequirementFile: log.hasRequirementFile
         )
     }
 }

@@ -73,7 +73,7 @@ extension Service {
         case .storeIdentity(let cluster): journal.store(identity: cluster, into: &operations)
         case .storeFormat(let format): journal.store(format: format, into: &operations)
         case .storeDataLoss: journal.storeDataLoss(into: &operations)
-        case .storeTokensMark(let isSet): journal.store(hasTokensMark: isSet, into: &operations)
+        case .storeRequirementFile(let isSet): journal.store(hasRequirementFile: isSet, into: &operations)
         case .clearCorruption: journal.clearCorruption(into: &operations)
         case .load(let after, let through, let peer):
             let extents = journal.extents(after: after, through: through, bytesMax: settings.loadBytesMax)

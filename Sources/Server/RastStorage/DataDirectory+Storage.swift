@@ -162,7 +162,8 @@ extension File {
         // The largest number is not used, since it has no successor.
         let numbers = name.split { !$0.isNumber }.compactMap { UInt64($0) }.filter { $0 < maxSafeInteger }
         var files: [File] = [
-            .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd, .tokensMark, .incoming,
+            .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd, .tokenRequirement,
+            .incoming,
         ]
         if numbers.count == 1 { files = [.segment(numbers[0]), .spare(numbers[0])] }
         if numbers.count == 2 {

@@ -102,7 +102,8 @@ package final class PosixDisk {
         let (otherFolder, otherName) = other.location
         let (from, to) = (directory.raw(of: folder), directory.raw(of: otherFolder))
         switch other {
-        case .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd, .tokensMark: break
+        case .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd, .tokenRequirement:
+            break
         case .segment, .spare, .snapshot, .snapshotDraft, .incoming:
             let result = directory.calls.renameNew(name, in: from, to: otherName, in: to)
             guard result == -EEXIST, case .snapshot = other else { return result }
@@ -272,7 +273,8 @@ extension File {
     fileprivate var isLog: Bool {
         switch self {
         case .segment, .spare: true
-        case .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd, .tokensMark, .snapshot,
+        case .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd, .tokenRequirement,
+            .snapshot,
             .snapshotDraft,
             .incoming:
             false

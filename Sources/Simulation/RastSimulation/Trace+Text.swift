@@ -119,7 +119,7 @@ extension Trace {
         case .corruption: text("damaged")
         case .corruptionDraft: text("damaged.new")
         case .logEnd: text("stopped")
-        case .tokensMark: text("requires-tokens")
+        case .tokenRequirement: text("requires-tokens")
         case .snapshot(let id): text("snapshot ", id)
         case .snapshotDraft(let id): text("draft of snapshot ", id)
         case .incoming: text("incoming snapshot")

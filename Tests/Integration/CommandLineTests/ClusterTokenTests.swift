@@ -44,7 +44,7 @@ extension CLI {
                 let output = try shell(
                     cluster, files,
                     """
-                    until rast status | tr '\\n' ' ' | grep -o 'Node 2 is less protected.*--audit-log[.]'
+                    until rast status | tr '\\n' ' ' | grep -o 'Node 2 is not fully protected.*--audit-log[.]'
                     do sleep 0.2; done
                     rast token import tokens
                     rast put a 1 --endpoints \(cluster[2].url) --timeout 30s >/dev/null && echo stored

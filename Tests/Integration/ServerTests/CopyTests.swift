@@ -208,7 +208,7 @@ private struct Follower {
             incarnation: Incarnation(1), cluster: cluster,
             hardState: HardState(term: Term(1), vote: nil, count: 1), runs: [],
             commit: .zero, tail: [], replay: Replay(), isCorrupted: false, hasLostData: false,
-            hasTokensMark: false)
+            hasRequirementFile: false)
         replica = Replica(
             settings: Replica.Options(node: Self.id, peers: [Self.leader, Self.id]), recovered: origin,
             seed: 1)

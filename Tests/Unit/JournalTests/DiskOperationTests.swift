@@ -197,6 +197,25 @@ struct DiskOperationTests {
         #expect(member.persisted == 0)
     }
 
+    @Test(
+        "a failure to create requires-tokens stops the journal, but a failure to remove it does not",
+        arguments: [true, false], [DiskFailure.Reason.failed, .full])
+    func requirementFile(isCreated: Bool, reason: DiskFailure.Reason) throws {
+        var member = try Member.started()
+        var operations: [DiskOperation] = []
+        member.journal.store(hasRequirementFile: isCreated, into: &operations)
+        member.enqueue(operations)
+        member.append(1)
+        member.endIteration()
+        let failure = DiskFailure(reason: reason, message: "requires-tokens")
+        member.report(member.queue.removeFirst().id, failure)
+        member.drain()
+        #expect(
+            member.completions.contains(
+                isCreated ? .failed(failure) : .notRemoved(.tokenRequirement, failure)))
+        #expect(member.persisted == (isCreated ? 0 : 1))
+    }
+
     @Test("without space for the next segment, the disk counts as full, and the journal tries again")
     func fullDisk() throws {
         var member = try Member.started()

@@ -1,5 +1,6 @@
 // A node that starts empty among members with tokens stays closed until its log says so (rule 39).
 import RaftCore
+import RastKeyValue
 import RastReplica
 import RastWire
 import Testing
@@ -8,8 +9,15 @@ import Testing
 struct InheritedProtectionTests {
     private static let tokensFile = ProtectionReport(.tokensFile, fileHash: [0x30])
 
-    private func marks(of member: Member) -> [Bool] {
-        member.effects.compactMap { if case .storeTokensMark(let isSet) = $0 { isSet } else { nil } }
+    private static func emptyStore(at index: UInt64) -> Store {
+        var store = Store()
+        let command = Array(#"{"none":true}"#.utf8)
+        _ = store.apply(command.span, index: index)
+        return store
+    }
+
+    private func fileChanges(of member: Member) -> [Bool] {
+        member.effects.compactMap { if case .storeRequirementFile(let isSet) = $0 { isSet } else { nil } }
     }
 
     @Test("a founder without tokens is closed, even if its entries arrive before any report of a peer")
@@ -22,6 +30,19 @@ struct InheritedProtectionTests {
         net.losesAnnouncements = []
         net.advance(3_000)
         #expect(net.members[2].replica.protection.requiresTokens)
+    }
+
+    @Test("a founder that restarts with entries, but without the records of its peers, is still closed")
+    func restartBeforeReports() {
+        var net = TestNetwork(3)
+        for at in 0..<3 {
+            let runs = [Message.Run(term: Term(1), count: 1)]
+            net.members[at] = Member(
+                UInt64(at + 1), of: [1, 2, 3], runs: runs, store: Self.emptyStore(at: 1))
+        }
+        net.members[0].replica.protection.report = Self.tokensFile
+        net.advance(5_000)
+        #expect(net.members.map(\.replica.protection.requiresTokens) == [false, true, true])
     }
 
     @Test("the founders of an open cluster keep serving while their peers get tokens")
@@ -67,29 +88,30 @@ struct InheritedProtectionTests {
         for member in net.members[1...] { #expect(member.replica.protection.requiresTokens == isRemoved) }
     }
 
-    @Test("only a marked node is closed after a restart with entries", arguments: [true, false])
-    func restart(isMarked: Bool) {
+    @Test(
+        "only a node with the requirement file is closed at once after a restart", arguments: [true, false])
+    func restart(hasFile: Bool) {
         let runs = [Message.Run(term: Term(1), count: 3)]
-        var member = Member(3, of: [1, 2, 3], runs: runs, hasTokensMark: isMarked)
+        var member = Member(3, of: [1, 2, 3], runs: runs, hasRequirementFile: hasFile)
         member.advance(1_000)
-        #expect(member.replica.protection.requiresTokens == isMarked)
-        #expect(marks(of: member).isEmpty)
+        #expect(member.replica.protection.requiresTokens == hasFile)
+        #expect(fileChanges(of: member).isEmpty)
     }
 
-    @Test("a tokens file replaces the mark")
+    @Test("a tokens file replaces the requirement file")
     func ownFile() {
-        var member = Member(3, of: [1, 2, 3], hasTokensMark: true)
+        var member = Member(3, of: [1, 2, 3], hasRequirementFile: true)
         member.replica.protection.report = Self.tokensFile
         member.advance(1_000)
-        #expect(marks(of: member) == [false])
+        #expect(fileChanges(of: member) == [false])
         #expect(!member.replica.protection.requiresTokens)
     }
 
-    @Test("marked nodes open once all members have reported that they have no tokens file")
+    @Test("the requirement file is dropped once all members have reported that they have no tokens file")
     func openCluster() {
         var net = TestNetwork(3)
         for id in [2, 3] as [UInt64] {
-            net.members[Int(id) - 1] = Member(id, of: [1, 2, 3], known: false, hasTokensMark: true)
+            net.members[Int(id) - 1] = Member(id, of: [1, 2, 3], known: false, hasRequirementFile: true)
         }
         net.isDown = [0]
         net.advance(3_000)

@@ -23,7 +23,7 @@ struct Member {
         _ id: UInt64, of peers: [UInt64], known: Bool = true, in other: ClusterID? = nil,
         term: Term = Term(1), runs: [Message.Run] = [], store: Store = Store(), replay: Replay? = nil,
         snapshot: StoredSnapshot? = nil, base: EntryID? = nil, isCorrupted: Bool = false,
-        hasLostData: Bool = false, hasTokensMark: Bool = false, incarnation: UInt64 = 1,
+        hasLostData: Bool = false, hasRequirementFile: Bool = false, incarnation: UInt64 = 1,
         tail: [EntryBlock] = [],
         change: (inout Replica.Options) -> Void = { _ in }
     ) {
@@ -39,7 +39,7 @@ struct Member {
             base: base ?? snapshot?.id ?? .zero, runs: runs, commit: LogIndex(store.appliedIndex), tail: tail,
             replay: replay ?? Replay(store, checkpointsEvery: settings.checkpointInterval),
             isCorrupted: isCorrupted,
-            hasLostData: hasLostData, hasTokensMark: hasTokensMark)
+            hasLostData: hasLostData, hasRequirementFile: hasRequirementFile)
         replica = Replica(settings: settings, recovered: recovered, seed: id)
         replica.started()
     }
@@ -79,7 +79,7 @@ struct Member {
             case .replied, .readable, .failed, .send, .answer, .refuse, .learnURL, .load, .report,
                 .takeSnapshot, .snapshotted, .compact, .loadChunk, .receiveChunk, .openSnapshot, .release,
                 .rejoined, .storeDataLoss, .setDataAside, .storeFormat, .changedMembers, .clearCorruption,
-                .refuseToOpen, .storeTokensMark:
+                .refuseToOpen, .storeRequirementFile:
                 continue
             }
             isMore = true

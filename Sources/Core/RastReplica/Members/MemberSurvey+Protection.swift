@@ -18,12 +18,11 @@ extension MemberSurvey {
 
     /// `isComplete`: all members have reported.
     func recordProtection(_ reports: [NodeReport], isComplete: Bool, in roster: inout Roster) {
-        let lacksFiles = reports.allSatisfy { $0.protection?.options.contains(.tokensFile) == false }
         // Removing the last member with a tokens file must not open the others.
         let hasOpenMember = reports.contains {
             $0.protection?.options.hasTokens == false && !roster.requiresTokens($0.node)
         }
-        let isOpen = isComplete && lacksFiles && hasOpenMember
+        let isOpen = isComplete && reports.map(\.protection).confirmNoTokensFile && hasOpenMember
         for record in roster.records {
             let report = reports.first {
                 $0.node == record.id && !roster.supersedes($0.incarnation, of: $0.node)
@@ -83,7 +82,7 @@ extension MemberSurvey {
         if lacks.isEmpty { return nil }
         return NodeWarning(
             .lessProtected, id,
-            "Node \(id) is less protected than the rest of the cluster: "
+            "Node \(id) is not fully protected: "
                 + "it has no \(lacks.map(\.0).joined(separator: ", no ")).",
             "Restart it with these changes: \(lacks.map(\.1).joined(separator: ", ")).")
     }

@@ -4,6 +4,9 @@ public import RastKeyValue
 public import RastWire
 
 /// Decides whether a node must refuse clients without a token, though it may know no token itself.
+///
+/// The requirement is normally a flag in the node's record in the roster. Until the node has stored that
+/// record, the *requirement file* in its data directory, `requires-tokens`, preserves it across restarts.
 public struct OwnProtection: Sendable {
     /// The host keeps it current.
     public var report = ProtectionReport()
@@ -12,22 +15,25 @@ public struct OwnProtection: Sendable {
     /// The node has the files of `rast init`, so advice names that command. The host sets it.
     public var isFromInit = false
     public private(set) var requiresTokens = false
-    /// This node started with an empty log, and still lacks entries or the protection of a peer.
+    /// This node has no entries yet, or has never learned the protection of some peer.
     private var isNew: Bool
     /// This node came with an empty disk to members that require tokens, and its log does not say so yet.
     private var hasJoinedClosed: Bool
-    /// Whether the data directory has the file that preserves `hasJoinedClosed` across restarts.
-    private var isMarked: Bool
+    private var hasRequirementFile: Bool
 
-    init(isLogEmpty: Bool, isMarked: Bool) {
-        isNew = isLogEmpty
-        hasJoinedClosed = isMarked
-        self.isMarked = isMarked
+    /// The first log entry may lack the record of a founding member that has tokens, so a node can still
+    /// count as new after a restart.
+    init(in raft: Raft, hasRequirementFile: Bool) {
+        let members = raft.membership
+        isNew =
+            raft.log.lastIndex == .zero || members.all.contains { $0 != raft.id && members.roster[$0] == nil }
+        hasJoinedClosed = hasRequirementFile
+        self.hasRequirementFile = hasRequirementFile
     }
 
     private var hasTokensFile: Bool { report.options.contains(.tokensFile) }
 
-    /// Members that were there before keep serving, so that a cluster can get tokens node by node.
+    /// A node that is no longer new keeps serving, so that a cluster can get tokens node by node.
     ///
     /// - Parameters:
     ///   - raft: this node's consensus state.
@@ -36,27 +42,27 @@ public struct OwnProtection: Sendable {
     ///   - hasLostData: whether this node is rejoining after the loss of its data.
     ///   - isRising: whether this node is a learner that will be promoted.
     mutating func update(in raft: Raft, roster: Roster, peers: [Contact], hasLostData: Bool, isRising: Bool) {
-        let reports = peers.map { $0.report?.protection?.options }
-        let hasTokens = roster.protection.hasTokens || reports.contains { $0?.hasTokens == true }
-        let isOpen = !roster.protection.hasTokens && reports.allSatisfy { $0?.contains(.tokensFile) == false }
+        let reports = peers.map { $0.report?.protection }
+        let hasTokens = roster.protection.hasTokens || reports.contains { $0?.options.hasTokens == true }
+        let areTokensGone = !roster.protection.hasTokens && reports.confirmNoTokensFile
         let isJoining = hasLostData || (isNew || isRising) && !hasTokensFile
         let committed = raft.configuration(at: raft.commit)
         let isStored = committed.index <= raft.durable && committed.membership.roster.requiresTokens(raft.id)
 
         let needsTokens = hasJoinedClosed && !hasTokensFile || isJoining && hasTokens
-        hasJoinedClosed = needsTokens && !isOpen && !isStored
+        hasJoinedClosed = needsTokens && !areTokensGone && !isStored
         requiresTokens = hasJoinedClosed || roster.requiresTokens(raft.id)
-        // The first entry can lack the record of a founder with tokens, and arrive before its report.
         let knowsPeers = peers.allSatisfy { $0.report?.protection != nil || roster[$0.id] != nil }
         if raft.log.lastIndex > .zero, knowsPeers { isNew = false }
     }
 
-    /// A node with a tokens file needs no mark. If it restarts without that file, it uses its own options.
-    mutating func markDirectory(_ effects: inout [Effect]) {
-        let needsMark = hasJoinedClosed && !hasTokensFile
-        guard needsMark != isMarked else { return }
-        isMarked = needsMark
-        effects.append(.storeTokensMark(needsMark))
+    /// A node with a tokens file needs no requirement file, so that an operator can disable authentication by
+    /// restarting it without `--tokens`.
+    mutating func updateRequirementFile(_ effects: inout [Effect]) {
+        let isNeeded = hasJoinedClosed && !hasTokensFile
+        guard isNeeded != hasRequirementFile else { return }
+        hasRequirementFile = isNeeded
+        effects.append(.storeRequirementFile(isNeeded))
     }
 
     var announced: ProtectionReport {
@@ -64,6 +70,11 @@ public struct OwnProtection: Sendable {
         if hasJoinedClosed { report.options.insert(.requiresTokens) }
         return report
     }
+}
+
+extension [ProtectionReport?] {
+    /// Whether every one of these members has reported that it has no tokens file.
+    var confirmNoTokensFile: Bool { allSatisfy { $0?.options.contains(.tokensFile) == false } }
 }
 
 extension Roster {

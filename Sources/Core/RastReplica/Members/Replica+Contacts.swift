@@ -107,7 +107,7 @@ extension Replica {
         protection.update(
             in: raft, roster: latest.roster, peers: all, hasLostData: bootstrap.hasLostData,
             isRising: isRising)
-        if isStarted { protection.markDirectory(&effects) }
+        if isStarted { protection.updateRequirementFile(&effects) }
         contacts.version += 1
         bootstrap.setPeers(all.map(\.id))
         let isRemoved =

@@ -53,7 +53,7 @@ struct FaultProfile {
     var full: UInt64 = 0
     var crashInSnapshot: UInt64 = 0
     /// A crash after a write to the log, while the node has the file `requires-tokens`.
-    var crashWhileMarked: UInt64 = 0
+    var crashWithRequirementFile: UInt64 = 0
     /// Typical duration of a message and of a disk operation, in nanoseconds.
     var messageTime: UInt64 = 300_000
     var diskTime: UInt64 = 400_000
@@ -89,7 +89,7 @@ extension FaultProfile {
         profile.failSync = strength(1, in: 4, 200...3_000, &random)
         profile.full = strength(1, in: 4, 50_000...500_000, &random)
         profile.crashInSnapshot = strength(1, in: 2, 5_000...200_000, &random)
-        profile.crashWhileMarked = 500_000
+        profile.crashWithRequirementFile = 500_000
         profile.messageTime = random.draw(50_000...2_000_000)
         profile.diskTime = random.draw(50_000...3_000_000)
         profile.burstMax = random.draw(1...6)
@@ -123,7 +123,7 @@ extension FaultProfile {
         if !faults.contains(.syncFailed) { failSync = 0 }
         if !faults.contains(.diskFull) { full = 0 }
         if !faults.contains(.crashedInSnapshot) { crashInSnapshot = 0 }
-        if !faults.contains(.processKilled) { crashWhileMarked = 0 }
+        if !faults.contains(.processKilled) { crashWithRequirementFile = 0 }
         nodeFaults.removeAll { !faults.contains($0.fault) }
     }
 

@@ -33,10 +33,10 @@ extension SimulatedCluster {
     }
 
     /// A node has the file `requires-tokens` and entries only briefly, so random crashes would rarely hit it.
-    private func crashWhileMarked(_ node: Machine, after action: DiskAction) {
+    private func crashWithRequirementFile(_ node: Machine, after action: DiskAction) {
         guard world.hasFaults, node.installation.hasLackedTokensFile, case .write(.segment, _, _, _) = action,
-            (try? node.disk.read(.tokensMark, offset: 0, count: 1)) != nil,
-            node.random.happens(world.profile.crashWhileMarked)
+            (try? node.disk.read(.tokenRequirement, offset: 0, count: 1)) != nil,
+            node.random.happens(world.profile.crashWithRequirementFile)
         else { return }
         scheduleCrash(of: node, within: millisecond)
     }
@@ -52,7 +52,7 @@ extension SimulatedCluster {
         } else {
             node.disk.perform(operation.action, plan.bug)
             try recordDurable(operation.action, node)
-            crashWhileMarked(node, after: operation.action)
+            crashWithRequirementFile(node, after: operation.action)
         }
         world.trace.begin(world.now)
         world.trace.node(node.index)

@@ -133,7 +133,8 @@ extension Machine {
         case .segment:
             let page = try? disk.read(file, offset: 0, count: pageBytes)
             newSegmentBase = page.flatMap { $0 }.flatMap { try? SegmentHead($0.span, at: 0) }?.base
-        case .spare, .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd, .tokensMark,
+        case .spare, .vote, .identity, .identityDraft, .corruption, .corruptionDraft, .logEnd,
+            .tokenRequirement,
             .snapshotDraft,
             .incoming:
             return

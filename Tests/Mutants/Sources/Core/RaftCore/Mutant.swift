@@ -326,7 +326,9 @@ public enum Mutant: String, CaseIterable, Sendable {
     /// A waiting request is answered although its token was revoked meanwhile (rule 38).
     case revokedTokenReads
     /// A restart forgets that a new node has inherited the requirement for tokens (rule 39).
-    case tokensMarkIgnored
+    case requirementFileIgnored
+    /// Removing the last member with a tokens file opens the other members (rule 39).
+    case removalEndsTokenRequirement
     /// A store that is loaded from a snapshot lacks its kept versions (rule 40).
     case versionsLostInSnapshot
     /// A revert leaves the keys that were created since (rule 40).

@@ -206,9 +206,7 @@ public struct Replica: Sendable {
         waiting.unpark(applied: applied) { effects.append(.readable($0)) }
         waiting.release(through: store.revision, applied: applied) { effects.append(.readable($0)) }
         cache.trim(to: settings.cacheBytesMax, keepingAfter: min(raft.durable, applied))
-        if ApplyProgress.effortMax - progress.effortLeft > settings.longEntryKeys {
-            longEntries.appliedSince = freshness.tickedAt
-        }
+        noteLongEntries()
         progress.effortLeft = ApplyProgress.effortMax
     }
 

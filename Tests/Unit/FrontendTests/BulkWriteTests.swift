@@ -105,6 +105,19 @@ struct BulkWriteTests {
         #expect(test.store.count == 0)
     }
 
+    @Test("the leader sends its messages after it has applied a bulk write, before it begins the next one")
+    func messagesBetween() {
+        let first = lastIndex.next
+        var hasSentBetween = false
+        cluster.isCut = { [self] in
+            if leader.service.replica.applied == first, lastIndex == first { hasSentBetween = true }
+            return false
+        }
+        _ = removeAll(.revert)
+        cluster.run(milliseconds: 1_000)
+        #expect(hasSentBetween && store.count == 0)
+    }
+
     @Test("in format 9, the next one waits for a short eviction, while small writes continue")
     func awaitsEviction() throws {
         let test = try Self(budget: 10_000, heldFormat: FormatVersion(9))

@@ -50,6 +50,47 @@ struct MemoryTests {
         #expect(member.takeEffects().answers(to: 3) == ["written"], "a write that fits is accepted")
     }
 
+    /// A leader with a full store, for which an entry is long if it changes more keys than this.
+    private func fullLeader(longEntryKeys: Int) -> Member {
+        var member = Member(1, of: [1, 2, 3]) {
+            ($0.storeBytesMax, $0.longEntryKeys) = (200_000, longEntryKeys)
+        }
+        member.elect()
+        member.acknowledge()
+        #expect(fill(&member) == 19)
+        member.advance(20)
+        member.acknowledge()
+        return member
+    }
+
+    /// An iteration that tries a revert of all keys to this revision, and takes that long.
+    private func tryRevert(to revision: UInt64, at member: inout Member, milliseconds: UInt64) {
+        let growth = StoreGrowth(keyCount: 1, contentTypeCount: 0, valueCount: 200_000, idempotencyKey: nil)
+        member.replica.administer(growth: growth, for: Ticket(2), until: member.later(60_000)) {
+            Command.appendRevert(.all, to: .revision(Revision(revision)), at: $0, to: &$1)
+        }
+        member.endIteration()
+        member.milliseconds += milliseconds
+        member.replica.tick(member.now)
+    }
+
+    @Test("a leader steps down after a stall, unless it tried a long entry", arguments: [true, false])
+    func longTrial(isLong: Bool) {
+        var member = fullLeader(longEntryKeys: isLong ? 10 : 10_000)
+        tryRevert(to: 1, at: &member, milliseconds: 2_000)
+        #expect((member.replica.raft.role == .leader) == isLong)
+    }
+
+    @Test("a leader without a quorum steps down, although it keeps trying long entries")
+    func trialsWithoutQuorum() {
+        var member = fullLeader(longEntryKeys: 10)
+        // Each revert undoes the one before it.
+        for revision: UInt64 in [1, 20, 1, 20, 1, 20, 1, 20] {
+            tryRevert(to: revision, at: &member, milliseconds: 300)
+        }
+        #expect(member.replica.raft.role != .leader)
+    }
+
     @Test("proposed entries count before they are applied")
     func proposed() {
         var member = leader(200_000)

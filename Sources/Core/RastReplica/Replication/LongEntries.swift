@@ -4,7 +4,7 @@ internal import RastKeyValue
 
 /// Each member applies the same entry, the leader first. So a successor would stall just as long.
 struct LongEntries: Sendable {
-    /// The start of the last iteration, if that has spent all its effort on entries.
+    /// The start of the last iteration, if it applied or tried more than `longEntryKeys` keys.
     var appliedSince: Instant?
     /// The leader's last message before a silence that was examined already.
     fileprivate var examinedContact: Instant?
@@ -16,6 +16,17 @@ struct LongEntries: Sendable {
 }
 
 extension Replica {
+    /// Called at the end of each iteration.
+    ///
+    /// Trying an entry on a copy of the store blocks the leader for as long as applying it. Trials need no
+    /// quorum, so they must not keep a leader in office that has lost contact with its followers.
+    mutating func noteLongEntries() {
+        var effort = ApplyProgress.effortMax - progress.effortLeft
+        let trialEffort = StoreLimit.trialEffortMax - storeLimit.trialEffortLeft
+        if trialEffort > 0, raft.membership.isQuorum(where: raft.isHeard) { effort += trialEffort }
+        if effort > settings.longEntryKeys { longEntries.appliedSince = freshness.tickedAt }
+    }
+
     /// Precedes each tick of consensus.
     mutating func excuseLongEntries() {
         // The others may only begin now, and may be slower.

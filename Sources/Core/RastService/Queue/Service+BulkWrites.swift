@@ -50,6 +50,13 @@ struct BulkQueue: ~Copyable {
     /// The writes in flight may never complete after a change of the leader.
     mutating func forgetWritesInFlight() { inFlight = nil }
 
+    /// Call this after the iteration's writes have begun, so that the next bulk write waits for one more
+    /// iteration. The leader may have to try that write on a copy of its store, which stalls it. It must
+    /// first send its heartbeats, and the replies to the writes that it has just applied.
+    mutating func endWritesInFlight(through applied: LogIndex) {
+        if case .entry(let index) = inFlight?.last, index <= applied { inFlight = nil }
+    }
+
     fileprivate mutating func append(_ write: QueuedWrite, weight: Int) {
         waiting.append(write, cost: weight, on: write.request.queuePath)
         cost += write.cost
@@ -120,7 +127,7 @@ extension Service {
     private var bulkWeightInFlight: Int {
         guard let (weight, last) = bulk.inFlight else { return 0 }
         switch last {
-        case .entry(let index): return index > replica.applied ? weight : 0
+        case .entry: return weight
         case .forwarded(let number): return forwards.contains(number) ? weight : 0
         }
     }

@@ -99,6 +99,7 @@ extension Service {
         queue.window.isNarrowed = replica.hasOverrunFollower || replica.isEvictionBehind
         queue.pause.advance(to: now)
         if hasQueuedWrites { serveQueue() }
+        bulk.endWritesInFlight(through: replica.applied)
     }
 
     @inline(never)

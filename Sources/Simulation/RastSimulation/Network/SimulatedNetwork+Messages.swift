@@ -70,11 +70,22 @@ extension SimulatedNetwork {
             world.queue.add(
                 .pause(node.index), at: world.after(world.random.next(below: world.profile.messageTime)))
         }
-        if hasPeerConnections { return world.trace.end() }
+        if hasPeerConnections || isLostAnnouncement(peerRequest, node, to) { return world.trace.end() }
         let copies = world.hasFaults && world.random.happens(world.profile.duplicate) ? 2 : 1
         if copies == 2 { world.counts.count(.messageDuplicated) }
         world.trace.end()
         for _ in 0..<copies { launch(bytes, peerRequest, in: term, from: node, to: to) }
+    }
+
+    /// At first, a founding member without `--tokens` exchanges no announcements with the first node. If that
+    /// node leads, the member stores entries that do not record its requirement for tokens (rule 39).
+    private func isLostAnnouncement(_ request: PeerRequest, _ from: Machine, _ to: Int) -> Bool {
+        guard request.route == .announce, world.hasFaults, world.now < 10_000 * millisecond,
+            plan.faults.contains(.messageDropped), min(from.index, to) == 0,
+            nodes[max(from.index, to)].installation.hasLackedTokensFile
+        else { return false }
+        world.counts.count(.messageDropped)
+        return true
     }
 
     private func launch(

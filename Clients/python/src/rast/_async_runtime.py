@@ -14,7 +14,7 @@ import yarl
 from ._errors import NodeFailure, closed_error
 from ._gates import Gates
 from ._process import PerProcess, now
-from ._runtime import HANDSHAKES_PER_NODE, STREAM_SILENCE, Attempt, Reply, check_handshake_time, complete, is_responding
+from ._runtime import HANDSHAKES_PER_POOL, STREAM_SILENCE, Attempt, Reply, check_handshake_time, complete, is_responding
 
 if sys.version_info >= (3, 11):
     from asyncio import Timeout, timeout
@@ -29,7 +29,7 @@ class Connector(aiohttp.TCPConnector):
 
     def __init__(self) -> None:
         super().__init__(limit=0, socket_factory=self._new_socket)
-        self._handshakes = asyncio.Semaphore(HANDSHAKES_PER_NODE)
+        self._handshakes = asyncio.Semaphore(HANDSHAKES_PER_POOL)
         self._sockets: list[socket.socket] = []
 
     async def _create_connection(self, request: Any, traces: Any, timeout: Any) -> Any:
@@ -52,23 +52,38 @@ class Connector(aiohttp.TCPConnector):
 
 
 class Pool:
-    """The connections to one endpoint.
+    """The connections to one endpoint, in one session for lasting attempts and one for all others.
 
     aiohttp cannot close only the idle connections of a session. A pool is therefore retired instead: it gets no more
     requests, and is closed when its last user has finished.
     """
 
     def __init__(self) -> None:
-        self._connector = Connector()
-        self.session = aiohttp.ClientSession(
-            connector=self._connector, cookie_jar=aiohttp.DummyCookieJar(), auto_decompress=False,
-            skip_auto_headers=["Content-Type", "Accept-Encoding"], middlewares=[_send_once])
+        self._connectors = [Connector(), Connector()]
+        self._brief, self._lasting = map(_new_session, self._connectors)
         self.users = 0
         self.responded_at = -math.inf
 
+    @property
+    def is_closed(self) -> bool:
+        return self._brief.closed
+
+    def session(self, attempt: Attempt) -> aiohttp.ClientSession:
+        return self._lasting if attempt.is_lasting else self._brief
+
     async def close(self) -> None:
-        self._connector.shut_down_sockets()
-        await self.session.close()
+        for connector in self._connectors:
+            connector.shut_down_sockets()
+        try:
+            await self._brief.close()
+        finally:
+            await self._lasting.close()
+
+
+def _new_session(connector: Connector) -> aiohttp.ClientSession:
+    return aiohttp.ClientSession(
+        connector=connector, cookie_jar=aiohttp.DummyCookieJar(), auto_decompress=False,
+        skip_auto_headers=["Content-Type", "Accept-Encoding"], middlewares=[_send_once])
 
 
 class Resources:
@@ -139,7 +154,7 @@ class Resources:
 
     def return_pool(self, pool: Pool) -> None:
         pool.users -= 1
-        if not pool.users and pool in self._retired_pools and not pool.session.closed:
+        if not pool.users and pool in self._retired_pools and not pool.is_closed:
             self._retired_pools.remove(pool)
             task = self._loop.create_task(pool.close(), name="rast")
             self._closing_tasks.add(task)
@@ -223,7 +238,7 @@ class AsyncRuntime:
         try:
             # aiohttp's own timeouts either exclude the upload, or include the whole response body.
             async with resources.limit(attempt.timeout):
-                response = await pool.session.request(
+                response = await pool.session(attempt).request(
                     attempt.method, yarl.URL(attempt.endpoint + attempt.target, encoded=True), data=attempt.body,
                     headers=attempt.headers, ssl=attempt.tls or True, allow_redirects=False,
                     timeout=aiohttp.ClientTimeout(sock_connect=attempt.timeout, sock_read=silence))

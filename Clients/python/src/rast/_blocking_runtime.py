@@ -16,10 +16,10 @@ from urllib3 import connection, exceptions
 from ._errors import NodeFailure, closed_error
 from ._gates import Gates
 from ._process import PerProcess, now
-from ._runtime import (HANDSHAKES_PER_NODE, STREAM_SILENCE, Attempt, Reply, check_handshake_time, complete, gate,
+from ._runtime import (HANDSHAKES_PER_POOL, STREAM_SILENCE, Attempt, Reply, check_handshake_time, complete, gate,
                        is_responding)
 
-IDLE_CONNECTIONS_PER_NODE = 256
+IDLE_CONNECTIONS_PER_POOL = 256
 # Nothing can interrupt the start of a TCP connection, so it must not take long.
 CONNECT_SECONDS_MAX = 3
 
@@ -30,7 +30,7 @@ class Resources:
     def __init__(self, runtime: "BlockingRuntime") -> None:
         self.runtime = runtime
         self._waits: weakref.WeakValueDictionary[int, socket.socket | threading.Event] = weakref.WeakValueDictionary()
-        self.pools: dict[tuple[str, ssl.SSLContext | None], urllib3.HTTPConnectionPool] = {}
+        self.pools: dict[tuple[str, ssl.SSLContext | None, bool], urllib3.HTTPConnectionPool] = {}
         self.responded_at: dict[str, float] = {}
         self.gates = Gates()
 
@@ -66,9 +66,10 @@ def _interrupt(wait: Any) -> None:
 class Connection(connection.HTTPConnection):
     """Makes its socket known, even during the TLS handshake, and reports that a failure to connect sent nothing."""
 
-    def __init__(self, *arguments: Any, resources: Resources, **options: Any) -> None:
+    def __init__(self, *arguments: Any, resources: Resources, is_lasting: bool, **options: Any) -> None:
         super().__init__(*arguments, **options)
         self._resources = resources
+        self._handshakes = ("handshakes", self.host, self.port, is_lasting)
         self._deadline = math.inf
         self._duplicates = contextlib.ExitStack()
         self.socket: socket.socket | None = None
@@ -92,9 +93,9 @@ class Connection(connection.HTTPConnection):
         self.timeout = self._time_left()
 
     async def _connect_in_turn(self, timeout: float) -> None:
-        node = ("handshakes", self.host, self.port)
+        turn = gate(self._resources.runtime, self._handshakes, HANDSHAKES_PER_POOL, self._deadline, TimeoutError)
         try:
-            async with gate(self._resources.runtime, node, HANDSHAKES_PER_NODE, self._deadline, TimeoutError):
+            async with turn:
                 check_handshake_time(self._deadline - timeout, timeout)
                 with self._duplicates:
                     super().connect()
@@ -170,14 +171,15 @@ class BlockingRuntime:
 
     def _pool(self, attempt: Attempt) -> urllib3.HTTPConnectionPool:
         resources = self._resources.get()
-        key = (attempt.endpoint, attempt.tls)
+        key = (attempt.endpoint, attempt.tls, attempt.is_lasting)
         if pool := resources.pools.get(key):
             return pool
         # The certificates may have been replaced.
-        if any(endpoint == attempt.endpoint and tls is not attempt.tls for endpoint, tls in list(resources.pools)):
+        if any(endpoint == attempt.endpoint and tls is not attempt.tls for endpoint, tls, _ in list(resources.pools)):
             resources.close_pools(attempt.endpoint)
         url = urlsplit(attempt.endpoint)
-        options: dict[str, Any] = {"maxsize": IDLE_CONNECTIONS_PER_NODE, "resources": resources}
+        options: dict[str, Any] = {
+            "maxsize": IDLE_CONNECTIONS_PER_POOL, "resources": resources, "is_lasting": attempt.is_lasting}
         if url.scheme == "https":
             return resources.pools.setdefault(
                 key, TLSPool(url.hostname or "", url.port or 443, ssl_context=attempt.tls, **options))

@@ -12,7 +12,7 @@ from ._cluster import Cluster
 from ._errors import RastError, closed_error, ignoring
 from ._process import now
 from ._results import Event, entry_from
-from ._retries import Request
+from ._retries import WATCHES, Request
 from ._runtime import Stream
 
 ErrorHandler = Callable[[Exception], object]
@@ -91,7 +91,8 @@ class Watcher:
         self._has_connected = False
         self._is_interrupted = False
         self._confirmed_at = -math.inf
-        self._request = Request("GET", "/watch", {"prefix": prefix}, {"accept": "application/x-ndjson"}, is_stream=True)
+        self._request = Request(
+            "GET", "/watch", {"prefix": prefix}, {"accept": "application/x-ndjson"}, lane=WATCHES, is_stream=True)
         self._request.cluster_id = cluster_id
         if since is not None:
             check_type("since", since, int, str)
@@ -140,7 +141,7 @@ class Watcher:
                 if self._has_connected:
                     await self._cluster.send(Request(
                         "GET", "/kv", self._request.query | {"keys": "true", "limit": "1"},
-                        timeout=self._request.timeout))
+                        timeout=self._request.timeout, lane=WATCHES))
                 reply = await self._cluster.send(self._request)
                 break
             except RastError as error:

@@ -48,6 +48,8 @@ CONTENDED_UPDATES = Lane("contended updates", 16)
 GRANTS = Lane("grants", 8)
 LEASE_STEPS = Lane("lease steps", 24)
 REVOCATIONS = Lane("revocations", 16)
+# Most watches begin with a handshake, so a burst of them would occupy the lane of the calls for a long time.
+WATCHES = Lane("watches", 8)
 
 
 @dataclass
@@ -161,8 +163,10 @@ class RetryPlan:
         # Without `doseq`, a member of a string enumeration would be sent as its name.
         target = f"{request.path}?{urlencode(query, doseq=True, quote_via=quote)}" if query else request.path
         timeout = min(timeout + len(request.body or b"") / UPLOAD_BYTES_PER_SECOND, max(self.deadline - now(), 0.001))
+        # A lock's first poll has a lane. It only joins the queue, so it shares the connections of calls.
+        is_lasting = request.is_stream or (request.wait > 0 and not request.lane)
         return Attempt(endpoint, request.method, target, headers, credentials.tls, timeout, request.body,
-                       request.is_stream, math.inf if request.may_finish_late else self.deadline)
+                       request.is_stream, math.inf if request.may_finish_late else self.deadline, is_lasting)
 
     def _query_and_timeout(self) -> tuple[dict[str, str], float]:
         request = self._request

@@ -21,7 +21,7 @@ Result = TypeVar("Result")
 # Nodes send a progress event every 15 s, so a stream that is silent for longer is broken.
 STREAM_SILENCE = 20
 # Handshakes cost both sides CPU time. If hundreds began at once, they would all time out, and all begin again.
-HANDSHAKES_PER_NODE = 4
+HANDSHAKES_PER_POOL = 4
 
 
 def complete(work: Coroutine[Any, Any, Result]) -> Result:
@@ -46,6 +46,8 @@ class Attempt:
     body: bytes | None = field(default=None, repr=False)
     is_stream: bool = False
     deadline: float = math.inf
+    is_lasting: bool = False
+    """Whether it keeps its connection for a long time, as a stream or a long poll does."""
 
 
 class Stream(Protocol):
@@ -111,6 +113,10 @@ class Runtime(Protocol):
 
         After a timeout, it closes the endpoint's idle connections, because a balancer may have forgotten them too.
         But if the node is responding to other requests, the connections stay, and the failure counts as overload.
+
+        Lasting attempts have their own pool of connections, with its own queue for handshakes. Otherwise they would
+        take each connection that a call has freed, and after a failover, calls would wait until every watch and poll
+        had reconnected.
         """
 
     async def sleep(self, seconds: float) -> None:

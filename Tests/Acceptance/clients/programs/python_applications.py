@@ -18,6 +18,9 @@ from unittest import mock
 
 from python_stand_ins import FakeNode, Relay
 from rast import AsyncRast, Rast, RastError
+from rast._blocking_runtime import BlockingRuntime
+from rast._errors import NodeFailure
+from rast._runtime import Attempt, complete
 from rast._snapshots import Snapshot
 
 ENDPOINTS = Rast().endpoints
@@ -290,6 +293,26 @@ async def a_balancer_that_forgets_its_connections_costs_one_timeout(kind, name):
             check.assertFalse(lock.lost.is_set())
 
 
+async def watches_and_long_polls_leave_the_connections_of_calls_alone(kind, name):
+    connections = {"/kv/call": set(), "/kv/poll": set(), "/watch": set()}
+
+    def respond(request):
+        # Each connection has its own handler.
+        connections[request.path.partition("?")[0]].add(request)
+        return 200, [b'{"event": "delete", "key": "a", "revision": 3, "id": "3"}\n']
+
+    with FakeNode(respond) as node:
+        client = kind(node.url)
+        await client.get("call")
+        await client.request("GET", "/kv/poll", wait=1)
+        await client.get("call")
+        check.assertEqual((await anext(client.watch(name))).key, "a")
+        await client.close()
+    check.assertTrue(all(connections.values()))
+    check.assertFalse(connections["/kv/call"] & connections["/kv/poll"])
+    check.assertFalse(connections["/kv/call"] & connections["/watch"])
+
+
 async def updates_lose_nothing_and_keep_the_lease_and_type(kind, name):
     client = kind()
     check.assertEqual(await client.update(name, repr), "None")
@@ -378,6 +401,7 @@ BOTH_CLIENTS = [
     failing_calls_do_not_move_renewals_to_another_node, a_write_is_never_repeated_without_its_key,
     a_quiet_view_stays_current_and_a_slow_follower_skips_to_the_latest_state,
     a_view_keeps_a_key_whose_text_equals_that_of_a_deleted_one, a_view_reports_a_watch_that_delivers_nothing,
+    watches_and_long_polls_leave_the_connections_of_calls_alone,
 ]
 
 
@@ -526,6 +550,27 @@ class ApplicationTests(unittest.TestCase):
 
         with FakeNode(respond) as node:
             self.assertEqual(asyncio.run(update(AsyncRast(node.url))), "updated")
+
+    def test_a_retry_does_not_take_another_idle_connection(self):
+        """After a balancer's restart, each of them would be reset in turn."""
+        runtime, both_arrived, old_connections = BlockingRuntime(), threading.Barrier(2), set()
+
+        def respond(request):
+            if request.path == "/together":
+                old_connections.add(request)
+                both_arrived.wait(30)
+            elif request in old_connections:
+                return None, None
+            return WRITTEN
+
+        def send(path):
+            return complete(runtime.send(Attempt(node.url, "GET", path, {}, None, timeout=30))).status
+
+        with FakeNode(respond) as node, ThreadPoolExecutor(2) as threads:
+            self.assertEqual(list(threads.map(send, ["/together"] * 2)), [200, 200])
+            self.assertRaises(NodeFailure, send, "/first")
+            self.assertEqual(send("/retry"), 200)
+            complete(runtime.close())
 
     def test_a_forked_child_has_its_own_slots(self):
         with FakeNode(lambda _: WRITTEN) as node:

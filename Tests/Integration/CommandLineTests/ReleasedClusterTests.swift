@@ -9,7 +9,7 @@ import Testing
 
 /// The files of a killed cluster, extracted into the folder of a test cluster.
 private struct RecordedCluster {
-    static let names = (1...9).map { "format-\($0)" } + ["format-3-wiped", "format-5-joint"]
+    static let names = (1...10).map { "format-\($0)" } + ["format-3-wiped", "format-5-joint"]
 
     let cluster: TestCluster
     private let admin: String
@@ -143,7 +143,7 @@ extension CLI {
             }
         }
 
-        @Test("the backup restores all committed keys", arguments: RecordedCluster.names.prefix(9))
+        @Test("the backup restores all committed keys", arguments: RecordedCluster.names.prefix(10))
         func restores(name: String) throws {
             try withCluster(of: 1, isStarted: false) { cluster in
                 let recorded = try RecordedCluster(name, into: cluster)

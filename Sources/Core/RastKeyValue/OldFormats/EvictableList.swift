@@ -25,24 +25,21 @@ public struct EvictableList: Sendable {
         }
         entries.append(entry)
         lastChange = revision
-        bytes &+= entry.memoryBytes &+ MemoryUse.versionBytes
+        bytes &+= entry.charge &+ VersionCharge.listEntry
     }
 
     /// Drops the oldest version. A mark stays at the beginning of the lost ones.
     mutating func dropOldest() {
         if entries[0].mark != .lost {
             let mark = entries[0].marked(.lost, at: entries[0].creation)
-            bytes &+= mark.memoryBytes &+ MemoryUse.versionBytes
+            bytes &+= mark.charge &+ VersionCharge.listEntry
             entries.insert(mark, at: 0)
         }
-        bytes &-= entries.remove(at: 1).memoryBytes &+ MemoryUse.versionBytes
+        bytes &-= entries.remove(at: 1).charge &+ VersionCharge.listEntry
     }
 
     /// Its part of ``VersionLists/bytes``, with the record that finds it.
-    public var storedBytes: Int {
-        bytes + MemoryUse.record(entries.first?.keyCount ?? 0) + MemoryUse.nodeBytesPerRecord
-            + MemoryUse.versionListBytes
-    }
+    public var storedBytes: Int { bytes + VersionCharge.list(keyCount: entries.first?.keyCount ?? 0) }
 
     var valueCount: Int { entries.count { $0.mark == nil } }
 

@@ -8,6 +8,7 @@
 struct VersionGaps: Sendable {
     /// The records of the gaps since the last merge, one for each key.
     private var recent = Tree()
+    private var recentCharge = 0
     /// In the order of their first keys. They may overlap.
     private var merged: [VersionGap] = []
     /// The revision of the latest gap.
@@ -39,6 +40,7 @@ struct VersionGaps: Sendable {
     mutating func add(_ key: Span<UInt8>, _ cause: GapCause, at moment: WriteMoment) {
         latest = max(latest, moment.revision)
         recent.put(key) { present in
+            if present == nil { recentCharge += VersionCharge.record(key.count) + VersionCharge.treeElement }
             if let present, VersionGap(stored: present).moment.revision >= moment.revision { return present }
             return VersionGap(cause, of: key, at: moment).record
         }
@@ -47,7 +49,11 @@ struct VersionGaps: Sendable {
     /// Adds the next of ``all`` gaps of another store. Returns false if it is out of order.
     mutating func restore(_ gap: VersionGap) -> Bool {
         latest = max(latest, gap.moment.revision)
-        guard gap.isMerged else { return recent.put(gap.record) == nil }
+        guard gap.isMerged else {
+            guard recent.put(gap.record) == nil else { return false }
+            recentCharge += gap.record.charge + VersionCharge.treeElement
+            return true
+        }
         if let last = merged.last, gap.begins(before: last) { return false }
         merged.append(gap)
         return true
@@ -57,7 +63,7 @@ struct VersionGaps: Sendable {
     /// number of new gaps.
     func isMergeDue(keyCount: Int, isBounded: Bool) -> Bool {
         recent.count > max(Self.recentCountMin, merged.count, isBounded ? 0 : keyCount / 64)
-            || isBounded && recent.memoryBytes > Self.bytesMax
+            || isBounded && recentCharge > Self.bytesMax
     }
 
     /// Merges the neighbours in a folder, unless `hasVersions` is true for their keys. Returns its effort.
@@ -85,7 +91,7 @@ struct VersionGaps: Sendable {
             runs.append(next)
             isOpen = false
         }
-        while runs.count > 1, runs.reduce(0, { $0 + $1.memoryBytes }) > bytesMax {
+        while runs.count > 1, runs.reduce(0, { $0 + $1.charge }) > bytesMax {
             let crowded = Self.crowdedFolder(in: runs)
             runs.replaceSubrange(crowded.indices, with: Self.halved(Array(crowded), hasVersions))
         }
@@ -94,7 +100,7 @@ struct VersionGaps: Sendable {
                 cause, from: $0.first.span, through: $0.last.span, spansFolders: $0.spansFolders,
                 at: $0.moment)
         }
-        recent = Tree()
+        (recent, recentCharge) = (Tree(), 0)
         return all.count
     }
 
@@ -154,7 +160,7 @@ private struct MergedKeys {
         spansFolders = gap.spansFolders
     }
 
-    var memoryBytes: Int { MemoryUse.record(first.count + last.count) }
+    var charge: Int { VersionCharge.record(first.count + last.count) }
 
     func precedes(_ other: MergedKeys) -> Bool {
         let order = compareBytes(first.span, other.first.span)

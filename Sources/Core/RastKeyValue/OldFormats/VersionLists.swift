@@ -202,7 +202,7 @@ extension VersionLists {
             let entry = Record(
                 key: key, value: Span(), contentType: Span(), revision: revision, createdRevision: .empty,
                 version: UInt64(slot))
-            addedBytes = entry.storedBytes + MemoryUse.versionListBytes
+            addedBytes = VersionCharge.list(keyCount: key.count)
             return entry
         }
         guard slot == free else { return slot }

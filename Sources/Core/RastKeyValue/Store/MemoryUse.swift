@@ -1,6 +1,9 @@
 // Estimates the store's memory from lengths alone, so that equal stores have equal sizes.
 
 /// Estimates in bytes, measured with glibc's allocator on 64-bit Linux.
+///
+/// The leader's limits and quotas use them, but no applied entry does, so they can change without a new
+/// format. Versions count by ``VersionCharge`` instead.
 enum MemoryUse {
     /// A record with this many bytes of key, content type and value. It is one allocation.
     ///
@@ -10,8 +13,8 @@ enum MemoryUse {
 
     /// The offset of a record's bytes, after the object's header (16 bytes) and ``RecordHeader``.
     ///
-    /// The true one is 64. Replayed entries need the number of format 4, because it decides which versions
-    /// are dropped. ``nodeBytesPerRecord`` has enough margin for the difference.
+    /// The true one is 64, and ``nodeBytesPerRecord`` has enough margin for the difference. A higher estimate
+    /// would put stores that are full today over their limit.
     private static let recordHeadBytes = 59
 
     /// A record's share of its tree node. A node has about 1,100 bytes, and 31 to 63 records.
@@ -23,14 +26,6 @@ enum MemoryUse {
     /// An event without its key, content type and value: the record's header, and the entries in the history
     /// and in its index.
     static let eventBytes = 120
-
-    /// An entry in a key's list of versions, whose array is half full; and the list itself.
-    static let versionBytes = 16
-    static let versionListBytes = 80
-
-    /// A ``KeptVersion`` or a ``KeyGap``, without its records.
-    static let keptVersionBytes = 32
-    static let keyGapBytes = 40
 }
 
 extension Record {

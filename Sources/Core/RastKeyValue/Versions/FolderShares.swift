@@ -17,6 +17,8 @@ func isFolderSeparator(_ byte: UInt8) -> Bool { byte == UInt8(ascii: "/") || byt
 /// similar names, such as `job-1/` to `job-99999/`, then form a *pool* with a single share. The few other
 /// parts, such as `config/`, each keep at least the minimum share, and together up to half of what the small
 /// parts leave.
+///
+/// This division is frozen, like all of ``VersionMerge``: a better heuristic needs a new format.
 struct FolderShares {
     /// Items that exceed their share.
     struct Share {

@@ -17,7 +17,7 @@ public struct KeptVersion: Sendable {
     public private(set) var record: Record
     /// The write that replaced or removed the record.
     public private(set) var moment: WriteMoment
-    private var recordBytes: UInt32
+    private var recordCharge: UInt32
     /// ``end``, two flags and ``revisionSize``. They let a search skip a version without loading its record.
     private var details: UInt32
 
@@ -31,7 +31,7 @@ public struct KeptVersion: Sendable {
     public init(
         _ record: Record, _ end: End, at moment: WriteMoment, revisionSize: Int = 0, hasRepeats: Bool = false
     ) {
-        (self.record, self.moment, recordBytes) = (record, moment, UInt32(clamping: record.memoryBytes))
+        (self.record, self.moment, recordCharge) = (record, moment, UInt32(clamping: record.charge))
         details = UInt32(end.rawValue) | UInt32(revisionSize) &<< Self.sizeShift
         if record.mark == .expiring { details |= Self.hadExpiryFlag }
         if hasRepeats { details |= Self.hasRepeatsFlag }
@@ -44,8 +44,8 @@ public struct KeptVersion: Sendable {
     public var hasRepeats: Bool { details & Self.hasRepeatsFlag != 0 }
     var hadExpiry: Bool { details & Self.hadExpiryFlag != 0 }
     var endsPast: Bool { end == .imported || end == .displaced }
-    /// The memory that it adds to ``Versions/bytes``.
-    public var bytes: Int { Int(recordBytes) &+ MemoryUse.keptVersionBytes }
+    /// The ``VersionCharge`` that it adds to ``Versions/bytes``.
+    public var bytes: Int { Int(recordCharge) &+ VersionCharge.version }
 
     /// Whether the merge turns this version into a gap with the given cause.
     func leavesGap(_ cause: GapCause) -> Bool {

@@ -30,8 +30,8 @@ struct KeyGap: Sendable {
     fileprivate var isOfOneKey: Bool { first.hasKey(of: last) }
 
     fileprivate var bytes: Int {
-        let lastBytes = isOfOneKey ? 0 : MemoryUse.record(last.keyCount)
-        return MemoryUse.keyGapBytes + MemoryUse.record(first.keyCount) + lastBytes
+        let lastBytes = isOfOneKey ? 0 : VersionCharge.record(last.keyCount)
+        return VersionCharge.gap + VersionCharge.record(first.keyCount) + lastBytes
     }
 
     /// The length of the common prefix of all covered keys, if this gap were joined with `next`.
@@ -63,6 +63,8 @@ struct KeyGap: Sendable {
 /// keys are joined, but only in folders that exceed their ``FolderShares``. A joined gap also covers the keys
 /// between the original gaps, so reads of their history are refused too. Gaps are therefore joined across the
 /// older versions of a quiet folder only as a last resort.
+///
+/// The choice of the joined gaps is frozen, like all of ``VersionMerge``.
 struct KeyGaps: Sendable {
     private(set) var all: [KeyGap] = []
     private(set) var bytes = 0

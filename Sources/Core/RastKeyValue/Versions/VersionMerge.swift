@@ -5,6 +5,11 @@
 /// It keeps ten different values per key. If these exceed the budget, ``FolderShares`` divides the budget,
 /// and the oldest versions within each share are dropped. A version's age counts from the write that replaced
 /// it, so a value that was current for a year is new when it is overwritten.
+///
+/// **The result is a consensus rule, and is frozen for each released format.** Every member computes a logged
+/// undo or revert from the versions that it has kept, also when it replays an old log. So any change to the
+/// merge, its shares, its gaps or its charges must depend on a property of ``ReplayRules``, however small the
+/// change is. `PinnedFormatTests` fails otherwise.
 struct VersionMerge: Sendable {
     struct Result: Sendable {
         let archive: VersionArchive

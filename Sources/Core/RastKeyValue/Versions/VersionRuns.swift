@@ -15,6 +15,8 @@
 /// The latest change is always in a buffer, so it can be undone whatever the share of its folder is. A change
 /// that exceeds the budget is merged immediately, and so is everything when the budget is lowered.
 ///
+/// The entries at which buffers are sealed are frozen for each released format, as the merge itself is.
+///
 /// **Example.** The budget is 64 MiB, and a version of a 100-byte value takes 224 bytes. Every 75,000
 /// overwrites seal a buffer. The archive holds 300,000 versions, and the buffers up to 150,000 more.
 public struct VersionRuns: Sendable {

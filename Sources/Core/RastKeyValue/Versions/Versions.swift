@@ -63,7 +63,7 @@ public struct Versions: Sendable {
     public internal(set) var runs = VersionRuns()
     public internal(set) var lists = VersionLists()
 
-    /// The memory in bytes. Records that events have too are counted.
+    /// The sum of the ``VersionCharge`` of all versions, which members compare. It is close to their memory.
     public var bytes: Int { runs.bytes + lists.bytes }
 
     /// How often the budget has taken versions from this copy. Not a part of the state.

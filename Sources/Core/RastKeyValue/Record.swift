@@ -82,6 +82,29 @@ public struct Record: @unchecked Sendable {
         }
     }
 
+    /// Whether it has replaced `previous` with the same content, and neither has a TTL or lease.
+    func repeats(_ previous: Record) -> Bool {
+        version > 0 && previous.version > 0 && createdRevision == previous.createdRevision
+            && expiry == .none && previous.expiry == .none && hasContent(of: previous)
+    }
+
+    /// Whether its key sorts before that of the other record.
+    func precedes(_ other: Record) -> Bool { unsafe keyBytes.compare(other.keyBytes) < 0 }
+
+    func hasKey(of other: Record) -> Bool { unsafe keyBytes.compare(other.keyBytes) == 0 }
+
+    /// An equal record in a new allocation, optionally with another ``revisionSize``.
+    func copy(revisionSize: Int? = nil) -> Record {
+        withBytes(from: 0, count: byteCount) { bytes in
+            let typeEnd = keyCount + contentTypeCount
+            return Record(
+                key: bytes.extracting(0..<keyCount), value: bytes.extracting(typeEnd..<bytes.count),
+                contentType: bytes.extracting(keyCount..<typeEnd), revision: revision,
+                createdRevision: createdRevision, version: version, expiry: expiry, stamp: stamp,
+                revisionSize: revisionSize ?? self.revisionSize)
+        }
+    }
+
     private static func copy(_ bytes: Span<UInt8>, to start: UnsafeMutablePointer<UInt8>) {
         unsafe bytes.withUnsafeBufferPointer { source in
             guard let from = source.baseAddress else { return }

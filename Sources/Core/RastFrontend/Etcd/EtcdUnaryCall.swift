@@ -132,7 +132,7 @@ final class EtcdUnaryCall: CallHandler {
             if call.postpone() { return }
             call.pin?.pastRevision = query.pastRevision
             call.respond(
-                to: query, in: query.pastRevision == nil ? store.forNewCluster() : store,
+                to: query, in: query.pastRevision == nil ? store.withoutPast : store,
                 answerBytesMax: procedure == .rangeStream
                     ? EtcdLimits.streamBytesMax : EtcdLimits.queryAnswerBytesMax, scansMax: 50_000_000
             ) { [procedure] in Response($1, to: procedure, header) }
@@ -149,7 +149,7 @@ final class EtcdUnaryCall: CallHandler {
         let (lease, token, header) = (
             store.lease(number), call.caller?.token, call.header(at: store.revision)
         )
-        let (state, left) = (store.forNewCluster(), times.milliseconds(number))
+        let (state, left) = (store.withoutPast, times.milliseconds(number))
         call.respond(withKeys: listsKeys ? lease?.keyCount ?? 0 : 0, .read) { _ in
             let keys = listsKeys ? state.keys(of: number).filter { token?.maySee($0) ?? true } : []
             return .message(header.timeToLive(number, lease, remainingMilliseconds: left, keys: keys))

@@ -60,7 +60,7 @@ extension RestAPI {
         }
         guard hasChunks else { return }
         // The history would keep replaced records alive.
-        let keys = store.forNewCluster()
+        let keys = store.withoutPast
         guard isGzip else {
             var walk = ListWalk(listing)
             return call.stream.send(

@@ -151,7 +151,7 @@ extension RestAPI {
             // Parsed again: that form can take many times the memory of the body, and was not kept.
             let (query, revision) = (try transaction(call), store.revision)
             call.respond(
-                to: query, in: store.forNewCluster().advanced(to: call.service.clusterTime),
+                to: query, in: store.withoutPast.advanced(to: call.service.clusterTime),
                 answerBytesMax: Transaction.answerBytesMax, scansMax: Transaction.scansMax
             ) { .http($0.parts(of: $1, key: Span(), route: .transaction, storeRevision: revision)) }
         } catch {
@@ -182,7 +182,7 @@ extension RestAPI {
             return respondLeaseNotFound(store.revision, call)
         }
         let (remaining, token) = (times.milliseconds(lease.id), call.caller?.token)
-        let state = store.forNewCluster()
+        let state = store.withoutPast
         let isRead = request.action != .keepAlive
         let showsCreator = token.map { $0.isAdmin || $0.name.utf8.elementsEqual(lease.creator) } ?? true
         // Forwarded responses are made one at a time anyway.

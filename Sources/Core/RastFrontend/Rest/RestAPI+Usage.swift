@@ -7,13 +7,13 @@ extension RestAPI {
     static func respondUsage(of store: Store, _ call: borrowing CallContext) {
         guard let listing = call.request.listing else { return }
         // The history would keep replaced records alive.
-        let (keys, token) = (store.forNewCluster(), call.caller?.token)
+        let (keys, token) = (store.withoutPast, call.caller?.token)
         let scans = store.count(in: KeyRange(prefix: listing.prefix))
         respond(at: store.revision, scans: scans, call) { $0.usageBody(listing, of: keys, for: token) }
     }
 
     static func respondClientUsage(_ store: Store, _ call: borrowing CallContext) {
-        let (leases, group, now) = (store.forNewCluster(), call.currentCounts(), call.now)
+        let (leases, group, now) = (store.withoutPast, call.currentCounts(), call.now)
         let (node, connectionsMax) = (call.settings.node.rawValue, call.connectionsMax)
         respond(at: store.revision, scans: store.leaseCount + group.clientCount, call) {
             $0.clientUsageBody(

@@ -66,7 +66,7 @@ final class RestWatch: RestHandler, EventReceiver {
         }
         watch.send(call) { request.form.appendRetry(to: &$0) }
         // The history would keep replaced records alive.
-        call.stream.send(watch.lines(of: store.forNewCluster()))
+        call.stream.send(watch.lines(of: store.withoutPast))
     }
 
     /// The current keys. They end early if the history has lost the events that follow them.

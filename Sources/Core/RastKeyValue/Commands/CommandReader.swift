@@ -108,14 +108,6 @@ struct CommandReader {
         return try reader.readCommand(bytes)
     }
 
-    /// The operation within an entry's origin, clock and author; nil if it is malformed.
-    static func operation(ofEntry command: Span<UInt8>) -> ParsedOperation? {
-        var command = command.extracting(WriteOrigin.read(command)?.command ?? command.indices)
-        if let (_, inner) = try? LeaderClock.read(command) { command = command.extracting(inner) }
-        if let (_, _, inner) = try? CommandReader.readAuthor(command) { command = command.extracting(inner) }
-        return (try? CommandReader.read(command))?.operation
-    }
-
     private mutating func readCommand(_ bytes: Span<UInt8>) throws(MalformedCommand) -> ParsedCommand {
         var at: ClusterTime?
         var idempotencyKey: IdempotencyKey?

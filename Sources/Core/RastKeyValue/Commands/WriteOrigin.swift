@@ -28,7 +28,7 @@ public struct WriteOrigin: Equatable, Sendable {
     /// Decodes an origin, and finds its command. Returns nil unless the bytes have the encoder's form.
     @inline(__always)
     public static func read(_ bytes: Span<UInt8>) -> (origin: WriteOrigin, command: Range<Int>)? {
-        bytes.count > 2 && bytes[2] == UInt8(ascii: "o") ? decode(bytes) : nil
+        CommandWrapper.origin.begins(bytes) ? decode(bytes) : nil
     }
 
     private static func decode(_ bytes: Span<UInt8>) -> (origin: WriteOrigin, command: Range<Int>)? {

@@ -80,3 +80,16 @@ extension Store {
         return store
     }
 }
+
+extension Store {
+    /// In format 4, a compaction also ends the past states that the kept versions have.
+    mutating func hideStates(before first: Revision) {
+        // If the revision's event is gone, a later time stands in for its own.
+        var stamp = stamp(at: clusterTime)
+        history.forEach(after: .end(of: Revision(first.rawValue - 1))) { event in
+            stamp = event.record.stamp
+            return false
+        }
+        versions.hideStates(before: WriteMoment(first, stamp))
+    }
+}

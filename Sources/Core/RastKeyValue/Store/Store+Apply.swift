@@ -21,7 +21,7 @@ extension Store {
         defer { effort += versions.endEntry(beside: tree, newerBytesBefore: newer) }
         let command = command.extracting(WriteOrigin.read(command)?.command ?? command.indices)
         var range = command.indices
-        if command.count > 3, command[2] == UInt8(ascii: "e"), command[3] == UInt8(ascii: "p") {
+        if CommandWrapper.clock.begins(command) {
             guard let (clock, inner) = try? LeaderClock.read(command) else { return malformed() }
             set(clock, at: Command.stamp(of: command))
             range = inner
@@ -33,7 +33,7 @@ extension Store {
     private mutating func apply(unchecked command: Span<UInt8>, isAwaited: Bool) -> Reply {
         var range = command.indices
         writer = 0
-        if command.count > 2, command[2] == UInt8(ascii: "b") {
+        if CommandWrapper.author.begins(command) {
             guard let (author, name, inner) = try? CommandReader.readAuthor(command) else {
                 return malformed()
             }

@@ -1,6 +1,17 @@
 // Work with copies of the store: queries at a later time, and the memory that old copies keep alive.
 
 extension Store {
+    /// A copy with the same keys, leases, tokens and quotas, but without events, versions and stored replies.
+    /// A slow reader that holds it keeps none of those in memory. O(1).
+    public var withoutPast: Store {
+        var store = self
+        store.history = EventHistory(after: revision, limits: historyLimits)
+        (store.versions, store.writers) = (Versions(), WriterNames())
+        store.versions.rules = rules
+        store.storedReplies = IdempotencyTable()
+        return store
+    }
+
     /// A copy whose remaining TTLs count from a later cluster time, as they would for a new entry.
     public func advanced(to time: ClusterTime) -> Store {
         var store = self

@@ -84,15 +84,5 @@ extension Record {
     fileprivate static let relocatedBytesMax = 16 << 10
 
     /// An equal record, in a new allocation unless it is large.
-    var relocated: Record {
-        guard byteCount <= Self.relocatedBytesMax else { return self }
-        return withBytes(from: 0, count: byteCount) { bytes in
-            let typeEnd = keyCount + contentTypeCount
-            return Record(
-                key: bytes.extracting(0..<keyCount), value: bytes.extracting(typeEnd..<bytes.count),
-                contentType: bytes.extracting(keyCount..<typeEnd), revision: revision,
-                createdRevision: createdRevision, version: version, expiry: expiry, stamp: stamp,
-                revisionSize: revisionSize)
-        }
-    }
+    var relocated: Record { byteCount <= Self.relocatedBytesMax ? copy() : self }
 }

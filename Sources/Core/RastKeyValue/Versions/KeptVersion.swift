@@ -135,12 +135,3 @@ extension VersionList {
         self.init(entries: entries, repeatsEnd: versions.last(where: \.hasRepeats)?.moment.revision ?? .empty)
     }
 }
-
-extension Record {
-    /// Creates a record that contains only a key.
-    init(name key: Span<UInt8>) {
-        self.init(
-            key: key, value: Span(), contentType: Span(), revision: .empty,
-            createdRevision: Revision(VersionMark.lost.rawValue), version: 0)
-    }
-}

@@ -54,21 +54,6 @@ public struct LeaderClock: Equatable, Sendable {
     }
 }
 
-extension Command {
-    /// The cluster time in a command, also within an author or a leader's clock; zero if it has none.
-    public static func stamp(of command: Span<UInt8>) -> ClusterTime {
-        // A string cannot contain this text, because its quotes would be escaped.
-        let opening = "{\"at\":".utf8
-        let start = command.indices.dropLast(opening.count).first { start in
-            zip(start..., opening).allSatisfy { command[$0] == $1 }
-        }
-        let digits = (start.map { $0 + opening.count..<command.count } ?? 0..<0).prefix(16)
-            .prefix { command[$0] &- UInt8(ascii: "0") < 10 }
-        let number: UInt64 = digits.reduce(0) { 10 * $0 + UInt64(command[$1] - UInt8(ascii: "0")) }
-        return ClusterTime(milliseconds: number <= Revision.largest.rawValue ? number : 0)
-    }
-}
-
 extension Store {
     /// The stamp of the changes of the entry that is being applied.
     @inline(__always)

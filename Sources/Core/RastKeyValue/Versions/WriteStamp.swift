@@ -26,3 +26,20 @@ public struct WriteStamp: Hashable, Sendable {
     /// A number of the store's ``WriterNames``; 0 for a change without a token.
     public var writer: UInt64 { rawValue & UInt64(Self.writerMax) }
 }
+
+/// The revision of a write, and its stamp. An unknown time stands for any earlier one.
+public struct WriteMoment: Hashable, Sendable {
+    public let revision: Revision
+    public let stamp: WriteStamp
+
+    public init(_ revision: Revision, _ stamp: WriteStamp = .unknown) {
+        (self.revision, self.stamp) = (revision, stamp)
+    }
+}
+
+extension Record {
+    public var moment: WriteMoment { WriteMoment(revision, stamp) }
+
+    /// The earliest moment at which the key may have been created.
+    var creation: WriteMoment { version > 1 ? WriteMoment(createdRevision) : moment }
+}

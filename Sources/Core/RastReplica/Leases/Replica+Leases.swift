@@ -55,7 +55,7 @@ extension Replica {
     /// The time until each lease expires without a further keepalive. Nil if this node does not lead.
     public var remainingTimes: (UInt64) -> Interval? {
         let (clock, now) = (leading.leaseClock, now)
-        let unloaded = clock?.isLoading == true ? store.forNewCluster() : nil
+        let unloaded = clock?.isLoading == true ? store.withoutPast : nil
         return { lease in
             let deadline =
                 clock?.deadline(lease) ?? unloaded?.lease(lease).flatMap { clock?.deadline(of: $0) }

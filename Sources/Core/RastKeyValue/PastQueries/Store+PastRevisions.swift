@@ -1,5 +1,4 @@
-// Reads at past revisions, and compaction (rule 24).
-internal import RastJSON
+// Reads the keys at past revisions from the watch history (rule 24).
 
 extension Store {
     /// The oldest revision at which keys can be read.
@@ -31,7 +30,7 @@ extension Store {
     ) throws(OperationFailure) -> Store {
         try checkReadable(at: past)
         var budget = ScanBudget(limit: scansMax)
-        var store = forNewCluster()
+        var store = withoutPast
         store.tree =
             isUndoingFaster(keys, at: past)
             ? try tree(at: past, in: keys.range, &budget)
@@ -92,52 +91,4 @@ extension Store {
         return tree
     }
 
-    /// Drops the history before a revision. Reads and watches can still begin at that revision.
-    ///
-    /// etcd's clients cannot know how much the limits have dropped. So from format 4 on, only an earlier
-    /// compaction refuses it.
-    mutating func compact(before first: Revision, _ at: ClusterTime) -> Reply {
-        advance(to: at)
-        guard first <= revision else { return finish(.refused, .failed(.futureRevision, at: nil)) }
-        let isRecorded = versions.summary != nil
-        guard first > (isRecorded ? history.lastCompaction ?? Revision(0) : oldestReadable) else {
-            return finish(.refused, .failed(.compacted, at: nil))
-        }
-        let count = history.count
-        if first > oldestReadable { history.compact(before: first) }
-        if isRecorded { history.lastCompaction = first }
-        if !rules.keepsVersionsPerFolder { hideStates(before: first) }
-        effort += (count - history.count) / 8
-        stateHash.mix(first.rawValue)
-        return finish(.compact, .none)
-    }
-
-    /// In format 4, a compaction also ends the past states that the kept versions have.
-    private mutating func hideStates(before first: Revision) {
-        // If the revision's event is gone, a later time stands in for its own.
-        var stamp = stamp(at: clusterTime)
-        history.forEach(after: .end(of: Revision(first.rawValue - 1))) { event in
-            stamp = event.record.stamp
-            return false
-        }
-        versions.hideStates(before: WriteMoment(first, stamp))
-    }
-}
-
-extension Command {
-    /// Appends a command that drops the history before a revision: `{"at":123456,"compact":7}`.
-    public static func appendCompact(before revision: Revision, at: ClusterTime, to out: inout [UInt8]) {
-        append(at: at, to: &out)
-        out.append(",\"compact\":", revision.rawValue)
-        out.append(UInt8(ascii: "}"))
-    }
-
-    /// Whether ``appendCompact(before:at:to:)`` has written the command, with any author or clock around it.
-    public static func isCompaction(_ command: Span<UInt8>) -> Bool {
-        var end = command.count
-        while end > 0, command[end &- 1] == UInt8(ascii: "}") { end &-= 1 }
-        while end > 0, command[end &- 1] &- UInt8(ascii: "0") < 10 { end &-= 1 }
-        guard end > 11, command[end &- 1] == UInt8(ascii: ":") else { return false }
-        return equals(command.extracting(end - 11..<end), ",\"compact\":")
-    }
 }

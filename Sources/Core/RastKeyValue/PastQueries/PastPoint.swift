@@ -1,0 +1,22 @@
+// Points in the store's past, as users name them (rule 40).
+
+/// The state after a revision, or after all writes up to a time since 1970.
+public enum PastPoint: Hashable, Sendable {
+    case revision(Revision)
+    case time(milliseconds: Int)
+
+    /// The end of a second.
+    public static func time(seconds: Int) -> PastPoint { .time(milliseconds: seconds * 1_000 + 999) }
+
+    /// The point that an entry of format 4 can name.
+    public var withoutFraction: PastPoint {
+        if case .time(let milliseconds) = self { .time(seconds: milliseconds / 1_000) } else { self }
+    }
+
+    func includes(_ moment: WriteMoment) -> Bool {
+        switch self {
+        case .revision(let revision): moment.revision <= revision
+        case .time(let milliseconds): Int(moment.stamp.milliseconds) <= milliseconds
+        }
+    }
+}

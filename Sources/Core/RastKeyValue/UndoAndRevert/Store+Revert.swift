@@ -1,0 +1,98 @@
+// Reverts keys to a past state, and decides which keys a revert leaves alone (rule 40).
+
+extension Store {
+    /// Whether a revert leaves a key alone that is or was this record.
+    func isLock(_ record: Record?) -> Bool {
+        record.map { $0.expiry != .none || rules.keepsVersionsPerFolder && $0.isTerraformLock } ?? false
+    }
+
+    /// The state that a revert or a diff assumes for a key that has the record `other` in the other state.
+    ///
+    /// A permanent key counts as new even if an expiring key had the same name before its creation. Otherwise
+    /// the store would have to remember the name of every key that has ever expired, and the expiries in
+    /// other folders would eventually prevent a revert.
+    func effectiveState(_ state: PastState, beside other: @autoclosure () -> Record?) -> PastState {
+        let since: Revision
+        switch state {
+        case .expiring(let revision): since = revision
+        case .record(let record) where record.expiry != .none: since = record.revision
+        case .record, .absent, .unknown: return state
+        }
+        guard rules.keepsSortedRuns, let other = other(), other.expiry == .none else { return state }
+        return other.createdRevision > since ? .absent : state
+    }
+
+    /// Whether a revert writes or deletes this key.
+    func revertWrites(_ key: ChangedKey) -> Bool {
+        let current = key.name.withKey { record($0) }
+        guard !isLock(current) else { return false }
+        guard case .record(let past) = key.past else { return key.past.isAbsent && current != nil }
+        return !isLock(past) && current?.hasContent(of: past) != true
+    }
+
+    /// ``isLock(_:)`` where the key's past state is lost. A lock changes twice as often as its state.
+    func isLock(_ current: Record?, withUnknownPast versions: [Record]) -> Bool {
+        current == nil ? versions.contains { isLock($0) } : isLock(current)
+    }
+
+    /// The store after `rast delete --prefix`, which takes several steps for many keys. It tells beforehand
+    /// whether a revert can undo that.
+    public func afterDeleting(_ range: KeyRange) -> Store {
+        var store = self
+        while store.count(in: range) > 0 {
+            var step = range
+            if store.count(in: range) > Transaction.changesMax {
+                var last: Record?
+                store.forEach(in: range, limit: Transaction.changesMax / 2) {
+                    last = $0
+                    return true
+                }
+                step.end = last.map { $0.key + [0] }
+            }
+            let newer = store.versions.lists.newerBytes
+            guard case .deleted = store.apply(step, clusterTime) else { break }
+            _ = store.versions.endEntry(beside: store.tree, newerBytesBefore: newer)
+            store = store.afterEviction
+            _ = store.versions.lists.mergeGaps(beside: store.tree)
+        }
+        return store
+    }
+
+    mutating func revert(_ range: KeyRange, to point: PastPoint, _ at: ClusterTime) -> Reply {
+        guard revision < .largest else { return malformed() }
+        advance(to: at)
+        effort += (history.count + tree.count(in: range)) / 8
+        let plan: RevertPlan
+        do throws(OperationFailure) {
+            plan = try RevertPlan(range, to: point, in: self, writesMax: Transaction.rangeChangesMax)
+        } catch {
+            return finish(.refused, .failed(error, at: nil))
+        }
+        guard plan.count <= Transaction.rangeChangesMax else {
+            return finish(.refused, .tooManyKeys(count: plan.count, at: nil))
+        }
+        return carryOut(plan)
+    }
+
+    mutating func carryOut(_ plan: RevertPlan) -> Reply {
+        var changeSet = makeChangeSet(now: clusterTime)
+        exchangeTrees(with: &changeSet)
+        for record in plan.restored { changeSet.restore(record) }
+        for record in plan.deleted { changeSet.delete(record.key) }
+        exchangeTrees(with: &changeSet)
+        commit(changeSet, .revert)
+        var reply = plan.reply
+        reply.revision = revision
+        return .reverted(reply)
+    }
+
+}
+
+extension StoreGrowth {
+    /// A revert or an undo. It restores only records that the versions or the events have.
+    public init(revertIn store: borrowing Store, idempotencyKey: IdempotencyKey?) {
+        self.init(idempotencyKey: idempotencyKey)
+        bytes = 1 + 2 * (store.versions.bytes + store.history.memoryBytes)
+        if idempotencyKey != nil { answerBytes += 2 * RevertReply.keyBytesMax }
+    }
+}

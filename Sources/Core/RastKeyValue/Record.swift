@@ -5,6 +5,28 @@
 /// A record never changes: each write creates a new one. So copies of the store, and other threads, may hold
 /// it. The conformance is unchecked because `ManagedBuffer` is not `Sendable`. Its memory is written only
 /// before its revision is committed.
+///
+/// ```
+/// offset  0          16        24         32        40       48      56       60     62     63     64
+///         ┌──────────┬─────────┬──────────┬─────────┬────────┬───────┬────────┬──────┬──────┬──────┬───────
+///         │ object   │ created │ revision │ version │ expiry │ stamp │ value  │ key  │ type │ size │ key,
+///         │ header   │ revision│          │ + size  │        │       │ count  │ count│ count│      │ type,
+///         └──────────┴─────────┴──────────┴─────────┴────────┴───────┴────────┴──────┴──────┴──────┴ value
+/// ```
+///
+/// ``revisionSize`` has its low 8 bits at offset 63, and its high 9 bits above the 55 bits of the version.
+///
+/// The store's keys are records with a version of 1 or more. Some other things are stored in the same form,
+/// so that they fit into a ``Tree`` or into a key's row in a snapshot. Only their owner interprets them:
+///
+/// | owner | the record stands for |
+/// | --- | --- |
+/// | ``Event`` | a removal, with the version 0 |
+/// | ``VersionMark`` | a version without a value, or a bare key |
+/// | ``VersionGap`` | a range of keys, in a snapshot |
+/// | ``Leases`` | a lease, by its id |
+/// | ``IdempotencyTable`` | a stored reply, by its idempotency key or slot |
+/// | ``WriterNames`` | the number of a token's name |
 public struct Record: @unchecked Sendable {
     @usableFromInline let storage: RecordStorage
 
@@ -45,14 +67,13 @@ public struct Record: @unchecked Sendable {
 
     /// Copies a key, its content type and value into one allocation.
     ///
-    /// Precondition: `key` has at most 4,104 bytes, `contentType` 255, and `value` 2^32−1. (Keys have up to
-    /// 4,096 bytes, and the indexes of expiring keys add a number of 8 bytes.)
+    /// Precondition: `key` has at most 4,096 bytes, `contentType` 255, and `value` 2^32−1.
     public init(
         key: Span<UInt8>, value: Span<UInt8>, contentType: Span<UInt8>,
         revision: Revision, createdRevision: Revision, version: UInt64, expiry: KeyExpiry = .none,
         stamp: WriteStamp = .unknown, revisionSize: Int = 0
     ) {
-        precondition(key.count <= Command.keyBytesMax + 8, "a key is too long")
+        precondition(key.count <= Command.keyBytesMax, "a key is too long")
         var header = RecordHeader(
             createdRevision: createdRevision, revision: revision, versionAndSize: version, expiry: expiry,
             stamp: stamp, valueCount: UInt32(value.count), keyCount: UInt16(key.count),

@@ -20,6 +20,9 @@ enum MemoryUse {
     /// A record's share of its tree node. A node has about 1,100 bytes, and 31 to 63 records.
     static let nodeBytesPerRecord = 32
 
+    /// A key's entry in an ``ExpiryIndex``. A leaf has about 1,100 bytes, and 32 to 64 entries.
+    static let expiryIndexBytes = 28
+
     /// A lease's deadline, which the leader keeps outside the store.
     static let leaseDeadlineBytes = 112
 
@@ -36,7 +39,7 @@ extension Record {
     /// Its part of ``Store/memoryBytes``, with its entry in the index of expiring keys.
     @inline(__always)
     var countedBytes: Int {
-        let indexBytes = expiry == .none ? 0 : StoreGrowth.expiryBytes(keyCount: keyCount)
+        let indexBytes = expiry == .none ? 0 : MemoryUse.expiryIndexBytes
         return memoryBytes + MemoryUse.nodeBytesPerRecord + indexBytes
     }
 }
@@ -152,7 +155,7 @@ public struct StoreGrowth: Hashable, Sendable {
             addPut(keyCount: key.count, byteCount: value?.count ?? 0, lifetime ?? .unbounded)
             answerBytes += Self.replyBytes + 6 * key.count
         case .setExpiry(let key, let lifetime):
-            if lifetime != .unbounded { bytes += Self.expiryBytes(keyCount: key.count) }
+            if lifetime != .unbounded { bytes += MemoryUse.expiryIndexBytes }
             answerBytes += Self.replyBytes + 6 * key.count
         case .add(let key, _, let lifetime):
             addPut(keyCount: key.count, byteCount: "text/plain\(Int64.min)".utf8.count, lifetime)
@@ -171,12 +174,7 @@ public struct StoreGrowth: Hashable, Sendable {
 
     private mutating func addPut(keyCount: Int, byteCount: Int, _ lifetime: Lifetime) {
         bytes += MemoryUse.record(keyCount + byteCount) + MemoryUse.nodeBytesPerRecord
-        if lifetime != .unbounded { bytes += Self.expiryBytes(keyCount: keyCount) }
-    }
-
-    /// The index entry of a key that expires.
-    fileprivate static func expiryBytes(keyCount: Int) -> Int {
-        MemoryUse.record(8 + keyCount) + MemoryUse.nodeBytesPerRecord
+        if lifetime != .unbounded { bytes += MemoryUse.expiryIndexBytes }
     }
 
     private static func answerBytes(_ idempotencyKey: IdempotencyKey?, replyBytes: Int) -> Int {

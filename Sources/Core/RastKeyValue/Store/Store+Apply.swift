@@ -191,7 +191,7 @@ extension Store {
                 key: key, value: value, contentType: contentType, revision: revision,
                 createdRevision: current?.createdRevision ?? revision, version: (current?.version ?? 0) + 1,
                 expiry: expiry, stamp: stamp)
-            if (current?.expiry ?? .none) != expiry { leases.updateIndexes(from: current, to: record) }
+            leases.updateIndexes(from: current, to: record)
             bytes += value.count - (current?.valueCount ?? -key.count)
             stateHash.mix(.put, index: appliedIndex, at: clusterTime)
             stateHash.mix(record)

@@ -11,7 +11,7 @@ public struct Relocation: Sendable {
 
     fileprivate enum RelocationPhase: Sendable {
         case keys(KeyRange)
-        case leases(tree: Int, KeyRange)
+        case leases(KeyRange)
         case replies(after: UInt64)
         case versions(chunk: Int)
         case events(after: EventID)
@@ -28,11 +28,10 @@ extension Store {
     public mutating func relocate(_ relocation: inout Relocation) -> Bool {
         switch relocation.phase {
         case .keys(let range):
-            relocation.phase = tree.relocate(range).map { .keys($0) } ?? .leases(tree: 0, .all)
-        case .leases(Leases.treeCount, _): relocation.phase = .replies(after: 0)
-        case .leases(let number, let range):
-            let rest = leases.relocate(tree: number, range)
-            relocation.phase = .leases(tree: rest == nil ? number + 1 : number, rest ?? .all)
+            let rest = tree.relocate(range) { leases.updateIndexes(from: $0, to: $0) }
+            relocation.phase = rest.map { .keys($0) } ?? .leases(.all)
+        case .leases(let range):
+            relocation.phase = leases.relocate(range).map { .leases($0) } ?? .replies(after: 0)
         case .replies(let index):
             let last = storedReplies.relocate(after: index)
             relocation.phase = last.map { .replies(after: $0) } ?? .versions(chunk: 0)
@@ -65,8 +64,9 @@ extension Event {
 }
 
 extension Tree {
-    /// Moves the first records of a range. Returns the rest of the range, or nil if nothing was left.
-    mutating func relocate(_ range: KeyRange) -> KeyRange? {
+    /// Moves the first records of a range, and calls `moved` with each copy. Returns the rest of the range,
+    /// or nil if nothing was left.
+    mutating func relocate(_ range: KeyRange, moved: (Record) -> Void) -> KeyRange? {
         var records: [Record] = []
         var bytes = 0
         forEach(in: range, limit: EventHistory.chunkEvents) { record in
@@ -74,7 +74,10 @@ extension Tree {
             bytes += min(record.byteCount, Record.relocatedBytesMax)
             return bytes < EventHistory.chunkBytes
         }
-        for record in records { put(record.relocated) }
+        for copy in records.lazy.map(\.relocated) {
+            put(copy)
+            moved(copy)
+        }
         return records.last.map { range.after($0.key) }
     }
 }

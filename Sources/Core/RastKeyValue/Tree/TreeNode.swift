@@ -28,6 +28,18 @@ struct TreeNodeHeader {
 /// It therefore also stores *second heads*, the next eight bytes of each key. Only about one node in 40 is an
 /// inner one, so they cost little memory.
 ///
+/// ```
+/// offset  0        16       120        624          1,128         1,640             2,144
+///         ┌────────┬────────┬──────────┬────────────┬─────────────┬─────────────────┐
+///         │ object │ node   │ 63 heads │ 63 records │ 64 children │ 63 second heads │
+///         │ header │ header │          │            │             │                 │
+///         └────────┴────────┴──────────┴────────────┴─────────────┴─────────────────┘
+///                                                   └ a leaf ends here
+/// ```
+///
+/// For example, a leaf with `app/db/host` and `app/db/port` has the prefix `app/db/`, and the heads `host` and
+/// `port`, each padded with zeros.
+///
 /// A node may be modified only while `isKnownUniquelyReferenced` is true for it; see ``Tree``.
 final class TreeNode: ManagedBuffer<TreeNodeHeader, UInt64> {
     /// The maximum number of records. It is odd, so that a full node splits into two equal halves and one

@@ -35,16 +35,15 @@ public struct Lease: Hashable, Sendable {
 struct Leases: Sendable {
     /// By id: time to live, number of keys, and creator.
     private var leasesByID = Tree()
-    /// Lease id and key, for each key with a lease.
-    private var keysByLease = Tree()
-    /// Expiry time and key, for each key with a TTL.
-    private var keysByExpiry = Tree()
+    private var keysByLease = ExpiryIndex()
+    /// The keys with a TTL.
+    private var keysByExpiry = ExpiryIndex()
 
     var count: Int { leasesByID.count }
     /// The memory of the trees, and of the leader's deadlines for these leases, in bytes.
     var memoryBytes: Int {
-        leasesByID.memoryBytes + keysByLease.memoryBytes + keysByExpiry.memoryBytes + leasesByID.count
-            * MemoryUse.leaseDeadlineBytes
+        leasesByID.memoryBytes + leasesByID.count * MemoryUse.leaseDeadlineBytes
+            + (keysByLease.count + keysByExpiry.count) * MemoryUse.expiryIndexBytes
     }
 
     func lease(_ id: UInt64) -> Lease? { leasesByID.record(Leases.bytes(id).span).map(Leases.lease) }
@@ -55,11 +54,16 @@ struct Leases: Sendable {
         leasesByID.forEach(in: id == 0 ? .all : start) { body(Leases.lease($0)) }
     }
 
+    /// Calls `body` with the keys of a lease from `start` on, in byte order, until it returns false.
+    private func forEachKey(of id: UInt64, from start: [UInt8] = [], _ body: ([UInt8]) -> Bool) {
+        keysByLease.forEach(from: KeyExpiry(lease: id), key: start) { $0.lease == id && body($0.key) }
+    }
+
     /// The keys attached to a lease, in byte order.
     func keys(of id: UInt64) -> [[UInt8]] {
         var keys: [[UInt8]] = []
-        keysByLease.forEach(in: KeyRange(prefix: Leases.bytes(id))) {
-            keys.append([UInt8]($0.key.dropFirst(8)))
+        forEachKey(of: id) {
+            keys.append($0)
             return true
         }
         return keys
@@ -67,27 +71,26 @@ struct Leases: Sendable {
 
     /// Whether all keys of a lease are covered. It reads one key for each range that contains any.
     func hasKeys(of id: UInt64, onlyIn coverage: KeyCoverage) -> Bool {
-        let prefix = Leases.bytes(id)
-        var rest = KeyRange(prefix: prefix)
+        var start: [UInt8] = []
         while true {
             var next: [UInt8]?
-            keysByLease.forEach(in: rest) {
-                next = [UInt8]($0.key.dropFirst(prefix.count))
+            forEachKey(of: id, from: start) {
+                next = $0
                 return false
             }
             guard let next else { return true }
             guard let range = coverage.range(around: next) else { return false }
             guard let end = range.end else { return true }
-            rest.start = prefix + end
+            start = end
         }
     }
 
     /// The keys with a TTL that have expired at `now`, earliest first, at most `limit`.
     func expired(by now: ClusterTime, limit: Int) -> [[UInt8]] {
         var keys: [[UInt8]] = []
-        let end = Leases.bytes(now.milliseconds + 1)
-        keysByExpiry.forEach(in: KeyRange(start: [], end: end), limit: limit) {
-            keys.append([UInt8]($0.key.dropFirst(8)))
+        keysByExpiry.forEach(from: .none) { record in
+            guard keys.count < limit, let end = record.expiry.end, end <= now else { return false }
+            keys.append(record.key)
             return true
         }
         return keys
@@ -96,20 +99,15 @@ struct Leases: Sendable {
     /// The earliest expiry time of a key with a TTL.
     var nextExpiry: ClusterTime? {
         var first: ClusterTime?
-        keysByExpiry.forEach(in: .all, limit: 1) {
-            first = ClusterTime(milliseconds: Leases.number($0.key.prefix(8)))
+        keysByExpiry.forEach(from: .none) {
+            first = $0.expiry.end
             return false
         }
         return first
     }
 
-    static let treeCount = 3
-
-    /// See ``Tree/relocate(_:)``.
-    mutating func relocate(tree number: Int, _ range: KeyRange) -> KeyRange? {
-        if number == 0 { return leasesByID.relocate(range) }
-        return number == 1 ? keysByLease.relocate(range) : keysByExpiry.relocate(range)
-    }
+    /// See ``Tree/relocate(_:moved:)``.
+    mutating func relocate(_ range: KeyRange) -> KeyRange? { leasesByID.relocate(range) { _ in } }
 
     /// Why a write cannot attach its key to a lease.
     enum AttachError: Error { case leaseNotFound, leaseFull }
@@ -140,30 +138,27 @@ struct Leases: Sendable {
     /// Removes a lease, but not its keys.
     mutating func remove(_ id: UInt64) { leasesByID.remove(Leases.bytes(id).span) }
 
-    /// Updates the indexes after a key's record was added, replaced or removed.
+    /// Must follow each change of a key's record, even if its expiry stays the same, because the indexes
+    /// would otherwise keep the old record in memory.
+    @inline(__always)
     mutating func updateIndexes(from old: Record?, to new: Record?) {
         let (before, after) = (old?.expiry ?? .none, new?.expiry ?? .none)
-        if before == after { return }
-        if let old { removeEntry(old, before) }
-        if let new { addEntry(new, after) }
+        if let old, before != .none, before != after { removeEntry(old) }
+        if let new, after != .none { putEntry(new, isNew: before != after) }
     }
 
-    private mutating func addEntry(_ record: Record, _ expiry: KeyExpiry) {
-        if let end = expiry.end {
-            keysByExpiry.put(Leases.entry(end.milliseconds, record))
-        } else if expiry != .none {
-            keysByLease.put(Leases.entry(expiry.lease, record))
-            count(expiry.lease, by: 1)
-        }
+    @inline(never)
+    private mutating func putEntry(_ record: Record, isNew: Bool) {
+        guard record.lease != 0 else { return keysByExpiry.put(record) }
+        keysByLease.put(record)
+        if isNew { count(record.lease, by: 1) }
     }
 
-    private mutating func removeEntry(_ record: Record, _ expiry: KeyExpiry) {
-        if let end = expiry.end {
-            Leases.entry(end.milliseconds, record).withKey { _ = keysByExpiry.remove($0) }
-        } else if expiry != .none {
-            Leases.entry(expiry.lease, record).withKey { _ = keysByLease.remove($0) }
-            count(expiry.lease, by: -1)
-        }
+    @inline(never)
+    private mutating func removeEntry(_ record: Record) {
+        guard record.lease != 0 else { return keysByExpiry.remove(record) }
+        keysByLease.remove(record)
+        count(record.lease, by: -1)
     }
 
     /// Adds `change` to the number of a lease's keys, if the lease exists.
@@ -174,7 +169,11 @@ struct Leases: Sendable {
 
     private mutating func set(_ id: UInt64, _ ttlMilliseconds: UInt64, keyCount: Int, _ creator: [UInt8]) {
         let value = Leases.bytes(ttlMilliseconds) + Leases.bytes(UInt64(keyCount)) + creator
-        leasesByID.put(Leases.record(Leases.bytes(id), value))
+        let key = Leases.bytes(id)
+        leasesByID.put(
+            Record(
+                key: key.span, value: value.span, contentType: Span(), revision: .empty,
+                createdRevision: .empty, version: 1))
     }
 }
 
@@ -184,17 +183,6 @@ extension Leases {
         return Lease(
             id: number(record.key[...]), ttlMilliseconds: number(value.prefix(8)),
             keyCount: Int(number(value[8..<16])), creator: Array(value[16...]))
-    }
-
-    /// An entry of `keysByLease` or `keysByExpiry`.
-    private static func entry(_ number: UInt64, _ record: Record) -> Record {
-        Leases.record(bytes(number) + record.key, [])
-    }
-
-    private static func record(_ key: [UInt8], _ value: [UInt8]) -> Record {
-        Record(
-            key: key.span, value: value.span, contentType: Span(), revision: .empty,
-            createdRevision: .empty, version: 1)
     }
 
     /// The number in big-endian bytes, which sort as the numbers do.

@@ -759,15 +759,15 @@ paths:
               schema: { $ref: '#/components/schemas/Status' }
               example:
                 node: { id: 1, url: 'http://127.0.0.1:8001', version: 0.10.0, uptimeSeconds: 4021, time: '2027-01-04T09:30:00.000Z', role: leader, condition: whole }
-                cluster: { id: 9f2c41d07ab35e88, leader: { id: 1, url: 'http://127.0.0.1:8001' }, term: 4, nextMemberId: 5, format: { active: 10, supported: 10, heldBackBy: [] } }
+                cluster: { id: 9f2c41d07ab35e88, leader: { id: 1, url: 'http://127.0.0.1:8001' }, term: 4, nextMemberId: 5, format: { active: 11, supported: 11, heldBackBy: [] } }
                 raft: { commitIndex: 1204, appliedIndex: 1204, firstIndex: 1, lastIndex: 1205, snapshotIndex: 0, lastLeaderContactMs: 0 }
                 store: { revision: 1198, keys: 266, bytes: 48213, leases: 0, watchers: 0, memoryBytes: 78480, maxBytes: 11811160064, full: false, idempotencyBytes: 674, idempotencyMaxBytes: 6207567872 }
                 disk: { logBytes: 402113, snapshotBytes: 0, freeBytes: 52000000000, reserveBytes: 67108864 }
                 access: { requiresTokens: false, tokens: 0, serveOptions: [] }
                 members:
-                  - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, healthy: true, full: false, matchIndex: 1205, lag: 0, syncMs: 0.612, format: 10 }
-                  - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 1204, lag: 1, rttMs: 0.342, syncMs: 0.587, format: 10 }
-                  - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, healthy: false, full: false, matchIndex: 260, lag: 945, rttMs: 0.319, format: 10 }
+                  - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, healthy: true, full: false, matchIndex: 1205, lag: 0, syncMs: 0.612, format: 11 }
+                  - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 1204, lag: 1, rttMs: 0.342, syncMs: 0.587, format: 11 }
+                  - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, healthy: false, full: false, matchIndex: 260, lag: 945, rttMs: 0.319, format: 11 }
                 warnings:
                   - { code: member_down, severity: warning, member: 3, message: 'Node 3 is unreachable. Start it or check the network. If the machine is permanently lost, replace it:', command: rast members replace 3 --url URL }
         default: { $ref: '#/components/responses/Problem' }
@@ -1553,9 +1553,9 @@ paths:
               schema: { $ref: '#/components/schemas/Members' }
               example:
                 members:
-                  - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, healthy: true, full: false, matchIndex: 12, lag: 0, format: 10 }
-                  - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 12, lag: 0, rttMs: 0.412, format: 10 }
-                  - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, healthy: true, full: false, matchIndex: 12, lag: 0, rttMs: 0.371, format: 10 }
+                  - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, healthy: true, full: false, matchIndex: 12, lag: 0, format: 11 }
+                  - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 12, lag: 0, rttMs: 0.412, format: 11 }
+                  - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, healthy: true, full: false, matchIndex: 12, lag: 0, rttMs: 0.371, format: 11 }
         default: { $ref: '#/components/responses/Problem' }
     head: { tags: [node], operationId: headMembers, summary: The headers of the list, parameters: [{ $ref: '#/components/parameters/Timeout' }, { $ref: '#/components/parameters/Redirect' }], responses: { '200': { description: The members. }, default: { description: 'As for `GET`, without a body.' } } }
     post:
@@ -1671,9 +1671,9 @@ paths:
               schema: { $ref: '#/components/schemas/Members' }
               example:
                 members:
-                  - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, healthy: true, full: false, matchIndex: 1205, lag: 0, format: 10 }
-                  - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 1205, lag: 0, rttMs: 0.342, format: 10 }
-                  - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, healthy: true, full: false, matchIndex: 1205, lag: 0, rttMs: 0.342, format: 10 }
+                  - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, healthy: true, full: false, matchIndex: 1205, lag: 0, format: 11 }
+                  - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 1205, lag: 0, rttMs: 0.342, format: 11 }
+                  - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, healthy: true, full: false, matchIndex: 1205, lag: 0, rttMs: 0.342, format: 11 }
                   - { id: 4, url: 'http://127.0.0.1:8004', peerUrl: 'http://127.0.0.1:8004', role: learner, self: false, healthy: false, rising: true, replaces: 3, started: false }
         '307': { $ref: '#/components/responses/NotLeader' }
         '400': { $ref: '#/components/responses/BadRequest' }
@@ -1711,9 +1711,9 @@ paths:
               schema: { $ref: '#/components/schemas/Members' }
               example:
                 members:
-                  - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, full: false, format: 10 }
-                  - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, format: 10 }
-                  - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, format: 10 }
+                  - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, full: false, format: 11 }
+                  - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, format: 11 }
+                  - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, format: 11 }
         '307': { $ref: '#/components/responses/NotLeader' }
         '400': { $ref: '#/components/responses/BadRequest' }
         '403': { $ref: '#/components/responses/CrossOrigin' }
@@ -2303,9 +2303,9 @@ components:
           schema: { $ref: '#/components/schemas/Members' }
           example:
             members:
-              - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, healthy: true, full: false, matchIndex: 1205, lag: 0, format: 10 }
-              - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 1205, lag: 0, rttMs: 0.342, format: 10 }
-              - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, healthy: true, full: false, matchIndex: 1205, lag: 0, rttMs: 0.342, format: 10 }
+              - { id: 1, url: 'http://127.0.0.1:8001', peerUrl: 'http://127.0.0.1:8001', role: voter, self: true, healthy: true, full: false, matchIndex: 1205, lag: 0, format: 11 }
+              - { id: 2, url: 'http://127.0.0.1:8002', peerUrl: 'http://127.0.0.1:8002', role: voter, self: false, healthy: true, full: false, matchIndex: 1205, lag: 0, rttMs: 0.342, format: 11 }
+              - { id: 3, url: 'http://127.0.0.1:8003', peerUrl: 'http://127.0.0.1:8003', role: voter, self: false, healthy: true, full: false, matchIndex: 1205, lag: 0, rttMs: 0.342, format: 11 }
     MemberNotFound:
       description: There is no such member.
       content:

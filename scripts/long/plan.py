@@ -83,7 +83,7 @@ GROUPS = {
         Command("workflow", 5, ".build-tools/actionlint/bin/actionlint", ["actionlint", "setup"]),
         acceptance("upgrade", 10, 'operations/try-upgrade --old "$OLD_PROGRAM"', "old-program"),
         acceptance("client-upgrade", 10, 'clients/check-stress --seed "$SEED" --old "$OLD_PROGRAM"', "old-program"),
-        Command("record", 5, 'Tests/Releases/record "$PROGRAM" format-10 --output "$TMPDIR"', ["setup", "program"]),
+        Command("record", 5, 'Tests/Releases/record "$PROGRAM" format-11 --output "$TMPDIR"', ["setup", "program"]),
         acceptance("back-to-etcd", 15, "manual/check-manual --etcd"),
         acceptance("terraform", 15, 'manual/try-terraform --program "$PWD/.build-tools/opentofu/bin/tofu"',
                    "opentofu"),

@@ -26,7 +26,7 @@ public struct FormatVersion: Hashable, Comparable, Sendable, CustomStringConvert
     /// The format of a membership without a roster. It also stands for a format that is not known yet.
     @inlinable public static var first: Self { Self(1) }
     /// The newest format of the previous release. Older formats are only replayed.
-    @inlinable public static var oldestServed: Self { Self(9) }
+    @inlinable public static var oldestServed: Self { Self(10) }
     /// The newest format that this program reads and writes.
-    @inlinable public static var newest: Self { Self(10) }
+    @inlinable public static var newest: Self { Self(11) }
 }

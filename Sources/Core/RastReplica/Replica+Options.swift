@@ -60,8 +60,6 @@ extension Replica {
         public var replyBytes = defaultReplyBytes
         /// The memory for the last versions of keys. A majority's applies (rule 40).
         public var versionBytesMax = Versions.defaultBytesMax
-        /// The versions may exceed their budget by this much before writes wait for their eviction (rule 50).
-        public var evictionSlackBytes = 8 << 20
         /// The most keys that the range deletes and other bulk writes in flight change, unless one alone
         /// does.
         public var bulkKeysMax = Transaction.changesMax

@@ -11,8 +11,8 @@ from collections.abc import Callable
 
 from lib.cluster import NODES, Cluster, free_port, wait_until
 
-# The folders that the workers use. Nodes of 0.9.0 require grants for the queues of locks too.
-FOLDERS = ["count/", "election/", "election-queue/", "lock/", "lock-queue/", "pair/", "quiet/", "services/"]
+# The folders that the workers use. They list the queues of locks, to count the waiters.
+FOLDERS = ["count/", "election/", "lock/", "lock-queue/", "pair/", "quiet/", "services/"]
 
 
 class Relay:

@@ -375,7 +375,7 @@ extension CLI {
             let (shell, port) = (try session(), try Ports.free(1)[0])
             try shell.run("rast put app/color good && rast backup b.gz && rast restore b.gz --data restored")
             try shell.start(
-                "rast serve --data restored --listen 127.0.0.1:\(port)", until: "format 10 is active")
+                "rast serve --data restored --listen 127.0.0.1:\(port)", until: "format 11 is active")
             shell.profile = "export RAST_ENDPOINTS=http://127.0.0.1:\(port)"
             try shell.run("rast put app/color wrong && rast get app/color --at 2", 0, "good")
             try shell.run("rast revert app/color --to 2 && rast get app/color", 0, "good")

@@ -5,22 +5,22 @@ import Testing
 extension CLI {
     @Suite("Flags for members", .serialized)
     struct MemberFlags {
-        @Test("--hold-format keeps all directories in format 9 until it is removed")
+        @Test("--hold-format keeps all directories in format 10 until it is removed")
         func holdFormat() throws {
             try withCluster(isStarted: false) { cluster in
                 func isMarked(_ id: Int) -> Bool {
                     let text = try? String(contentsOfFile: cluster[id].data + "/rast.json", encoding: .utf8)
-                    return text?.contains("\"format\":10") == true
+                    return text?.contains("\"format\":11") == true
                 }
-                try cluster.start(3, ["--hold-format", "9"])
+                try cluster.start(3, ["--hold-format", "10"])
                 try cluster.start()
                 try cluster.store(1, "a")
-                try #require(cluster.logs(1, "format 9 is active"))
+                try #require(cluster.logs(1, "format 10 is active"))
                 #expect(!cluster.ids.contains(where: isMarked))
                 cluster.kill(3)
                 try cluster.start(3)
                 #expect(Clock.poll(seconds: 20) { cluster.ids.allSatisfy(isMarked) })
-                #expect(cluster.logs(2, "format 10 is active"))
+                #expect(cluster.logs(2, "format 11 is active"))
             }
         }
 
@@ -47,7 +47,7 @@ extension CLI {
             "flags that cannot work together are refused",
             arguments: [
                 ("--role learner", "needs --join"), ("--role boss", "learner or voter"),
-                ("--hold-format 8", "at least 9"), ("--join nowhere", "expects a URL"),
+                ("--hold-format 9", "at least 10"), ("--join nowhere", "expects a URL"),
                 ("--auto-join --join http://127.0.0.1:1", "omit --join"),
                 ("--auto-join --peers 2=http://127.0.0.1:1", "needs --id"),
                 ("--id 4 --peers 1=http://127.0.0.1:1", "--auto-join"),

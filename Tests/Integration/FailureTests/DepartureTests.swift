@@ -16,7 +16,7 @@ extension Failures {
         private func startThree(in cluster: TestCluster, wait: String = "5m") throws {
             for id in 1...3 { try start(id, in: cluster, wait: wait) }
             try cluster.store(1, "a")
-            for id in 1...3 { try #require(cluster.logs(id, "format 10 is active", seconds: 20)) }
+            for id in 1...3 { try #require(cluster.logs(id, "format 11 is active", seconds: 20)) }
         }
 
         @Test("a node that the quorum needs says why it waits, and stops when the other one is back")
@@ -77,7 +77,7 @@ extension Failures {
                 for id in 1...3 { try start(id, in: cluster, with: []) }
                 try start(4, in: cluster, with: ["--auto-join", "--leader-priority", "0"])
                 try cluster.expectMembers("1 2 3 4", at: 4)
-                try #require(cluster.logs(1, "format 10 is active", seconds: 20))
+                try #require(cluster.logs(1, "format 11 is active", seconds: 20))
                 try cluster.ready([4])
                 cluster.signal(4, SIGTERM)
                 try #require(cluster.waitForExit(4, seconds: 20) == 0)

@@ -20,10 +20,9 @@ struct BulkWriteTests {
 
     init() throws { try self.init(budget: 10_000) }
 
-    private init(budget: Int, hasLeases: Bool = false, heldFormat: FormatVersion? = nil) throws {
+    private init(budget: Int, hasLeases: Bool = false) throws {
         cluster = try ThreeNodes {
-            $0.heldFormat = heldFormat
-            ($0.versionBytesMax, $0.evictionSlackBytes, $0.bulkKeysMax) = (budget, 4_000, Self.keysPerFolder)
+            ($0.versionBytesMax, $0.bulkKeysMax) = (budget, Self.keysPerFolder)
         }
         cluster.run(milliseconds: 3_000)
         leader = try #require(cluster.leader)
@@ -116,20 +115,6 @@ struct BulkWriteTests {
         _ = removeAll(.revert)
         cluster.run(milliseconds: 1_000)
         #expect(hasSentBetween && store.count == 0)
-    }
-
-    @Test("in format 9, the next one waits for a short eviction, while small writes continue")
-    func awaitsEviction() throws {
-        let test = try Self(budget: 10_000, heldFormat: FormatVersion(9))
-        let (clients, leader) = (test.removeAll(.prefix), test.leader)
-        test.cluster.isCut = { leader.service.replica.isEvictionBehind }
-        test.cluster.run(milliseconds: 100)
-        try #require(test.store.count == 5 * Self.keysPerFolder)
-        #expect(try leader.metric("rast_writes_waiting") == 5)
-        #expect(test.lastIndex == leader.service.replica.applied + 16)
-        test.send("PUT /kv/small", "1")
-        #expect(test.lastIndex == leader.service.replica.applied + 17)
-        withExtendedLifetime(clients) {}
     }
 
     @Test("the versions are limited with a small budget, and without one", arguments: [0, 10_000])

@@ -209,8 +209,6 @@ struct LockRouteTests {
         for id in [7, 900, 80] { try grant(id) }
         try hold("/lock/a?lease=7")
         try node.ask("PUT /kv/lock/a?lease=7", "rewritten")
-        // A node of 0.9.0 leaves the holder its place.
-        try node.ask("PUT /kv/lock-queue/a/7?lease=7", "")
         let waiters = try [waiter("wait=5m&lease=900", value: "b"), waiter("wait=5m&lease=80", value: "c")]
         node.wait(for: .milliseconds(2_000))
         let text = try node.ask("GET /lock/a").text
@@ -360,22 +358,6 @@ struct LockRouteTests {
         #expect(try node.ask("DELETE /leases/900", as: job).status == 200)
         try node.ask("DELETE /leases/\(lease)", as: admin)
         #expect(try clients.map { try $0.response()?.status } == [409, 201])
-    }
-
-    @Test("in format 9, a token without a grant on the queue is refused before it joins")
-    func keyGrantInFormat9() throws {
-        var settings = FrontendSettings(node: NodeID(1))
-        settings.access.isAudited = true
-        let held = try LocalNode(settings, configure: { $0.heldFormat = FormatVersion(9) })
-        held.wait(for: .milliseconds(5_000))
-        try #require(held.service.state.format == FormatVersion(9))
-        let admin = try held.createToken(#"{"name":"root","admin":true}"#, as: "")
-        let key = #"{"prefix":"lock/a","exact":true,"read":true,"write":true}"#
-        let queue = #"{"prefix":"lock-queue/a/","read":true,"write":true}"#
-        let partial = try held.createToken(#"{"name":"partial","grants":[\#(key)]}"#, as: admin)
-        let full = try held.createToken(#"{"name":"full","grants":[\#(key),\#(queue)]}"#, as: admin)
-        #expect(try held.ask("POST /lock/a", "", as: partial).status == 403)
-        #expect(try held.ask("POST /lock/a", "", as: full).status == 201)
     }
 
     @Test("a token cannot use another lock or a foreign lease, and its revocation ends its wait")

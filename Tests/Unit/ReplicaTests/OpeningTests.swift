@@ -34,7 +34,7 @@ struct OpeningTests {
 
     @Test(
         "all members activate the newest format, and replace the old log",
-        arguments: 1...8 as ClosedRange<UInt64>)
+        arguments: 1...9 as ClosedRange<UInt64>)
     func activates(format: UInt64) throws {
         var network = try opening(format)
         network.losesAnnouncements = []

@@ -4,7 +4,7 @@ public import RastKeyValue
 /// The key of a lock, and the places of its waiters.
 ///
 /// For `lock/a`, the waiter with lease 7 has the place `lock-queue/a/7`. Waiters are ordered by the creation
-/// of their places. Nodes and clients of 0.9.0 use the same keys, but holders keep their place.
+/// of their places.
 public struct LockQueue: Sendable {
     public let key: [UInt8]
     /// The prefix of the places.
@@ -57,12 +57,11 @@ public struct LockQueue: Sendable {
         return store.lastCreated(in: places, by: last, visits: &visits) { isPlace($0) }
     }
 
-    /// The places in arrival order, except for one that the holder has kept.
+    /// The places in arrival order.
     public func waiters(in store: Store) -> [Record] {
-        let holdersLease = holder(in: store)?.lease
         var waiters: [Record] = []
         store.forEach(in: places) { record in
-            if isPlace(record), record.lease != holdersLease { waiters.append(record) }
+            if isPlace(record) { waiters.append(record) }
             return true
         }
         return waiters.sorted { $0.createdRevision < $1.createdRevision }

@@ -79,7 +79,7 @@ extension ResponseWriter {
             return refuse(tooMany: store.count(in: request.range))
         }
         let point = request.isAfterDelete ? .revision(store.revision) : request.point
-        let planned = request.isAfterDelete ? store.afterDeleting(request.range) : store.afterEviction
+        let planned = request.isAfterDelete ? store.afterDeleting(request.range) : store
         do throws(OperationFailure) {
             let plan = try RevertPlan(request.range, to: point, in: planned, now: wallClockSeconds)
             var reply = plan.reply

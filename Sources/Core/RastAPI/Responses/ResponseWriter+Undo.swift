@@ -58,12 +58,7 @@ extension Refusal {
                 410, .compacted,
                 "Revision \(revision) is from before the cluster was restored, was upgraded, or imported "
                     + "keys from etcd, so it cannot be undone. Nothing was changed. \(revert)")
-        case .tooManyScans(let revision):
-            self.init(
-                422, .tooManyKeys,
-                "Revision \(revision) is older than the watch history, and the store has too many keys to "
-                    + "search for it. Nothing was changed. \(revert)")
-        case .tooManyKeys:
+        case .tooManyKeys, .tooManyScans:
             self.init(
                 422, .tooManyKeys,
                 "An undo changes at most \(Transaction.rangeChangesMax) keys, and these revisions changed "

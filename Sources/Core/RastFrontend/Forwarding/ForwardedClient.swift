@@ -2,7 +2,7 @@
 internal import RastCollections
 internal import RastService
 
-/// The sender of a forwarded request. Releases before 0.9.0 write and read only the low 32 bits, the host.
+/// The sender of a forwarded request.
 struct ForwardedClient {
     let host: ClientID
     /// A hash of the connection to the follower, or 0. The leader keeps the order of the writes that share

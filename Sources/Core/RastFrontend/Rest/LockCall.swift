@@ -71,11 +71,6 @@ final class LockCall: CallHandler {
         let (body, bytes) = (call.body, call.body.bytes)
         let lock = try LockRequest(
             call.request, key: call.key.copied, value: bytes.span.extracting(body.range))
-        // A leader of 0.9.0 would let a token without this grant join the queue, but neither take the lock
-        // nor revoke its lease.
-        if call.service.format == FormatVersion(9) {
-            try call.caller?.token?.require(.prefix(lock.queue.prefix, .readAndWrite))
-        }
         let handler = LockCall(lock, at: call.now)
         guard call.changes.mayWait(on: nil) else { return }
         guard call.reserve(parsedBytes: 0, isLasting: handler.waits) else { throw .bodyMemoryFull }

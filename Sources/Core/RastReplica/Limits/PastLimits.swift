@@ -188,22 +188,24 @@ extension Replica {
 
     /// Proposes this leader's limits of the store, if that has others: they are part of the state (rule 20).
     ///
-    /// It does so when its first entry is applied, and again when the disks call for it. Each such entry
-    /// also evicts versions, so it repeats them until the versions fit their budget.
+    /// It does so when its first entry is applied, and again when the disks call for it.
     mutating func proposePastLimitsIfDue() {
-        // A higher budget of versions can wait for the next write, whose clock carries it.
-        let hasTooManyVersions = excessVersionBytes > 0
         guard store.historyLimits != past.history || hasTooManyVersions, applied >= leading.limitsEntry,
             mayProposeUpkeep, raft.log.term(at: applied) == raft.term,
             !raft.lacksDiskSpace || hasTooManyVersions
                 || store.history.memoryBytes > past.history.memoryBytes
         else { return }
-        for _ in 0..<evictionEntryCount {
-            // The entry is refused during a leadership transfer. If that fails, the leader proposes again.
-            guard let entry = proposeEntry() else { return }
-            append(at: entry) { [limits = past.history] in Command.append(limits, at: $0, to: &$1) }
-            leading.limitsEntry = entry.index
-        }
+        // The entry is refused during a leadership transfer. If that fails, the leader proposes again.
+        guard let entry = proposeEntry() else { return }
+        append(at: entry) { [limits = past.history] in Command.append(limits, at: $0, to: &$1) }
+        leading.limitsEntry = entry.index
+    }
+
+    /// Whether the versions exceed a lowered budget that the store does not have yet. The leader's clock
+    /// carries the budget into the log, so any other change of it can wait for the next write.
+    private var hasTooManyVersions: Bool {
+        wallClock != nil && store.versions.summary?.bytesMax ?? 0 > past.versionBytes
+            && store.versions.bytes > past.versionBytes
     }
 
     // Warnings ----------------------------------------------------------------------------------------------

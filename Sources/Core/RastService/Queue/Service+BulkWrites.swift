@@ -1,4 +1,4 @@
-// Writes that change many keys wait until the eviction of versions has caught up (rule 50).
+// Writes that change many keys wait for each other, and small writes pass them (rule 50).
 internal import RaftCore
 internal import RastAPI
 internal import RastKeyValue
@@ -8,20 +8,18 @@ internal import RastReplica
 /// change more than a few keys.
 ///
 /// Such a request has a few bytes, so the ``WriteWindow`` would admit thousands of them together. But each
-/// may delete 100,000 keys, whose versions take three times the memory of small keys. An entry does only a
-/// bounded part of the eviction, and the leader's later entries do the rest. Without a limit, a script could
-/// turn a full store into versions before any is evicted.
+/// may change 100,000 keys, and a node does nothing else while it applies one. An entry cannot be overtaken
+/// once it is in the log, so every later write and linearizable read would wait for the whole series.
 ///
 /// So a bulk write has a *weight*: its cost, plus that of one operation for each key in its ``WriteScope``.
 /// The bulk writes in flight are either a single one, or together weigh no more than
-/// ``Replica/Options/bulkKeysMax`` keys. A leader also begins none while its eviction is behind. All members
-/// apply the same log, so this limits the versions of followers too, and those of a replay after a restart.
+/// ``Replica/Options/bulkKeysMax`` keys.
 ///
 /// Other writes pass this queue, unless an earlier write of their connection waits in it. A follower limits
 /// its own bulk writes in flight as well. Otherwise they would fill its window while they wait at the leader.
 ///
-/// For example, 30 deletes of 100,000 small keys arrive together. The first one leaves 50 MB of versions
-/// beyond the budget. The second one begins when less than 8 MiB of these remain, and so on.
+/// For example, 30 deletes of 100,000 small keys arrive together. Each one enters the log when the previous
+/// one has been applied, so a put that arrives meanwhile waits for one delete instead of 30.
 struct BulkQueue: ~Copyable {
     /// The end of the last bulk write in flight.
     fileprivate enum LastWrite {
@@ -114,10 +112,10 @@ extension Service {
     }
 
     private func mayBegin(bulk request: ServiceRequest, weight: Int) -> Bool {
+        // A new leader must first apply the entries of its predecessor, which may contain bulk writes.
+        if replica.raft.role == .leader, replica.appliedTerm != replica.raft.term { return false }
         // Earlier writes of its connection go first.
-        guard replica.acceptsBulkWrites, !queue.waiting.hasElements(on: request.queuePath) else {
-            return false
-        }
+        guard !queue.waiting.hasElements(on: request.queuePath) else { return false }
         let (taken, limit) = (
             bulkWeightInFlight, replica.settings.bulkKeysMax * ServiceOperation.overheadBytes
         )

@@ -96,7 +96,7 @@ extension Service {
         while let first = queue.proposed.first, first.index <= replica.applied {
             queue.window.end(queue.proposed.removeFirst().flight, isApplied: true, at: now)
         }
-        queue.window.isNarrowed = replica.hasOverrunFollower || replica.isEvictionBehind
+        queue.window.isNarrowed = replica.hasOverrunFollower
         queue.pause.advance(to: now)
         if hasQueuedWrites { serveQueue() }
         bulk.endWritesInFlight(through: replica.applied)

@@ -63,7 +63,7 @@ public struct WriteWindow: Sendable {
     /// Under load, only a probe notices a lower base latency. Each costs up to two rounds.
     private static let roundsPerProbe = 32
 
-    /// While a follower or the eviction catches up, the window admits as little as during a probe.
+    /// While a follower catches up, the window admits as little as during a probe.
     public var isNarrowed = false
 
     private var bytes = bytesMin

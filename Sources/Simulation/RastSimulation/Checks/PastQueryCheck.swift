@@ -75,9 +75,9 @@ struct PastQueryCheck {
         if count > 1 { return "names \(key) twice" }
         if skippedCount > 0, key != VersionModel.expiringKey { return "skips \(key)" }
         if let change = changed.first {
-            // From format 10 on, an expiring key is not compared with a permanent one that reuses its name.
+            // An expiring key is not compared with a permanent one that reuses its name.
             func isShown(_ record: Record?, as shown: Record?, beside other: Record?) -> Bool {
-                let isNamesake = store.rules.keepsSortedRuns && record?.isExpiringNamesake(of: other) == true
+                let isNamesake = record?.isExpiringNamesake(of: other) == true
                 // Beyond the events, a later expiring key may also have ended without leaving its name.
                 let isEarlier = record?.revision ?? .empty < other?.revision ?? .empty
                 let isExcused = isNamesake && (isEarlier || min(from, to) <= store.oldestReadable)
@@ -122,9 +122,7 @@ struct PastQueryCheck {
         let (old, current) = (model.record(of: key, at: past), store.record(bytes.span))
         let restored = plan.restored.first { $0.key == bytes }
         let result = plan.deleted.contains { $0.key == bytes } ? nil : restored ?? current
-        if store.rules.keepsSortedRuns, old?.isExpiringNamesake(of: current) == true, result == nil {
-            return true
-        }
+        if old?.isExpiringNamesake(of: current) == true, result == nil { return true }
         let isSkipped = old?.hasExpiry == true || current?.hasExpiry == true
         return result?.value == (isSkipped ? current : old)?.value
     }

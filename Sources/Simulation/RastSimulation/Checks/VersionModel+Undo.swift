@@ -3,7 +3,7 @@ internal import RastKeyValue
 internal import RastLocalNode
 
 extension VersionModel {
-    /// The last revisions of format 7 that have changed these keys, oldest first. They change no others.
+    /// The last revisions that have changed these keys, oldest first. They change no others.
     func undoableRevisions(through latest: Revision) -> [Revision] {
         let revisions = Self.keys.flatMap { key in
             // An expiry can end the keys of other workloads too.
@@ -15,8 +15,8 @@ extension VersionModel {
     }
 
     /// The revisions at which the key had a value without a TTL, before or after its change.
-    private func versionedChanges(of key: String, withRepeats: Bool) -> [Revision] {
-        (withRepeats ? changes(of: key) : differentChanges(of: key)).map(\.revision).filter { revision in
+    private func versionedChanges(of key: String) -> [Revision] {
+        differentChanges(of: key).map(\.revision).filter { revision in
             [Revision(revision.rawValue - 1), revision].contains {
                 record(of: key, at: $0)?.hasExpiry == false
             }
@@ -24,10 +24,8 @@ extension VersionModel {
     }
 
     /// The key's state before the revisions, and the first of them. Nil if an undo leaves the key alone.
-    private func past(
-        of key: String, before revisions: [Revision], withRepeats: Bool
-    ) -> (record: Record?, first: Revision)? {
-        let own = versionedChanges(of: key, withRepeats: withRepeats).filter(revisions.contains)
+    private func past(of key: String, before revisions: [Revision]) -> (record: Record?, first: Revision)? {
+        let own = versionedChanges(of: key).filter(revisions.contains)
         guard let first = own.first, let last = own.last, record(of: key, at: last)?.hasExpiry != true else {
             return nil
         }
@@ -39,21 +37,6 @@ extension VersionModel {
         undo body: JSONMembers, of revisions: [Revision], isChange: Bool, isDryRun: Bool
     ) throws(Violation) {
         let before = Revision(body.revision().rawValue - (isChange ? 1 : 0))
-        // Format 10 ignores repeated values. Its activation has no revision of its own.
-        if before == runsSince,
-            (try? check(undo: body, of: revisions, after: before, isDryRun: isDryRun, withRepeats: false))
-                != nil
-        {
-            return
-        }
-        try check(
-            undo: body, of: revisions, after: before, isDryRun: isDryRun, withRepeats: before <= runsSince)
-    }
-
-    private func check(
-        undo body: JSONMembers, of revisions: [Revision], after before: Revision, isDryRun: Bool,
-        withRepeats: Bool
-    ) throws(Violation) {
         let after = body.revision()
         for key in Self.keys {
             func wrong(_ text: String) -> Violation {
@@ -61,15 +44,13 @@ extension VersionModel {
             }
             let (current, new) = (record(of: key, at: before), record(of: key, at: after))
             let isLock = current.map { $0.hasExpiry && revisions.contains($0.revision) } ?? false
-            guard !isLock, let (old, first) = past(of: key, before: revisions, withRepeats: withRepeats)
-            else {
+            guard !isLock, let (old, first) = past(of: key, before: revisions) else {
                 if new?.revision != current?.revision { throw wrong("changes without cause") }
                 continue
             }
-            let later = (versionedChanges(of: key, withRepeats: withRepeats) + [current?.revision ?? first])
-                .filter {
-                    $0 > first && $0 <= before && !revisions.contains($0)
-                }
+            let later = (versionedChanges(of: key) + [current?.revision ?? first]).filter {
+                $0 > first && $0 <= before && !revisions.contains($0)
+            }
             guard later.isEmpty else { throw wrong("had changed at \(later)") }
             let isNamed = (body["restoredKeys"].texts + body["deletedKeys"].texts).contains(key)
             guard isDryRun ? isNamed == (old?.value != current?.value) : new?.value == old?.value else {
@@ -101,7 +82,7 @@ extension VersionModel {
             let hasRepeat = all.contains {
                 revisions.contains($0.revision) && !different.contains($0.revision)
             }
-            return key != Self.expiringKey && !(hasRepeat && runsSince < .largest)
+            return key != Self.expiringKey && !hasRepeat
                 && placeCount(of: key, after: all[first].revision) + 1 < Self.versionsMax
                 && all[first].revision > max(keptSince(of: key), importedAt)
         }

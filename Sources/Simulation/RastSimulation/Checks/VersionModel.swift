@@ -20,8 +20,6 @@ struct VersionModel {
     var times = WriteTimeModel()
     /// No state from this revision on is older than the versions, or dropped for a full disk.
     private var keptSince = Revision.largest
-    /// The revision at which format 10 was activated. From then on, repeated values take no place.
-    private(set) var runsSince = Revision.largest
     /// The revision of the last import.
     private(set) var importedAt = Revision.empty
     /// By revision: the oldest state that the events still had at its end.
@@ -50,12 +48,7 @@ struct VersionModel {
         }
         eventsAfter[store.revision] = store.oldestReadable
         problem = times.follow(entry, newEpoch: epoch, from: before, to: store) ?? problem
-        if store.rules.keepsSortedRuns {
-            runsSince = min(runsSince, before.revision)
-            followMerge(of: command, from: before, to: store)
-        } else {
-            followEviction(of: command, from: before, to: store)
-        }
+        followMerge(of: command, from: before, to: store)
         guard store.revision > before.revision else {
             if times.epoch != nil, let first = Self.inner(command).number("compact") {
                 followCompaction(before: first, reply)
@@ -76,36 +69,9 @@ struct VersionModel {
     private mutating func followMerge(of command: [UInt8], from before: Store, to store: Store) {
         guard store.versions.displacedCount > before.versions.displacedCount else { return }
         let isPurge = !Self.inner(command)["forget"].elements.isEmpty
-        if before.rules.keepsSortedRuns, !isPurge, !Self.isImport(command) {
+        if !isPurge, !Self.isImport(command) {
             problem = MergeCheck(from: before, to: store).problem ?? problem
         }
-        noteLosses(from: before, to: store)
-    }
-
-    private mutating func followEviction(of command: [UInt8], from before: Store, to store: Store) {
-        if store.versions.displacedCount > before.versions.displacedCount {
-            followDisplacement(from: before, to: store, isImport: Self.isImport(command))
-        }
-        checkEvictionWork(of: command, from: before, to: store)
-        // A dry run does not count on versions that wait for their eviction.
-        if store.versions.bytes > store.versions.summary?.bytesMax ?? .max {
-            noteLosses(from: store, to: store.afterEviction)
-        }
-    }
-
-    private mutating func checkEvictionWork(of command: [UInt8], from before: Store, to store: Store) {
-        guard store.versions.displacedCount > before.versions.displacedCount, !Self.isImport(command)
-        else { return }
-        let setsLimits =
-            store.revision == before.revision && !Self.inner(command)["settings"].elements.isEmpty
-        problem = EvictionWorkCheck(from: before, to: store, setsLimits: setsLimits).problem ?? problem
-        problem = EvictionOrderCheck(from: before, to: store).problem ?? problem
-    }
-
-    /// Only its own loss excuses a key, and only if no larger folder had to lose first.
-    private mutating func followDisplacement(from before: Store, to store: Store, isImport: Bool) {
-        guard changes.contains(where: { !$0.isEmpty }) else { return }
-        if !isImport { problem = DisplacementCheck(from: before, to: store).problem ?? problem }
         noteLosses(from: before, to: store)
     }
 
@@ -186,10 +152,7 @@ struct VersionModel {
 
     /// The number of places among a key's versions that its changes after a revision take.
     func placeCount(of key: String, after past: Revision) -> Int {
-        let different = differentChanges(of: key).map(\.revision)
-        return changes(of: key).count {
-            $0.revision > past && ($0.revision <= runsSince || different.contains($0.revision))
-        }
+        differentChanges(of: key).count { $0.revision > past }
     }
 
     /// No state of the key from this revision on may be missing. Losses of other keys do not count.
@@ -257,7 +220,7 @@ struct VersionModel {
             let isEqual = due.elementsEqual(found) { record, read in
                 // A repeated value may be reported with the write that introduced it.
                 let introduced = differentChanges(of: read.key).last { $0.revision <= record.revision }
-                let first = (runsSince < .largest ? introduced?.revision : nil) ?? record.revision
+                let first = introduced?.revision ?? record.revision
                 return record.key == Array(read.key.utf8) && record.value == read.value
                     && (first...record.revision).contains(read.revision)
                     && changes(of: read.key).contains { $0.revision == read.revision }
@@ -302,10 +265,8 @@ struct VersionModel {
         for key in Self.keys(in: prefix) {
             let current = record(of: key, at: before)
             var old = record(of: key, at: past)
-            // From format 10 on, a permanent key is new, whichever expiring key had its name before. A revert
-            // at the revision of the activation may have preceded it.
-            let isFormat10 = before > runsSince || before == runsSince && !skipped.contains(key)
-            if isFormat10, old?.isExpiringNamesake(of: current) == true { old = nil }
+            // A permanent key is new, whichever expiring key had its name before.
+            if old?.isExpiringNamesake(of: current) == true { old = nil }
             if skipped.contains(key) {
                 guard old?.hasExpiry == true || current?.hasExpiry == true else {
                     throw wrong("skips \(key)")

@@ -103,7 +103,7 @@ extension SimulatedCluster {
         if plan.seed >> 9 & 1 == 0 {
             settings.versionBytesMax = 2_000 << ((plan.seed >> 10 & 3) + (node.id.rawValue & 1))
         }
-        (settings.evictionSlackBytes, settings.bulkKeysMax) = (4 << 10, 32)
+        settings.bulkKeysMax = 32
         settings.store = workloads.limits ?? Workloads.drawLimits(&node.random)
     }
 }

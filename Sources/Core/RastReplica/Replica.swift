@@ -128,6 +128,7 @@ public struct Replica: Sendable {
             newClusterID: ClusterID(high: random.next(), low: random.next()))
         contacts.reported = settings.joinedMembers
         formats = FormatProgress(stored: logFormat, logged: activeFormat)
+        replaceOldLog()
         updateContacts()
     }
 

@@ -36,6 +36,45 @@ struct FormatTests {
         #expect(network.members[0].replica.activeFormat == .newest)
     }
 
+    @Test("every member takes one snapshot after an activation")
+    func snapshotAfterActivation() throws {
+        var network = try TestNetwork.led(3) { if $0.node == NodeID(3) { $0.heldFormat = .oldestServed } }
+        network.advance(2_000)
+        try #require(network.members.allSatisfy { $0.replica.snapshot == nil })
+        network.isDown.insert(2)
+        try #require(network.change(.remove(NodeID(3))) == .success(.done))
+        network.advance(500)
+        try network.put("a")
+        network.advance(2_000)
+        for member in network.members.prefix(2) {
+            #expect(member.replica.snapshot?.configuration.membership.roster.format == .newest)
+            #expect(member.replica.nextSnapshot.storedCount == 1)
+        }
+    }
+
+    @Test(
+        "a start takes a snapshot if it has replayed an activation",
+        arguments: [FormatVersion.oldestServed, .newest])
+    func snapshotAfterRestart(founding: FormatVersion) throws {
+        var replay = Replay()
+        for (index, format) in zip(UInt64(1)..., [founding, .newest]) {
+            var members = Membership(voters: [NodeID(1), NodeID(2), NodeID(3)])
+            members.roster.format = format
+            var command: [UInt8] = []
+            MembershipCommand.append(members, atMilliseconds: 0, to: &command)
+            var block = EntryBlock(first: LogIndex(index))
+            block.append(index: LogIndex(index), term: Term(1), command: command.span)
+            let bytes = block.bytes
+            replay.apply(bytes.span, try EntryLine.read(bytes.span, at: 0))
+        }
+        var member = Member(
+            2, of: [1, 2, 3], runs: [Message.Run(term: Term(1), count: 2)], store: replay.store,
+            replay: replay)
+        member.advance(100)
+        let snapshots = member.effects.count { if case .takeSnapshot = $0 { true } else { false } }
+        #expect(snapshots == (founding == .newest ? 0 : 1))
+    }
+
     @Test("the directory is marked before the first entry of a format is written")
     func markComesFirst() {
         var member = Member(1, of: [1])

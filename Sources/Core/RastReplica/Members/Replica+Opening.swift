@@ -29,13 +29,14 @@ extension Replica {
         effects.append(.refuseToOpen(FormatHolder(id: report.node, cause: cause)))
     }
 
-    /// Asks for a snapshot that covers the activation, so that no later start replays the older formats.
-    mutating func replaceOldLog(before committed: ClusterConfiguration) {
-        guard committed.index > nextSnapshot.mustCover, committed.membership.roster.format >= .oldestServed
-        else { return }
-        let earlier = raft.configuration(at: LogIndex(committed.index.rawValue - 1))
-        if earlier.index > .zero, earlier.membership.roster.format < .oldestServed {
-            nextSnapshot.replaceLog(through: committed.index)
+    /// Asks for a snapshot if a start would replay a committed activation, and the older format before it.
+    /// The node calls this when it starts too, because it may have stopped before that snapshot.
+    mutating func replaceOldLog() {
+        let committed = raft.configuration(at: raft.commit)
+        let first = snapshot?.configuration ?? raft.configuration(at: LogIndex(1))
+        let format = committed.membership.roster.format
+        if format >= .oldestServed, format > first.membership.roster.format {
+            nextSnapshot.activation = committed.index
         }
     }
 }

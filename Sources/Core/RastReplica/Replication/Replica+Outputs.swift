@@ -113,7 +113,7 @@ extension Replica {
         formats.markDirectory(for: configuration, &effects)
         if isCommitted, let cluster = bootstrap.cluster {
             leading.admissions.noteCommit(of: configuration)
-            replaceOldLog(before: configuration)
+            replaceOldLog()
             let members = ReportedMembers(cluster: cluster, configuration: configuration)
             leading.memberChanges.noteCommit(of: members, &effects)
         }

@@ -56,6 +56,8 @@ public struct SnapshotSchedule: Sendable {
     var replacesLast = false
     /// The log up to this entry has a corrupted file or purged values, so a snapshot must cover it.
     var mustCover = LogIndex.zero
+    /// A format was activated at or before this entry, so a snapshot must cover it too (rule 29).
+    var activation = LogIndex.zero
     /// A newer snapshot allows the disk to remove log entries.
     var allowsCompaction = false
     /// Snapshots that were replaced before the journal knew them. The next compaction removes them.
@@ -115,9 +117,11 @@ extension Replica {
         if disk.bytesLeft != nil, snapshotFreesSpace { return takeSnapshot() }
         guard now >= nextSnapshot.notBefore else { return }
         let repairsLog = index < nextSnapshot.mustCover && nextSnapshot.mustCover <= applied
+        let coversActivation = index < nextSnapshot.activation && nextSnapshot.activation <= applied
         // While a peer delays the compaction, a further snapshot would only take space.
         let isLong = isLogLong && !isCompactionDelayed
-        guard isLong || repairsLog || nextSnapshot.isForced || nextSnapshot.replacesLast else { return }
+        guard isLong || repairsLog || coversActivation || nextSnapshot.isForced || nextSnapshot.replacesLast
+        else { return }
         takeSnapshot()
     }
 

@@ -23,7 +23,6 @@ import { within } from './waiting.js';
 /** @typedef {import('../types.cjs').Value} Value */
 
 const WAIT_MS_MAX = 600_000;
-const ENDS_WITHIN_NAME = /[0-9A-Za-z\P{ASCII}]$/u;
 
 /** @implements {DeclaredRast} */
 export class Rast extends Settings {
@@ -95,8 +94,7 @@ export class Rast extends Settings {
     checkNotEmpty('prefix', prefix);
     checkOptions(options, 'partial', 'timeoutMs', 'signal');
     const { partial, ...limits } = options;
-    // Nodes of 0.9.0 refuse the parameter, so it is sent only for a prefix that needs it.
-    const query = { prefix, ...(partial && ENDS_WITHIN_NAME.test(prefix) && { partial: 'yes' }) };
+    const query = { prefix, ...(partial && { partial: 'yes' }) };
     return (await this.#cluster.send('DELETE', '/kv', { ...limits, query })).json().deleted;
   }
 

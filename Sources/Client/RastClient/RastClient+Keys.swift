@@ -150,11 +150,6 @@ extension ClusterCall {
     init(deleting prefix: String, partial: Bool) {
         self.init(.DELETE, "/kv")
         add("prefix", prefix)
-        if partial, prefix.isPartialPrefix { add("partial", "yes") }
+        if partial { add("partial", "yes") }
     }
-}
-
-extension String {
-    /// Whether a deletion needs `partial`. Nodes of 0.9.0 refuse that option, so others do not send it.
-    var isPartialPrefix: Bool { !Notation.endsInSeparator(Array(utf8)) }
 }

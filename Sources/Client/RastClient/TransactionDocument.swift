@@ -99,7 +99,7 @@ extension RastOperation {
             ]
         case .delete(let key): ["delete": ["key": key]]
         case .deleteAll(let prefix):
-            ["delete": ["prefix": prefix, "partial": partial && prefix.isPartialPrefix ? true : nil]]
+            ["delete": ["prefix": prefix, "partial": partial ? true : nil]]
         }
     }
 }

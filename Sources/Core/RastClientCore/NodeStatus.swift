@@ -34,9 +34,7 @@ public struct NodeStatus: Sendable {
             isVoter = member["role"]?.string != "learner"
             isHealthy = member["healthy"]?.boolean
             isFull = member["full"]?.boolean
-            // Earlier versions report 0 for a member that has not answered a new leader yet.
-            let isUnknown = isHealthy == false && member["matchIndex"]?.number == 0
-            lag = isUnknown ? nil : member["lag"]?.number
+            lag = member["lag"]?.number
             roundTrip = member["rttMs"]?.digits
             syncTime = member["syncMs"]?.digits
             leaderPriority = member["leaderPriority"]?.number ?? 1

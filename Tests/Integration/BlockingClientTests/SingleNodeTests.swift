@@ -67,8 +67,7 @@ struct SingleNodeTests {
         let reports = [
             Self.member(1, ",\"healthy\":true,\"matchIndex\":7,\"lag\":0,\"rttMs\":0.210"),
             Self.member(2, ",\"healthy\":true,\"matchIndex\":7,\"lag\":0"),
-            // Earlier versions report this for a member that has not answered the new leader.
-            Self.member(3, ",\"healthy\":false,\"matchIndex\":0,\"lag\":66373"),
+            Self.member(3, ",\"healthy\":false"),
         ]
         let answer = ScriptedServer.answer("200 OK", "{\"members\":[\(reports.joined(separator: ","))]}")
         try withServer(Self.status(names), answer) { follower in

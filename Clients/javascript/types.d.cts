@@ -79,8 +79,6 @@ export interface ViewOptions extends CallOptions {
 }
 
 export interface FollowOptions extends Abortable {
-  /** @deprecated It has no effect, because `follow` does not poll. */
-  pollMs?: number;
   /** After a call, the values may be stale until the next result. The default logs a warning. */
   onError?: ErrorHandler;
 }

@@ -14,7 +14,6 @@ const OPTION_TYPES = {
   lease: ['string'],
   onError: ['function'],
   partial: ['boolean'],
-  pollMs: ['number'],
   query: ['Object'],
   signal: ['AbortSignal'],
   since: ['number', 'string'],

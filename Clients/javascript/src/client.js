@@ -123,7 +123,7 @@ export class Rast extends Settings {
   /** @param {string} prefix @param {import('../types.cjs').FollowOptions} options */
   follow(prefix, options = {}) {
     checkType('prefix', prefix, 'string');
-    checkOptions(options, 'pollMs', 'onError', 'signal');
+    checkOptions(options, 'onError', 'signal');
     return follow(this.#cluster, prefix, options);
   }
 

@@ -243,7 +243,7 @@ extension CLI {
         func watchWithoutKeys() throws {
             try withProgramShell { shell, _ in
                 try shell.run("put e/a 1; put s/a 1 --ttl 1h")
-                for words in ["e/", "e/ --allow-empty", "--key e/a", "s/ --no-fail-if-empty"] {
+                for words in ["e/", "e/ --no-fail-if-empty", "--key e/a", "s/ --no-fail-if-empty"] {
                     try shell.start("rast watch \(words) -- cat", until: "/a")
                 }
                 let runs = try shell.run(

@@ -57,7 +57,8 @@ extension CLI {
                 let restart = "--upper --restart --settle 0s"
                 try shell.start("rast exec e/ f/ g/ \(restart) -- sh server", until: "ready")
                 try shell.start(
-                    "rast exec f/ \(restart) --allow-empty -- sh -c 'echo [$B]; exec sleep 99'", until: "[2]")
+                    "rast exec f/ \(restart) --no-fail-if-empty -- sh -c 'echo [$B]; exec sleep 99'",
+                    until: "[2]")
                 try shell.start("rast watch e/ -- cat", until: "e/a")
                 try shell.run(
                     #"""
@@ -248,7 +249,7 @@ extension CLI {
                     """
                     put e/A 7; rast token create root --admin --to root; export RAST_TOKEN_FILE=root
                     rast token create old --grant e/:r --to old; \(exec) --timeout 30s -- true
-                    rast token remove old; rast get e/A --endpoints \(cluster[1].url)
+                    rast token revoke old; rast get e/A --endpoints \(cluster[1].url)
                     await eval '! \(exec) --consistency local --token-file old -- true'
                     """)
                 cluster.kill([2, 3])

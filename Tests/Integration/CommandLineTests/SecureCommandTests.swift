@@ -85,7 +85,7 @@ extension CLI {
             try shell.run("rast token import tokens", 0, "Keep --tokens")
             #expect(try shell.run("rast token revoke ci") == "rast: revoked \"ci\": =a:r\n")
             try shell.run("rast token import tokens", 0, "1 of the file's 2 tokens", "1 had been revoked")
-            try shell.run("rast token remove b --file other", 0, "without --file")
+            try shell.run("rast token revoke b --file other", 0, "without --file")
         }
 
         @Test("client certificates and grants apply, and a lock ends with its token")

@@ -53,8 +53,6 @@ struct WatchCommand: ParsableCommand {
     )
     var settle: String?
     @OptionGroup var empty: EmptyPrefixOption
-    @Flag(help: "The same as --no-fail-if-empty.")
-    var allowEmpty = false
     @Option(help: "text: one line per event; json: one object per event.")
     var output = OutputFormat.text
     @OptionGroup var read: ReadOptions
@@ -81,7 +79,7 @@ struct WatchCommand: ParsableCommand {
         var query: [UInt8] = []
         let selector = try key.map { try keyBytes($0) } ?? argumentBytes(prefix ?? "", "PREFIX")
         if let job { return try runProgram(job, selector: selector) }
-        let namesEmpty = allowEmpty || empty.failIfEmpty != nil
+        let namesEmpty = empty.failIfEmpty != nil
         if settle ?? program.stop.stopSignal ?? program.stop.stopTimeout != nil || namesEmpty {
             throw UsageError(
                 "--settle, --stop-signal, --stop-timeout and the options for an empty prefix need a COMMAND "

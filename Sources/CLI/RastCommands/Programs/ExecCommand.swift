@@ -58,8 +58,6 @@ struct ExecCommand: ParsableCommand {
         help: .time("Wait until the keys have been unchanged for this long before restarting. (default: 1s)"))
     var settle: String?
     @OptionGroup var empty: EmptyPrefixOption
-    @Flag(help: "The same as --no-fail-if-empty.")
-    var allowEmpty = false
     @Flag(help: "Do a rolling restart of the instances that share the first prefix.")
     var oneAtATime = false
     @Option(help: .time("How long an instance must stay up before the next one restarts. (default: 5s)"))
@@ -82,7 +80,7 @@ struct ExecCommand: ParsableCommand {
         var job = try JobOptions(command, stop)
         (job.endsDescendants, job.isRepeated) = (restart, restart)
         let prefixes = try checkedPrefixes(given)
-        let allowsEmpty = allowEmpty || empty.acceptsEmpty
+        let allowsEmpty = empty.acceptsEmpty
         var builder = EnvironmentBuilder(prefixes: prefixes, keepsToken: keepToken)
         builder.allowed = allow.flatMap { Notation.list($0) }
         (builder.isUpper, builder.trimsNewlines) = (upper, trimNewline)

@@ -11,7 +11,7 @@ extension WatchCommand {
     private static let retrySecondsMax: UInt64 = 60
 
     /// A single key may be absent.
-    private var mayBeEmpty: Bool { allowEmpty || empty.acceptsEmpty || key != nil }
+    private var mayBeEmpty: Bool { empty.acceptsEmpty || key != nil }
 
     /// Runs the command until a signal arrives or `--count` is reached.
     func runProgram(_ options: JobOptions, selector: [UInt8]) throws {

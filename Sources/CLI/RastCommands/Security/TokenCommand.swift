@@ -198,8 +198,7 @@ private struct RevokeToken: ParsableCommand {
             EXAMPLES:
               rast token revoke ci                        revoke it in the cluster
               rast token revoke ci --file tokens.json     then remove it from the file
-            """,
-        aliases: ["remove"])
+            """)
 
     @Argument(help: "The token's name.")
     var name: String

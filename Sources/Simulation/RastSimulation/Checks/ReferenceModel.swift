@@ -38,6 +38,7 @@ struct ReferenceModel {
     var leases = LeaseHistory()
     var versions = VersionModel()
     private var versionsMemory = VersionsMemoryCheck()
+    var bulkWrites = BulkWriteCheck()
     /// By the name of a token: the store's revision when it was revoked.
     private(set) var revocations: [String: Revision] = [:]
     /// The limits of the store and of its replies under which entries were admitted.
@@ -99,6 +100,7 @@ struct ReferenceModel {
         leases.follow(reply, at: index, in: store)
         versions.follow(command, of: entry, reply, from: before, to: store)
         problem = problem ?? versions.problem ?? versionsMemory.problem(from: before, to: store)
+        problem = problem ?? bulkWrites.problem(with: entry, from: before, to: store)
         problem = problem ?? PastQueryCheck.problem(after: entry, in: store, versions)
         if let broken = idempotency.problem(with: command, reply, from: before, to: store) {
             problem = problem ?? "idempotency: entry \(index) \(broken)"

@@ -72,6 +72,12 @@ extension SimulatedCluster {
             try node.log.appendLines(slice.bytes.span, slice.range)
             oracle.model.note(slice.bytes.span, slice.range)
         }
+        if SweepingClient.takesPart(in: plan), let replica = node.process?.replica,
+            replica.raft.role == .leader
+        {
+            oracle.model.bulkWrites.noteProposals(
+                from: first, through: replica.raft.log.last, applied: replica.applied)
+        }
         for index in Int(first.rawValue)...max(Int(first.rawValue), node.log.count) {
             guard index <= node.log.count else { continue }
             try oracle.table.observe(node.log[index - 1], at: index, on: node.id)

@@ -6,22 +6,26 @@ internal import RastLocalNode
 
 /// Each folder goes with one small request, to any node, and in any of the ways that remove many keys.
 ///
-/// The client ignores the outcomes of its deletes. ``VersionsMemoryCheck`` judges their effect.
+/// The client ignores the outcomes of its deletes. ``BulkWriteCheck`` and ``VersionsMemoryCheck`` judge
+/// their effect.
 final class SweepingClient {
     private let network: SimulatedNetwork
     private var random: Random
     /// By folder: the revision that has filled it.
     private var revisions: [UInt64] = []
 
+    static let prefix = "~sweep/"
+    static let keysPerFolder = 20
     private static let folderCount = 12
-    private static let keysPerFolder = 20
     private static let value = String(repeating: "s", count: 500)
 
     private var world: SimulatedWorld { network.world }
 
+    static func takesPart(in plan: SimulationPlan) -> Bool { plan.seed % 11 == 7 }
+
     /// Starts one in every eleventh run. It has its own random source, so that all other runs stay the same.
     static func draw(on network: SimulatedNetwork) {
-        guard network.plan.seed % 11 == 7 else { return }
+        guard takesPart(in: network.plan) else { return }
         SweepingClient(network).rest()
     }
 
@@ -37,7 +41,7 @@ final class SweepingClient {
     private func fill() {
         guard world.now < world.runEnd else { return }
         let puts = (0..<Self.keysPerFolder).map {
-            #"{"put":{"key":"~sweep/\#(revisions.count)/\#($0)","value":"\#(Self.value)"}}"#
+            #"{"put":{"key":"\#(Self.prefix)\#(revisions.count)/\#($0)","value":"\#(Self.value)"}}"#
         }
         let body = #"{"then":[\#(puts.joined(separator: ","))]}"#
         network.call("POST /txn?redirect=no", body: Array(body.utf8), to: anyNode()) { [self] response in
@@ -51,7 +55,7 @@ final class SweepingClient {
 
     private func sweep() {
         for (folder, revision) in exchange(&revisions, with: []).enumerated() {
-            let (line, body) = request(removing: "~sweep/\(folder)", filledAt: revision)
+            let (line, body) = request(removing: "\(Self.prefix)\(folder)", filledAt: revision)
             network.call(line, body: Array(body.utf8), to: anyNode()) { _ in }
         }
         rest()

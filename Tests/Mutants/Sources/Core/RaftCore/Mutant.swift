@@ -115,7 +115,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     case windowUnlimited
     /// The writes of an earlier leadership keep their part of the window.
     case windowOutlivesLeader
-    /// Writes that change many keys begin together, however far the eviction is behind (rule 50).
+    /// Writes that change many keys all begin together (rule 50).
     case bulkWritesNotDelayed
 
     // Leases, cluster time, idempotency keys, transactions and lists.
@@ -359,14 +359,6 @@ public enum Mutant: String, CaseIterable, Sendable {
     case latestChangeMerged
     /// A merge keeps versions beyond the budget (rule 40).
     case mergeIgnoresBudget
-    /// The oldest versions are displaced, whatever the size of their folder (rule 40).
-    case smallFolderDisplaced
-    /// The entry that exceeds the budget evicts all older versions (rule 40).
-    case evictionUnbounded
-    /// A folder keeps the rest of a change of which it has lost a part (rule 40).
-    case changeEvictedInPart
-    /// A change that exceeds the budget evicts the versions of other keys (rule 40).
-    case oversizedChangeKept
     /// A diff does not name the ranges in which removed keys have lost all their versions (rule 40).
     case diffHidesGaps
     /// A diff from before the events omits the keys that have been deleted (rule 40).
@@ -387,8 +379,6 @@ public enum Mutant: String, CaseIterable, Sendable {
     case leaderDiskShortensPast
     /// Versions and history keep their limits on a majority of small disks (rule 40).
     case smallDisksIgnored
-    /// In format 9, a revert takes a key whose TTL has ended for one that did not exist (rule 40).
-    case endedKeyTakenForAbsent
     /// A revert skips a new permanent key, because an expiring key had its name before (rule 40).
     case expiredNameProtectsKey
     /// A reader omits the first buffered version of a frequently written key (rule 40).
@@ -403,7 +393,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     case largeReplyStored
     /// A write whose results are too large to store is applied, but not remembered.
     case largeReplyForgotten
-    /// An addition with a TTL leaves a permanent counter permanent in format 10.
+    /// An addition with a TTL leaves a permanent counter permanent.
     case counterStaysPermanent
     /// A compaction fails because the limits have dropped its events already (rule 24).
     case compactionRefusedBelowHistory

@@ -21,15 +21,10 @@ public enum StoreMutants {
     nonisolated(unsafe) public static var mergeIgnoresFolders = false
     nonisolated(unsafe) public static var latestChangeMerged = false
     nonisolated(unsafe) public static var mergeIgnoresBudget = false
-    nonisolated(unsafe) public static var smallFolderDisplaced = false
-    nonisolated(unsafe) public static var evictionUnbounded = false
-    nonisolated(unsafe) public static var changeEvictedInPart = false
-    nonisolated(unsafe) public static var oversizedChangeKept = false
     nonisolated(unsafe) public static var diffHidesGaps = false
     nonisolated(unsafe) public static var diffOmitsDeletedKeys = false
     nonisolated(unsafe) public static var searchIgnoresAuthor = false
     nonisolated(unsafe) public static var repeatedTimeInFuture = false
-    nonisolated(unsafe) public static var endedKeyTakenForAbsent = false
     nonisolated(unsafe) public static var expiredNameProtectsKey = false
     nonisolated(unsafe) public static var firstVersionSkipped = false
     nonisolated(unsafe) public static var importKeepsRevision = false

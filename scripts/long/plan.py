@@ -39,7 +39,6 @@ PREPARATIONS = [
 OF_ALL_TESTS = ["only scripts/nemesis runs it", "needs scripts/nemesis as root", r"needs \.\./shared/data"]
 OF_DEBUG_BUILDS = ["needs an optimised build"]
 OF_SANITIZERS = [*OF_ALL_TESTS, "sanitizer", "glibc's allocator"]
-OF_AN_OLD_NODE = ["nodes that are all newer than"]
 
 
 def seeds(number: int) -> Command:
@@ -52,9 +51,9 @@ def seeds(number: int) -> Command:
         "liveness_failures: map(.liveness_failures[])}'", ["program"])
 
 
-def nemesis(name: str, minutes: int, options: str, *needs: str, omits: list[str] | None = None) -> Command:
+def nemesis(name: str, minutes: int, options: str, *needs: str) -> Command:
     return Command(name, minutes, f'scripts/nemesis --seed "$SEED" {options}',
-                   ["nftables", "tests", *needs], omits or [])
+                   ["nftables", "tests", *needs])
 
 
 def acceptance(name: str, minutes: int, command: str, *needs: str) -> Command:
@@ -135,7 +134,7 @@ GROUPS = {
     "nemesis": [
         nemesis("nemesis-plain", 30, ""),
         nemesis("nemesis-secure", 30, "--secure"),
-        nemesis("nemesis-old", 30, '--nodes 3 --old "$OLD_PROGRAM"', "old-program", omits=OF_AN_OLD_NODE),
+        nemesis("nemesis-old", 30, '--nodes 3 --old "$OLD_PROGRAM"', "old-program"),
         nemesis("nemesis-slow", 30, "--nodes 3 --faults slowDisk,slowDisks,distance,kill,killLeader,killAll"),
         nemesis("nemesis-kills", 20, "--kills 200"),
         nemesis("nemesis-cuts", 30, "--cuts 60"),

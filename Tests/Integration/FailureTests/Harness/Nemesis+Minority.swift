@@ -29,9 +29,6 @@ extension Nemesis {
         switch fault {
         case .hungDiskAndCutLink where disks == nil, .slowDisk where disks == nil: "Linux 5.19"
         case .smallPackets where !hasPacketRules, .blockedPort where !hasPacketRules: "packet rules"
-        case .blockedPort: oldNode == nil ? nil : "nodes that are all newer than 0.6.0"
-        case .hungDiskAndCutLink, .oneWayCut, .smallPackets:
-            oldNode == nil ? nil : "nodes that are all newer than 0.5.0"
         default: nil
         }
     }

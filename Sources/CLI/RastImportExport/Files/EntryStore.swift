@@ -85,7 +85,7 @@ public struct EntryStore {
                 request.addIdempotencyKey()
             }
             let response = try client.send(request)
-            // Format 9 applies nothing if it cannot store the response.
+            // The cluster applies nothing if it cannot keep the response for a retry.
             if response.problem?.code == "answer_too_large", operations.count > 1 {
                 countMax = operations.count / 2
                 continue

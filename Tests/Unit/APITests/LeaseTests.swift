@@ -14,12 +14,12 @@ private func idempotencyKey(
 }
 
 private func answer(
-    _ reply: Reply, _ route: Route = .key, key: String = "a", isKeyed: Bool = false, now: UInt64 = 0
+    _ reply: Reply, _ route: Route = .key, key: String = "a", now: UInt64 = 0
 ) throws -> Response {
     var out: [UInt8] = []
     let revision = Revision(9)
     ResponseWriter(commonFields, ResponseOptions(), now: ClusterTime(milliseconds: now)).appendReply(
-        reply, key: Array(key.utf8).span, route: route, storeRevision: revision, isKeyed: isKeyed, to: &out)
+        reply, key: Array(key.utf8).span, route: route, storeRevision: revision, to: &out)
     return try Response(out)
 }
 
@@ -235,16 +235,13 @@ struct IdempotencyTests {
         let written = Reply.written(
             created: true, revision: Revision(5), createdRevision: Revision(5), version: 1)
         let first = try answer(written)
-        let again = try answer(.replayed(written, revision: Revision(5)), isKeyed: true)
+        let again = try answer(.replayed(written, revision: Revision(5)))
         #expect(again.status == 201 && again.content == first.content && again["ETag"] == first["ETag"])
         #expect(again["Rast-Revision"] == "5")
         #expect(again["Idempotency-Replayed"] == "true" && first["Idempotency-Replayed"] == nil)
         let failed = try answer(
-            .replayed(.conditionFailed(current: Revision(3)), revision: Revision(4)), isKeyed: true)
+            .replayed(.conditionFailed(current: Revision(3)), revision: Revision(4)))
         #expect(failed.status == 412 && failed["ETag"] == "\"3\"" && failed["Rast-Revision"] == "4")
         #expect(failed["Idempotency-Replayed"] == "true")
-        let place = Transaction.OperationPosition(isThen: true, number: 2, .get)
-        let large = try answer(.answerTooLarge(at: place), .transaction, key: "", isKeyed: true)
-        #expect(try (large.object["detail"] as? String)?.contains("64.0 KiB") == true)
     }
 }

@@ -26,7 +26,7 @@ extension Store {
     fileprivate func answer(_ reply: Reply, now: UInt64) throws -> Response {
         var out: [UInt8] = []
         ResponseWriter(commonFields, ResponseOptions(), now: ClusterTime(milliseconds: now)).appendReply(
-            reply, key: [UInt8]().span, route: .transaction, storeRevision: revision, isKeyed: true, to: &out)
+            reply, key: [UInt8]().span, route: .transaction, storeRevision: revision, to: &out)
         return try Response(out)
     }
 }

@@ -187,14 +187,6 @@ public struct Refusal: Error, Equatable, Sendable {
     public static let answerTooLarge = Refusal(
         400, .answerTooLarge,
         "The response would exceed \(readable(bytes: Transaction.answerBytesMax)). Nothing was changed.")
-
-    /// A transaction with an idempotency key was not applied, because its response is too large to store.
-    public static let answerTooLargeToKeep = Refusal(
-        400, .answerTooLarge,
-        """
-        With an Idempotency-Key, a response is limited to \(readable(bytes: IdempotencyKey.answerBytesMax)). \
-        Nothing was changed.
-        """)
     /// The lease has the maximum number of keys.
     public static let leaseFull = Refusal(
         422, .tooManyKeys, "The lease already has the maximum of \(Lease.keysMax) keys; nothing was changed.")

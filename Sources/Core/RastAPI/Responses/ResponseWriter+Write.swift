@@ -11,7 +11,6 @@ extension ResponseWriter {
     ///   - key: the decoded key; empty for requests about several keys.
     ///   - route: the request's route.
     ///   - revision: the revision of the store after the write.
-    ///   - isKeyed: whether the request had an idempotency key.
     ///   - lacksStrongTag: see ``Request/lacksStrongTag``.
     ///   - missesKeptKey: see ``Request/missesKeptKey(in:)``.
     ///   - out: receives the response.
@@ -19,8 +18,7 @@ extension ResponseWriter {
     @discardableResult
     public func appendReply(
         _ reply: Reply, key: Span<UInt8>, route: Route = .key, storeRevision revision: Revision,
-        isKeyed: Bool = false, lacksStrongTag: Bool = false, missesKeptKey: Bool = false,
-        to out: inout [UInt8]
+        lacksStrongTag: Bool = false, missesKeptKey: Bool = false, to out: inout [UInt8]
     ) -> Int {
         let hasKey = !key.isEmpty
         var isTransaction: Bool { !hasKey && route != .list }
@@ -62,8 +60,8 @@ extension ResponseWriter {
                 .leaseFull.at(position?.leasePointer, if: isTransaction), count: Lease.keysMax + 1, revision,
                 to: &out)
         case .answerTooLarge(let position):
-            let refusal: Refusal = isKeyed ? .answerTooLargeToKeep : .answerTooLarge
-            return append(refusal.at(position.text, if: isTransaction), storeRevision: revision, to: &out)
+            let refusal = Refusal.answerTooLarge.at(position.text, if: isTransaction)
+            return append(refusal, storeRevision: revision, to: &out)
         case .granted(let lease, let ttl):
             return appendGranted(lease, ttlMilliseconds: ttl, revision, to: &out)
         case .leaseExists: return append(.leaseExists, storeRevision: revision, to: &out)
@@ -77,7 +75,7 @@ extension ResponseWriter {
             var again = self
             again.isReplay = true
             return again.appendReply(
-                reply, key: key, route: route, storeRevision: then, isKeyed: isKeyed,
+                reply, key: key, route: route, storeRevision: then,
                 lacksStrongTag: lacksStrongTag, missesKeptKey: missesKeptKey, to: &out)
         case .leaseForbidden: return append(.leaseForbidden, storeRevision: revision, to: &out)
         case .tokenRefused(let refusal): return append(Refusal(refusal), to: &out)

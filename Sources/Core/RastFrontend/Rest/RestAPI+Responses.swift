@@ -86,7 +86,7 @@ extension RestAPI {
     }
 
     private static func respond(to reply: Reply, _ revision: Revision, _ call: borrowing CallContext) {
-        let (route, isKeyed) = (call.request.route, call.request.idempotencyKey != nil)
+        let route = call.request.route
         if case .transacted(let transaction) = reply, transaction.answerBytes >= TimeBudget.largeBytes {
             let key = call.key.copied
             return call.respondInParts(.write, bytes: transaction.answerBytes) {
@@ -103,7 +103,7 @@ extension RestAPI {
             let bytes = key.bytes
             return writer.appendReply(
                 reply, key: bytes.span.extracting(key.range), route: route, storeRevision: revision,
-                isKeyed: isKeyed, lacksStrongTag: lacksStrongTag, missesKeptKey: missesKeptKey, to: &out)
+                lacksStrongTag: lacksStrongTag, missesKeptKey: missesKeptKey, to: &out)
         }
     }
 

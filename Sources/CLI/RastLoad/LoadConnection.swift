@@ -29,7 +29,7 @@ struct LoadConnection: ~Copyable {
     var destination: Int
     /// The version of the destination that it is connected to.
     var destinationVersion = 0
-    var scanner = ResponseScanner()
+    var responses = ResponseSplitter()
 
     /// The index of the oldest request in the ring.
     var head = 0

@@ -107,7 +107,7 @@ extension LoadGenerator {
         connections[id].state = .closed
         connections[id].tls = nil
         connections[id].descriptor = .none
-        connections[id].scanner = ResponseScanner()
+        connections[id].responses = ResponseSplitter()
         connections[id].unsent = []
         connections[id].unsentStart = 0
         if error == nil {

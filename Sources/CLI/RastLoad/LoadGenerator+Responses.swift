@@ -3,6 +3,7 @@ internal import DequeModule
 internal import RastBlockingClient
 internal import RastClientCore
 internal import RastCollections
+internal import RastHTTP
 internal import RastSystem
 internal import RastTLS
 internal import Synchronization
@@ -31,25 +32,26 @@ extension LoadGenerator {
 
     /// Returns false if the connection was closed.
     private mutating func takeResponses(_ bytes: UnsafeRawBufferPointer, _ id: Int, _ now: UInt64) -> Bool {
+        let elements = bytes.assumingMemoryBound(to: UInt8.self)
+        let span = Span(_unsafeElements: elements)
         var offset = 0
-        while true {
-            switch connections[id].scanner.next(bytes, at: &offset) {
-            case .needMore: return true
-            case .malformed:
-                close(id, .malformed, now)
-                return false
-            case .answer(let status):
+        do {
+            while let status = try connections[id].responses.next(span, at: &offset) {
                 guard connections[id].written > 0 else {
                     // A response without a request: the node refuses the connection, for example.
                     close(id, errorCode(status, on: id), now)
                     return false
                 }
                 takeResponse(status, id, now)
-                guard connections[id].scanner.keepsAlive else {
+                guard connections[id].responses.keepsAlive else {
                     close(id, connections[id].written == 0 && status < 300 ? nil : .lost, now)
                     return false
                 }
             }
+            return true
+        } catch {
+            close(id, .malformed, now)
+            return false
         }
     }
 
@@ -83,7 +85,7 @@ extension LoadGenerator {
     }
 
     private func errorCode(_ status: Int, on id: Int) -> RequestError {
-        let code = String(decoding: connections[id].scanner.errorCode, as: UTF8.self)
+        let code = String(decoding: connections[id].responses.errorCode, as: UTF8.self)
         return .refused(status: status, code: code)
     }
 

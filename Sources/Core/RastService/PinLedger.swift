@@ -8,11 +8,11 @@ public import RastKeyValue
 /// copies have the replaced records. A record that several copies share counts once, and one that the history
 /// has anyway does not count. Where events do not tell, the ledger assumes the worst.
 ///
-/// **Example.** A backup pins a store of 100 MiB, and costs nothing. Writes then replace 30 MiB of its records,
-/// and the watch history holds the last 8 MiB of those anyway. So the backup costs 22 MiB, plus the copied
-/// tree nodes. Now a slow list pins the store too, and writes replace another 20 MiB that both copies have.
-/// Alone, the backup would cost 42 MiB, and the list 12 MiB. ``bytes`` is 42 MiB and not 54, because the list
-/// holds only records that the backup holds too.
+/// **Example.** A backup pins a store of 100 MiB, and costs nothing. Writes then replace 30 MiB of its
+/// records, and the watch history holds the last 8 MiB of those anyway. So the backup costs 22 MiB, plus the
+/// copied tree nodes. Now a slow list pins the store too, and writes replace another 20 MiB that both copies
+/// have. Alone, the backup would cost 42 MiB, and the list 12 MiB. ``bytes`` is 42 MiB and not 54, because
+/// the list holds only records that the backup holds too.
 public struct PinLedger {
     private struct PinnedCopy {
         var pin: StorePin

@@ -159,13 +159,7 @@ public struct SnapshotEncoder: Sendable {
         phase = .end
         guard let summary = store.versions.summary else { return }
         chunk.append { SnapshotRow.append(summary, of: store.versions, to: &$0) }
-        for mark in store.versions.lists.vanishedMarks {
-            chunk.append { SnapshotRow.append("{\"vanished\":", mark, to: &$0) }
-        }
-        for gap in store.versions.lists.gapRecords {
-            chunk.append { SnapshotRow.append("{\"gap\":", gap, to: &$0) }
-        }
-        appendSizes(to: &chunk)
+        if let lists = store.versions.lists { appendGapsAndSizes(of: lists, to: &chunk) }
         for gap in store.versions.runs.archive.gapRecords {
             chunk.append { SnapshotRow.append("{\"archivedGap\":", gap, to: &$0) }
         }
@@ -185,7 +179,7 @@ public struct SnapshotEncoder: Sendable {
 
     private mutating func appendLists(_ range: KeyRange, skipping count: Int, to chunk: inout ChunkBuilder) {
         var (next, rest) = (count, EncodingPhase.end)
-        store.versions.lists.forEachList(in: range) { list in
+        store.versions.lists?.forEachList(in: range) { list in
             let entries = list.entries
             while next < entries.count, !chunk.isFull {
                 chunk.append { SnapshotRow.append("{\"versionOf\":", entries[next], to: &$0) }
@@ -202,8 +196,12 @@ public struct SnapshotEncoder: Sendable {
         phase = rest
     }
 
-    private func appendSizes(to chunk: inout ChunkBuilder) {
-        var (rest, last) = (store.versions.lists.sizes.all[...], store.versions.lists.sizes.floor)
+    private func appendGapsAndSizes(of lists: VersionLists, to chunk: inout ChunkBuilder) {
+        for mark in lists.vanishedMarks {
+            chunk.append { SnapshotRow.append("{\"vanished\":", mark, to: &$0) }
+        }
+        for gap in lists.gapRecords { chunk.append { SnapshotRow.append("{\"gap\":", gap, to: &$0) } }
+        var (rest, last) = (lists.sizes.all[...], lists.sizes.floor)
         guard !rest.isEmpty || last > .empty else { return }
         repeat {
             let row = rest.prefix(256)

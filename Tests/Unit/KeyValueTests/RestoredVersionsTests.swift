@@ -24,7 +24,7 @@ struct RestoredVersionsTests {
             #expect(isAdded)
         }
         var found: [UInt8] = []
-        restoration.finish().versions.lists.forEachList(in: .all) { list in
+        restoration.finish().versions.lists?.forEachList(in: .all) { list in
             if list.isOlder { found += list.entries[0].key }
             return true
         }

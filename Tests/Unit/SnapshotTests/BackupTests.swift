@@ -168,26 +168,27 @@ struct BackupTests {
     }
 
     @Test("a backup with a changed bit is refused, or restores the same store")
-    func changedBits() {
-        let store = sampleStore(12)
-        let file = backup(store)
-        var accepted = 0
+    func changedBits() throws {
+        let file = backup(sampleStore(12))
+        let expected = encoded(try restored(file).store)
+        var accepted: [Int] = []
         for offset in file.indices {
             for bit in 0..<8 {
                 var changed = file
                 changed[offset] ^= 1 << bit
                 do throws(BackupError) {
-                    // Some bits of the gzip header have no effect: time, operating system, compression level.
+                    // A reference in the compressed data can change to another copy of the same text.
                     let decoded = try restored(changed)
-                    #expect(decoded.store.rows() == store.rows())
-                    accepted += 1
+                    #expect(encoded(decoded.store) == expected)
+                    accepted.append(offset)
                 } catch {
                     #expect(error.offset <= UInt64(file.count))
                 }
             }
         }
-        // Four bytes for the time, one for the system, one for the level, and a few flags.
-        #expect(accepted > 0 && accepted <= 8 * 6 + 8)
+        // In the gzip header: four bytes for the time, one for the system, one for the level, and a flag.
+        #expect(accepted.count { $0 < 10 } == 8 * 6 + 1)
+        #expect(accepted.allSatisfy { $0 < file.count - 8 }, "the checksum and the length are verified")
     }
 
     @Test("an error has the offset of the corrupted gzip member", .needsOptimisation)

@@ -34,28 +34,6 @@ struct EvictionTests {
         #expect((99_500...100_000).contains(model.store.versions.bytes))
     }
 
-    @Test("the index of eviction grows with the folders, and not with their keys", arguments: [500, 2_000])
-    func indexSize(keyCount: Int) throws {
-        var model = Modelled(events: 1, budget: 100 * keyCount, format: 9)
-        for number in 0..<keyCount {
-            for value in ["1", "2"] { model.put("team-\(number % 10)/\(number)", value) }
-        }
-        #expect(model.store.versions.displacedCount > keyCount / 2)
-        #expect(model.store.versions.lists.peakEvictionLeafCount == 10)
-        try model.reload()
-        #expect(model.store.versions.lists.peakEvictionLeafCount == 10, "also in a copy from a snapshot")
-    }
-
-    @Test("the memory plan covers the index of the smallest lists, each with a leaf of its own")
-    func indexMemory() {
-        let budget = 200_000
-        var model = Modelled(events: 1, budget: budget, format: 9)
-        let keys = (0..<690).map { "\($0)" }
-        for _ in 0..<2 { model.put(keys, "") }
-        let planned = Versions.bufferBytes(beside: budget)
-        #expect((planned / 10 * 9...planned).contains(model.store.versions.lists.evictionIndexBytes))
-    }
-
     @Test("the leader's entries finish an eviction, 2,000 steps at a time")
     func upkeep() {
         var model = Modelled(events: 1, budget: 1 << 20, format: 9)
@@ -79,21 +57,6 @@ struct EvictionTests {
         #expect(model.store.appliedIndex - index == (format == 8 ? 2 : 4), "further entries evict lists")
         model.put("other", "1")
         #expect(model.plan("app/", to: before) == nil, "the deleted key must not seem absent")
-    }
-
-    @Test("a dry run knows which versions the next entries evict")
-    func dryRun() {
-        var model = Modelled(events: 1, budget: 1 << 20, format: 9)
-        let keys = (0..<100).map { "a/\($0)" }
-        model.put(keys, "old")
-        let old = model.present
-        for value in ["new", "newer"] { model.put(keys, value) }
-        model.hasUpkeep = false
-        model.setClock(1_800_000_000_000, budget: 10_000)
-        #expect(model.plan("a/", to: old) == [100, 0])
-        #expect(throws: OperationFailure.compacted) {
-            try RevertPlan(.all, to: old, in: model.store.afterEviction)
-        }
     }
 
     @Test("a key with large values keeps its last ones, and displaces no small key beside it")
@@ -150,7 +113,7 @@ struct EvictionTests {
         model.put((0..<100).map { "s/m\($0)" }, "x", .ttl(milliseconds: 1_000))
         model.put("s/n", "without a TTL")
         for _ in 0..<2 { model.put((0..<300).map { "s/z\($0)" }, "x", .ttl(milliseconds: 1_000)) }
-        let first = model.store.versions.lists.gapRecords.first.map {
+        let first = model.store.versions.lists?.gapRecords.first.map {
             String(decoding: $0.value, as: UTF8.self)
         }
         #expect(first == (format == 5 ? "s/a" : "s/z99"))
@@ -221,8 +184,8 @@ extension Modelled {
     }
 
     fileprivate var versionsDigest: UInt64 {
-        var records = store.versions.lists.gapRecords
-        store.versions.lists.forEachList(in: .all) {
+        var records = store.versions.lists?.gapRecords ?? []
+        store.versions.lists?.forEachList(in: .all) {
             records += $0.entries
             return true
         }

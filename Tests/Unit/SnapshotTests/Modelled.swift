@@ -21,7 +21,7 @@ struct Modelled {
             ?? .max
     }
 
-    init(events: Int, budget: Int, format: Int = 10) {
+    init(events: Int, budget: Int, format: Int = Int(FormatVersion.newest.rawValue)) {
         activate(format: format)
         apply {
             Command.append(Store.HistoryLimits(historyEvents: events, historyBytes: 1 << 30), at: $0, to: &$1)

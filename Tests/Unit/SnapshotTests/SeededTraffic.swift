@@ -51,7 +51,7 @@ struct SeededTraffic {
         model.setClock(1_800_000_000_000 + model.now, budget: budget)
     }
 
-    /// Creates and deletes families of numbered folders. Some families are small, and some have similar names.
+    /// Creates and deletes families of numbered folders. Some are small, and some have similar names.
     mutating func finishJobFamilies(in parent: String) {
         for _ in 0..<2 + random.below(16) {
             let family = (0..<1 + random.below(3)).map { _ in String(random.below(4), radix: 36) }.joined()

@@ -1,4 +1,4 @@
-// The archive and the buffers of format 10 keep the promises of rule 40.
+// The archive and the buffers keep the promises of rule 40.
 import RastKeyValue
 import RastSnapshot
 import TestSupport
@@ -153,11 +153,13 @@ struct VersionRunTests {
         }
         try #require(model.store.versions.displacedCount > 0)
         let listed = { keys.map { model.store.lastVersions(of: Array($0.utf8)).map(\.record) } }
-        let (before, earliest) = (listed(), model.store.earliestStates(in: .all).read.moment)
-        model.activate(format: 10)
+        let (before, old) = (listed(), model.store)
+        model.activate(format: 11)
         try model.reload()
         #expect(listed() == before)
-        #expect(model.store.earliestStates(in: .all).read.moment == earliest)
+        let earliest = model.store.earliestStates(in: .all).read.moment.revision
+        let previous = PastPoint.revision(Revision(earliest.rawValue - 1))
+        #expect((try? old.rewound(to: previous, for: PastKeys(.all))) == nil, "no known state is lost")
     }
 
     @Test("revisions of format 9 that have repeated some values can still be undone")
@@ -170,7 +172,7 @@ struct VersionRunTests {
             model.apply { Command.append(Transaction(then: steps), at: $0, to: &$1) }
         }
         for value in ["1", "2"] { model.put("other", value) }
-        model.activate(format: 10)
+        model.activate(format: 11)
         try model.reload()
         model.undo([Revision(3), Revision(4)])
         #expect(model.values(of: "a") == ["1", "3", "2", "1"])

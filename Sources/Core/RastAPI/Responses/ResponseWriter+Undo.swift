@@ -6,7 +6,7 @@ extension ResponseWriter {
     /// The response to a dry run: that of the undo, with the keys that it would change.
     public func parts(dryRunOf undo: Undo, in store: Store) -> HTTPParts {
         do throws(UndoRefusal) {
-            let plan = try RevertPlan(dryRunOf: undo, in: store)
+            let plan = try RevertPlan(undo, in: store)
             return HTTPParts { append(plan.reply, plan: plan, to: &$0) }
         } catch {
             return HTTPParts { append(error, storeRevision: store.revision, to: &$0) }

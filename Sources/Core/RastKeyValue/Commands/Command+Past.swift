@@ -2,8 +2,8 @@
 internal import RastJSON
 
 extension Command {
-    /// Appends `{"at":123456,"revert":{"range":{…},"to":7}}`. A time is `"time":SECONDS` instead of `to`,
-    /// or from format 5 on `"milliseconds":N`.
+    /// Appends `{"at":123456,"revert":{"range":{…},"to":7}}`. A time is `"milliseconds":N` instead of
+    /// `to`.
     public static func appendRevert(
         _ range: KeyRange, to point: PastPoint, idempotencyKey: IdempotencyKey? = nil, at: ClusterTime,
         to out: inout [UInt8]
@@ -27,8 +27,6 @@ extension Command {
         append(range, to: &out)
         switch point {
         case .revision(let revision): out.append("},\"to\":", revision.rawValue)
-        case .time(let milliseconds) where point == point.withoutFraction:
-            out.append("},\"time\":", UInt64(milliseconds / 1_000))
         case .time(let milliseconds): out.append("},\"milliseconds\":", UInt64(milliseconds))
         }
         out.append(literal: "}}")

@@ -106,8 +106,10 @@ struct Leases: Sendable {
         return first
     }
 
-    /// See ``Tree/relocate(_:moved:)``.
-    mutating func relocate(_ range: KeyRange) -> KeyRange? { leasesByID.relocate(range) { _ in } }
+    /// Moves the first leases of a range to new allocations. Returns the rest of the range, or nil.
+    mutating func relocate(_ range: KeyRange) -> KeyRange? {
+        leasesByID.replaceFirst(in: range) { $0.relocated }
+    }
 
     /// Why a write cannot attach its key to a lease.
     enum AttachError: Error { case leaseNotFound, leaseFull }

@@ -8,8 +8,6 @@ struct ChunkedArray<Element: Sendable>: Sendable {
     private static var chunkBits: Int { 8 }
     private static var chunkCount: Int { 1 << chunkBits }
 
-    var memoryBytes: Int { count * MemoryLayout<Element>.stride }
-
     subscript(index: Int32) -> Element {
         @inline(__always) get { chunks[Int(index) >> Self.chunkBits][Int(index) & (Self.chunkCount - 1)] }
         @inline(__always) _modify {

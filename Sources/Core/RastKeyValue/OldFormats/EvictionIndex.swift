@@ -136,12 +136,6 @@ struct EvictionIndex: Sendable {
     /// The memory of all its lists.
     private(set) var bytes = 0
 
-    var peakLeafCount: Int { leaves.count }
-    /// Its own memory. The arrays keep their size until the last list is evicted.
-    var memoryBytes: Int {
-        queued.memoryBytes + leaves.memoryBytes + folderNames.memoryBytes + branches.memoryBytes
-    }
-
     /// Descends into the largest subfolder while that is large, and returns the slots of the oldest revision
     /// there, in the order of their keys. The keys directly in a folder count as one subfolder.
     var next: [Int] {

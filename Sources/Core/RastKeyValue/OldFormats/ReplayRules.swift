@@ -24,9 +24,12 @@ public struct ReplayRules: Hashable, Sendable {
     /// The hashes that members compare also cover the extent of the history and the stored replies.
     public var comparesExtents: Bool { format >= 4 }
 
-    /// Gaps and eviction stay within folders, compactions hide no states, reverts skip Terraform's locks, and
-    /// writes have their writers and exact times.
+    /// Gaps and eviction stay within folders, compactions hide no states, and writes have their writers and
+    /// exact times.
     public var keepsVersionsPerFolder: Bool { format >= 5 }
+
+    /// A revert leaves Terraform's locks alone.
+    var skipsTerraformLocks: Bool { format >= 5 }
 
     /// An entry does a bounded part of the eviction.
     public var evictsIncrementally: Bool { format >= 6 }
@@ -38,7 +41,7 @@ public struct ReplayRules: Hashable, Sendable {
     var skipsRunsOfLeaseIDs: Bool { format >= 6 }
 
     /// An undo checks grants and size first, and ignores changes without a kept version.
-    public var hasBoundedUndo: Bool { format >= 7 }
+    var hasBoundedUndo: Bool { format >= 7 }
 
     /// With a budget of 0, a write creates no list of versions.
     var skipsListsWithoutBudget: Bool { format >= 8 }
@@ -46,6 +49,9 @@ public struct ReplayRules: Hashable, Sendable {
     /// Versions are kept in ``VersionRuns``, a record tells the size of its revision, and an undo ignores
     /// the writes that repeat a value.
     public var keepsSortedRuns: Bool { format >= 10 }
+
+    /// A revert deletes a permanent key as new, even if an expiring key had its name before.
+    var takesNamesakesForNew: Bool { format >= 10 }
 
     /// The most keys and lists of versions among which an undo searches for an old revision.
     var undoScansMax: Int { keepsSortedRuns ? .max : 2_000_000 }
@@ -58,12 +64,15 @@ public struct ReplayRules: Hashable, Sendable {
 
     /// Expired leases are removed before the keys whose TTL is over.
     var expiresLeasesFirst: Bool { format >= 10 }
+
+    /// The store has no ``VersionLists``: their gaps and sizes are part of the archive and of the records.
+    var hasConvertedLists: Bool { format >= 11 }
 }
 
 extension ReplayRules {
     /// The name of the snapshot row that begins the versions. It identifies their eviction algorithm.
     public enum VersionsRow: String, Sendable {
-        case versions, past, kept, runs
+        case versions, past, kept, runs, retained
 
         /// Whether its times are in milliseconds and not in seconds, and repeated periods follow them.
         public var hasExactTimes: Bool { self != .versions }
@@ -71,7 +80,7 @@ extension ReplayRules {
 
     /// The row with which a snapshot of this format begins its versions.
     public var versionsRow: VersionsRow {
-        if keepsSortedRuns { return .runs }
+        if keepsSortedRuns { return hasConvertedLists ? .retained : .runs }
         return evictsIncrementally ? .kept : keepsVersionsPerFolder ? .past : .versions
     }
 
@@ -83,6 +92,7 @@ extension ReplayRules {
         case .past: return Self(format: 5)
         case .kept: return Self(format: 6)
         case .runs: return Self(format: 10)
+        case .retained: return Self(format: 11)
         }
     }
 }

@@ -3,22 +3,21 @@
 extension Restoration {
     public mutating func add(gap record: Record) -> Bool {
         guard store.rules.keepsVersionsPerFolder, let (gap, cause) = validGap(record) else { return false }
-        return store.versions.lists.gaps[Int(cause.rawValue)].restore(gap)
+        return store.versions.lists?.gaps[Int(cause.rawValue)].restore(gap) ?? false
     }
 
     /// Adds the next sizes, which follow the revision `after`. Returns false if the row is invalid here.
     public mutating func add(sizes: [RevisionSizes.Size], after: Revision) -> Bool {
-        guard store.versions.summary != nil, store.rules.evictsIncrementally, after <= store.revision else {
-            return false
-        }
-        if store.versions.lists.sizes.last == .empty { store.versions.lists.sizes.floor = after }
-        guard store.versions.lists.sizes.last == after else { return false }
+        guard store.versions.summary != nil, store.rules.evictsIncrementally, after <= store.revision,
+            var all = store.versions.lists?.sizes
+        else { return false }
+        if all.last == .empty { all.floor = after }
+        guard all.last == after else { return false }
         for size in sizes {
-            guard size.revision > store.versions.lists.sizes.last, size.revision <= store.revision else {
-                return false
-            }
-            store.versions.lists.sizes.append(size)
+            guard size.revision > all.last, size.revision <= store.revision else { return false }
+            all.append(size)
         }
+        store.versions.lists?.sizes = all
         return true
     }
 
@@ -31,28 +30,29 @@ extension Restoration {
 
     /// No more versions of the last key follow. An older list must not change until the index is built.
     mutating func endLastList() {
-        guard isLastListOlder, let slot = lastVersion?.withKey({ store.versions.lists.slots.record($0) })
+        guard isLastListOlder, let slot = lastVersion?.withKey({ store.versions.lists?.slots.record($0) })
         else {
             return
         }
-        store.versions.lists.makeOlderWithoutIndex(Int(slot.version))
+        store.versions.lists?.makeOlderWithoutIndex(Int(slot.version))
     }
 
     /// The versions that were added last are evicted before all others.
     public mutating func markCondemned() -> Bool {
         guard store.rules.evictsIncrementally, let lastVersion else { return false }
-        if let slot = lastVersion.withKey({ store.versions.lists.slots.record($0) }) {
-            store.versions.lists.condemn(Int(slot.version))
+        if let slot = lastVersion.withKey({ store.versions.lists?.slots.record($0) }) {
+            store.versions.lists?.condemn(Int(slot.version))
         }
         return true
     }
 
     public mutating func add(vanished mark: Record) -> Bool {
-        guard store.versions.summary != nil, mark.revision <= store.revision else { return false }
+        guard store.versions.summary != nil, store.versions.lists != nil, mark.revision <= store.revision
+        else { return false }
         if mark.mark == .expired {
-            store.versions.lists.ended.add(mark.key, at: mark.moment)
+            store.versions.lists?.ended.add(mark.key, at: mark.moment)
         } else {
-            store.versions.lists.vanished.add(mark.key, at: mark.moment)
+            store.versions.lists?.vanished.add(mark.key, at: mark.moment)
         }
         return true
     }
@@ -71,7 +71,7 @@ extension Restoration {
         lastVersion = entry
         endRecords()
         let current = entry.mark ?? .lost == .lost ? entry.withKey { store.record($0) } : nil
-        if keepsRecords { store.versions.lists.append(entry, at: (current ?? entry).revision) }
+        if keepsRecords { store.versions.lists?.append(entry, at: (current ?? entry).revision) }
         return true
     }
 }

@@ -1,7 +1,7 @@
 // The folders of formats 4 to 9, which end only with a slash.
 
 /// The prefix of the innermost folder that has this key; empty outside of folders.
-func folder(of key: some BidirectionalCollection<UInt8>) -> [UInt8] {
+func slashFolder(of key: some BidirectionalCollection<UInt8>) -> [UInt8] {
     key.lastIndex(of: UInt8(ascii: "/")).map { Array(key[...$0]) } ?? []
 }
 

@@ -10,9 +10,10 @@ extension Store {
             beginExactTimes(after: lastWrite, at: at)
         }
         if new.evictsIncrementally, !old.evictsIncrementally, versions.summary != nil {
-            versions.lists.sizes.floor = revision
+            versions.lists?.sizes.floor = revision
         }
         if new.keepsSortedRuns, !old.keepsSortedRuns { versions.convertLists(beside: tree) }
+        if new.hasConvertedLists, !old.hasConvertedLists { convertGapsAndSizes() }
     }
 
     /// After a change of the leader, 0.3.0 could give writes a time that is days too late. If the last one is

@@ -15,9 +15,16 @@ struct VanishedKeys: Sendable {
         }
     }
 
-    func gaps(in range: KeyRange) -> [GapExtent] {
+    /// Each gap reaches from the lowest to the highest possible key with its prefix.
+    func gaps(_ cause: GapCause, in range: KeyRange) -> [KeyGap] {
         prefixes.filter { range.contains($0.bytes.span) || range.start.starts(with: $0.bytes) }
-            .map { GapExtent(keys: KeyRange(prefix: $0.bytes), last: $0.last) }
+            .map { prefix, moment in
+                let first = prefix.isEmpty ? [0] : prefix
+                let last = prefix + repeatElement(0xFF, count: Command.keyBytesMax - prefix.count)
+                return KeyGap(
+                    converting: VersionGap(
+                        cause, from: first.span, through: last.span, spansFolders: true, at: moment))
+            }
     }
 
     /// The prefixes as the keys of marks.

@@ -28,13 +28,13 @@ struct VersionGaps: Sendable {
         recent.all(in: range).map(VersionGap.init(stored:))
     }
 
-    func gaps(in range: KeyRange) -> [GapExtent] {
+    func gaps(in range: KeyRange) -> [KeyGap] {
         let begun = merged.prefix { gap in range.end.map { gap.begins(before: $0) } ?? true }
-        let folder = range.enclosingFolder(by: folder(of:))
+        let folder = range.enclosingFolder(by: slashFolder(of:))
         let overlapping = begun.filter { gap in
             !gap.ends(before: range.start) && (gap.spansFolders || gap.firstKey.starts(with: folder))
         }
-        return (overlapping + recentGaps(in: range)).map(\.extent)
+        return (overlapping + recentGaps(in: range)).map(KeyGap.init(converting:))
     }
 
     mutating func add(_ key: Span<UInt8>, _ cause: GapCause, at moment: WriteMoment) {
@@ -182,21 +182,21 @@ private struct MergedKeys {
 
 extension VersionLists {
     /// The gaps of a cause that overlap a range, with those of format 4.
-    func gaps(_ cause: GapCause, in range: KeyRange) -> [GapExtent] {
-        let older =
-            cause == .vanished ? vanished.gaps(in: range) : cause == .ended ? ended.gaps(in: range) : []
-        return older + gaps[Int(cause.rawValue)].gaps(in: range)
+    func gaps(_ cause: GapCause, in range: KeyRange) -> [KeyGap] {
+        let prefixes = cause == .vanished ? vanished : cause == .ended ? ended : VanishedKeys()
+        return prefixes.gaps(cause, in: range) + gaps[Int(cause.rawValue)].gaps(in: range)
     }
 
     /// Whether a key of a range may have changed after a revision without a trace in its versions.
     func hasGap(in range: KeyRange, after revision: Revision, effort: inout Int) -> Bool {
-        var found = vanished.gaps(in: range) + ended.gaps(in: range)
-        for ofCause in gaps where ofCause.latest > revision {
+        var found = vanished.gaps(.vanished, in: range)
+        for (cause, ofCause) in zip(GapCause.allCases, gaps)
+        where cause != .ended && ofCause.latest > revision {
             found += ofCause.gaps(in: range)
             effort += ofCause.mergedCount / 4
         }
         effort += found.count
-        return found.contains { $0.last.revision > revision }
+        return found.contains { $0.moment.revision > revision }
     }
 
     /// The revision of the last import from format 5 on; 0 without one.
@@ -239,5 +239,20 @@ extension VersionLists {
             effort += visits / 16
         }
         return effort
+    }
+}
+
+extension VersionGap {
+    /// The gap of one key, before any merge.
+    fileprivate init(_ cause: GapCause, of key: Span<UInt8>, at moment: WriteMoment) {
+        self.init(cause, from: key, through: Span(), spansFolders: false, at: moment)
+    }
+
+    fileprivate func begins(before other: VersionGap) -> Bool { record.precedes(other.record) }
+
+    fileprivate func begins(before key: [UInt8]) -> Bool { record.withKey { compareBytes($0, key.span) < 0 } }
+
+    fileprivate func ends(before key: [UInt8]) -> Bool {
+        isMerged ? record.withValue { compareBytes($0, key.span) < 0 } : begins(before: key)
     }
 }

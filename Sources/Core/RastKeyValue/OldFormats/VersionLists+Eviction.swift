@@ -1,10 +1,10 @@
 // Keeps the versions within their budget, in a bounded number of steps for each entry (rule 40).
 
 // A step makes one list older, or evicts one. The next step depends only on the lists, so a later entry
-// continues the work, also in a copy from a snapshot. The leader proposes entries until the versions fit.
+// continues the work, also in a copy from a snapshot. The leader proposed entries until the versions fitted.
 extension VersionLists {
     /// The further steps of an entry that sets the store's limits.
-    static let upkeepSteps = 2_000
+    private static let upkeepSteps = 2_000
     private static let entrySteps = 16...10_000
     /// The smallest list has more than twice as many bytes. So an entry can free as much as it adds.
     private static let addedBytesPerStep = 128
@@ -12,14 +12,18 @@ extension VersionLists {
     private static let keyBytesPerStep = 128
     private static let condemnedListsPerStep = 16
 
-    @inline(__always)
     var newerBytes: Int { bytes &- olderLists.bytes }
-    @inline(__always)
-    var mayNeedTrim: Bool { bytes > bytesMax &>> 1 || hasNewGaps }
 
-    /// Follows each entry, with the ``newerBytes`` before it. Returns its effort.
-    @inline(never)
-    mutating func trim(beside tree: Tree, newerBytesBefore: Int) -> Int {
+    mutating func beginEntry() { newerBytesBefore = newerBytes }
+
+    /// The work of an entry that sets the store's limits. Returns its effort.
+    mutating func continueEviction(beside tree: Tree) -> Int {
+        rules.evictsIncrementally ? evict(steps: Self.upkeepSteps, beside: tree) : 0
+    }
+
+    /// Follows each entry. Returns its effort.
+    mutating func trim(beside tree: Tree) -> Int {
+        guard bytes > bytesMax &>> 1 || hasNewGaps else { return 0 }
         let earned = max(0, newerBytes - newerBytesBefore) / Self.addedBytesPerStep
         // Only an entry that adds versions has made the newest revision.
         let isChecked = rules.evictsIncrementally && newerBytes > max(bytesMax, newerBytesBefore)
@@ -31,7 +35,7 @@ extension VersionLists {
     }
 
     /// Returns the number of steps taken.
-    mutating func evict(steps stepsMax: Int, beside tree: Tree) -> Int {
+    private mutating func evict(steps stepsMax: Int, beside tree: Tree) -> Int {
         var steps = 0
         while steps < stepsMax {
             let slot: Int

@@ -82,10 +82,10 @@ extension VersionLists {
         func bytes(of slots: [Int]) -> Int { slots.reduce(0) { $0 + self[$1].bytes } }
         var cut = Array(large.newestFirst)
         if rules.keepsVersionsPerFolder, bytes(of: cut) > share {
-            let folders = Dictionary(grouping: cut) { folder(of: self[$0].entries[0].key) }.mapValues {
+            let folders = Dictionary(grouping: cut) { slashFolder(of: self[$0].entries[0].key) }.mapValues {
                 bytes(of: $0)
             }
-            cut = cut.filter { folders[folder(of: self[$0].entries[0].key)] ?? 0 > bytesMax / 4 }
+            cut = cut.filter { folders[slashFolder(of: self[$0].entries[0].key)] ?? 0 > bytesMax / 4 }
         }
         var limit = share
         while limit > 0, bytes(of: cut) > share {

@@ -1,8 +1,8 @@
 // The last versions of all keys in formats 4 to 9, as one list per key.
 
 /// The structure of ``Versions`` before format 10. Whether a logged undo or revert succeeded depends on what
-/// it had evicted, so those entries replay with it. Its gaps and sizes stay in use after the activation of
-/// format 10, for the revisions before it. Copies share memory.
+/// it had evicted, so those entries replay with it. Its gaps and sizes stay in use during format 10, and
+/// format 11 converts them. Copies share memory.
 ///
 /// **Lists.** A write appends the record that it replaces to the key's ``EvictableList``, which holds 10
 /// versions or marks. A *slot* is the number of a list, and ``slots`` maps keys to it. Slots
@@ -55,8 +55,9 @@ public struct VersionLists: Sendable {
     public internal(set) var sizes = RevisionSizes()
     /// Set only while an entry is applied.
     var hasNewGaps = false
-    /// A record for each key with a list. Its version is the list's slot. Its revision is that of the last
-    /// removal of the key or write of a TTL or lease, and otherwise 0: the store's tree shows other changes.
+    /// The ``newerBytes`` before the entry that is being applied.
+    var newerBytesBefore = 0
+    /// A record for each key with a list. Its version is the list's slot.
     private(set) var slots = Tree()
     /// In chunks, so that a write after a copy of the store duplicates only one.
     private var lists: [[EvictableList]] = []
@@ -104,21 +105,17 @@ public struct VersionLists: Sendable {
         for slot in 0..<slotCount where self[slot].bytes > largeBytes { large.append(slot) }
     }
 
-    func list(of key: Span<UInt8>) -> EvictableList {
-        slots.record(key).map { self[Int($0.version)] } ?? EvictableList()
-    }
+    /// The entries of a key's list; nil if it has none.
+    func entries(of key: Span<UInt8>) -> [Record]? { slots.record(key).map { self[Int($0.version)].entries } }
+
+    /// The number of lists in a range.
+    func count(in range: KeyRange) -> Int { slots.count(in: range) }
 
     /// Calls `body` with the lists of a range in byte order, until it returns false.
     public func forEachList<E: Error>(in range: KeyRange, _ body: (EvictableList) throws(E) -> Bool) throws(E)
     {
         try slots.forEach(in: range) { slot throws(E) in try body(self[Int(slot.version)]) }
     }
-
-    /// The most leaves that this copy's index of eviction has had. A write visits a few paths to them.
-    public var peakEvictionLeafCount: Int { olderLists.peakLeafCount }
-
-    /// The memory of this copy's index of eviction, which ``bytes`` does not include.
-    public var evictionIndexBytes: Int { olderLists.memoryBytes }
 
     /// The prefixes below which expiring keys have lost versions, as the keys of marks.
     public var vanishedMarks: [Record] {
@@ -134,7 +131,7 @@ extension VersionLists {
     mutating func keep(_ old: Record, replacedBy new: Record) {
         guard old.expiry == .none else { return note(.vanished, old, at: new.moment) }
         if keepsNothing { return discard(old, leavesGap: new.expiry != .none, at: new.moment) }
-        append(old, at: new.revision, isBeforeMark: new.expiry != .none)
+        append(old, at: new.revision)
         if new.expiry != .none { append(new.marked(.expiring, at: new.moment), at: new.revision) }
     }
 
@@ -142,10 +139,10 @@ extension VersionLists {
     mutating func keep(_ old: Record, _ mark: VersionMark, at moment: WriteMoment) {
         if old.expiry == .none {
             if keepsNothing { return discard(old, leavesGap: true, at: moment) }
-            append(old, at: moment.revision, isBeforeMark: true)
+            append(old, at: moment.revision)
         } else {
             note(.vanished, old, at: moment)
-            guard old.withKey({ list(of: $0) }).entries.last?.mark == .expiring else {
+            guard old.withKey({ entries(of: $0) })?.last?.mark == .expiring else {
                 return note(.ended, old, at: moment)
             }
         }
@@ -174,15 +171,9 @@ extension VersionLists {
         }
     }
 
-    /// Adds an entry to its key's list. `isBeforeMark` saves an allocation if a mark follows at `revision`.
-    mutating func append(_ entry: Record, at revision: Revision, isBeforeMark: Bool = false) {
-        let isMarked = isBeforeMark || entry.mark != nil && entry.mark != .lost
-        let slot = entry.withKey { key in
-            // A search costs less than a put, but a key's first version rarely has a list.
-            let known = entry.version == 1 || isMarked ? nil : slots.record(key)
-            return known.map { Int($0.version) }
-                ?? findOrAddList(for: key, markedAt: isMarked ? revision : Revision(0))
-        }
+    /// Adds an entry to its key's list.
+    mutating func append(_ entry: Record, at revision: Revision) {
+        let slot = entry.withKey { key in slots.record(key).map { Int($0.version) } ?? addList(for: key) }
         let (isOlder, isCondemned, isListed) = self[slot].membership
         if isCondemned { takeBackCondemnation(slot) }
         if isOlder { dequeue(slot) } else if isListed { order.remove(slot) }
@@ -190,23 +181,13 @@ extension VersionLists {
         change(slot) { $0.append(entry, at: revision) }
     }
 
-    private mutating func findOrAddList(for key: Span<UInt8>, markedAt revision: Revision) -> Int {
-        let free = freeSlots.last ?? slotCount
-        var slot = free
-        var addedBytes = 0
-        slots.put(key) { present in
-            if let present {
-                slot = Int(present.version)
-                if present.revision >= revision { return present }
-            }
-            let entry = Record(
-                key: key, value: Span(), contentType: Span(), revision: revision, createdRevision: .empty,
-                version: UInt64(slot))
-            addedBytes = VersionCharge.list(keyCount: key.count)
-            return entry
-        }
-        guard slot == free else { return slot }
-        bytes += addedBytes
+    private mutating func addList(for key: Span<UInt8>) -> Int {
+        let slot = freeSlots.last ?? slotCount
+        slots.put(
+            Record(
+                key: key, value: Span(), contentType: Span(), revision: .empty, createdRevision: .empty,
+                version: UInt64(slot)))
+        bytes += VersionCharge.list(keyCount: key.count)
         if freeSlots.popLast() == nil { slotCount += 1 }
         if slot / Self.chunkLists == lists.count {
             lists.append(Array(repeating: EvictableList(), count: Self.chunkLists))
@@ -337,20 +318,6 @@ extension VersionLists {
             return true
         }
         return count
-    }
-
-    /// Moves the entries of one chunk to new allocations. Returns false if there is no such chunk.
-    mutating func relocate(chunk: Int) -> Bool {
-        guard chunk < lists.count else { return false }
-        lists[chunk] = lists[chunk].map { list in
-            var moved = list.entries.reduce(into: EvictableList()) {
-                $0.append($1.relocated, at: list.lastChange)
-            }
-            moved.isOlder = list.isOlder
-            moved.isCondemned = list.isCondemned
-            return moved
-        }
-        return true
     }
 }
 

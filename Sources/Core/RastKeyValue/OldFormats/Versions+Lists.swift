@@ -1,11 +1,11 @@
 // Maintains the lists of formats 4 to 9, and converts them when format 10 is activated.
 
 extension Versions {
-    /// Follows each entry that leaves work for the eviction. Returns its effort.
+    /// Follows each entry. Returns its effort.
     @inline(never)
-    mutating func trimLists(beside tree: Tree, newerBytesBefore: Int) -> Int {
-        let effort = lists.trim(beside: tree, newerBytesBefore: newerBytesBefore)
-        if let removal = lists.lastLostRemoval.take(), removal.revision > summary?.floor.revision ?? .largest
+    mutating func trimLists(beside tree: Tree) -> Int {
+        let effort = lists?.trim(beside: tree) ?? 0
+        if let removal = lists?.lastLostRemoval.take(), removal.revision > summary?.floor.revision ?? .largest
         {
             summary?.floor = removal
         }
@@ -22,8 +22,9 @@ extension Versions {
 
     /// Turns the lists into the first archive.
     mutating func convertLists(beside tree: Tree) {
+        guard let old = lists else { return }
         var repeatCounts: [Revision: Int] = [:]
-        lists.forEachList(in: .all) { list in
+        old.forEachList(in: .all) { list in
             let current = list.entries[0].withKey { tree.record($0) }
             let next = list.entries.dropFirst() + [current].compactMap(\.self)
             for (old, new) in zip(list.entries, next) where new.repeats(old) {
@@ -32,8 +33,8 @@ extension Versions {
             for version in list.keptVersions(before: current) { runs.archive.append(version) }
             return true
         }
-        lists = lists.withoutLists
-        lists.sizes = lists.sizes.subtracting(repeatCounts)
+        lists = old.withoutLists
+        lists?.sizes = old.sizes.subtracting(repeatCounts)
         _ = runs.mergeAll()
     }
 }
@@ -67,17 +68,6 @@ extension KeptVersion.End {
         case .deleted: self = .deleted
         case .expired: self = .expired
         }
-    }
-}
-
-extension Store {
-    /// The store once its lists fit their budget. A dry run must not promise an undo from versions that the
-    /// next entries evict.
-    public var afterEviction: Store {
-        guard rules.evictsIncrementally, versions.lists.bytes > versions.lists.bytesMax else { return self }
-        var store = self
-        _ = store.versions.lists.evict(steps: .max, beside: tree)
-        return store
     }
 }
 

@@ -8,11 +8,6 @@ public enum PastPoint: Hashable, Sendable {
     /// The end of a second.
     public static func time(seconds: Int) -> PastPoint { .time(milliseconds: seconds * 1_000 + 999) }
 
-    /// The point that an entry of format 4 can name.
-    public var withoutFraction: PastPoint {
-        if case .time(let milliseconds) = self { .time(seconds: milliseconds / 1_000) } else { self }
-    }
-
     func includes(_ moment: WriteMoment) -> Bool {
         switch self {
         case .revision(let revision): moment.revision <= revision

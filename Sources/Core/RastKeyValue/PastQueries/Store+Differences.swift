@@ -168,8 +168,8 @@ extension Store {
             return true
         }
         keys.sort { $0.name.precedes($1.name) }
-        let displaced = view.gaps(.displaced).filter { !isEarlier($0.last) }
-        Self.doubtAbsences(of: &keys, in: displaced + view.endedGaps, from: old, to: new)
+        let displaced = view.gaps(.displaced).filter { !isEarlier($0.moment) }
+        Self.doubtAbsences(of: &keys, in: displaced, from: old, to: new)
 
         var page = Differences(keys, limit: limit, bytesMax: bytesMax)
         page.lastKey = page.lastKey ?? lastKey
@@ -179,7 +179,7 @@ extension Store {
 
     /// A key that seems absent in a state may have existed, if a later gap covers it.
     private static func doubtAbsences(
-        of keys: inout [ComparedKey], in gaps: [GapExtent], from old: PastPoint, to new: PastPoint
+        of keys: inout [ComparedKey], in gaps: [KeyGap], from old: PastPoint, to new: PastPoint
     ) {
         var (created, deleted, doubted) = (Tree(), Tree(), Tree())
         for key in keys {
@@ -187,7 +187,7 @@ extension Store {
             if case .changed(_, nil) = key.outcome { deleted.put(key.name) }
         }
         for (absent, point) in [(created, old), (deleted, new)] where absent.count > 0 {
-            for gap in gaps where !point.includes(gap.last) {
+            for gap in gaps where !point.includes(gap.moment) {
                 for name in absent.all(in: gap.keys) { doubted.put(name) }
             }
         }

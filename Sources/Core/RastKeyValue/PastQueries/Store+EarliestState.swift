@@ -60,14 +60,6 @@ extension Store {
         if let loss = losses.read { read.raise(to: loss.next.moment, loss.cause, key: loss.next) }
         if let loss = losses.revert { revert.raise(to: loss.next.moment, loss.cause, key: loss.next) }
         read.raise(to: view.latest(.vanished, or: summary.start), .expiring)
-        for gap in view.endedGaps.reversed() where gap.last.revision > revert.moment.revision {
-            var isBlocking = !rules.keepsVersionsPerFolder
-            tree.forEach(in: gap.keys) { record in
-                isBlocking = isBlocking || record.expiry == .none && record.withKey { range.contains($0) }
-                return !isBlocking
-            }
-            if isBlocking { revert.raise(to: gap.last, .expiring) }
-        }
         if oldestReadable < revert.moment.revision { revert.moment = WriteMoment(oldestReadable) }
         if oldestReadable < read.moment.revision { read.moment = WriteMoment(oldestReadable) }
         return (revert, read)

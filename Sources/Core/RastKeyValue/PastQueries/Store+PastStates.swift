@@ -96,13 +96,13 @@ extension Store {
             case .expiring, .unknown: throw .compacted
             }
         }
-        let vanished = view.gaps(.vanished).map(\.last)
+        let vanished = view.gaps(.vanished).map(\.moment)
         guard isKnownKey(range, changed) || vanished.allSatisfy(point.includes) else { throw .compacted }
         return (changed, vanished.filter(point.includes).reduce(last) { max($0, $1.revision) })
     }
 
     /// Whether the range is one key, which existed at the point of these changes.
-    private func isKnownKey(_ range: KeyRange, _ changed: [ChangedKey]) -> Bool {
+    func isKnownKey(_ range: KeyRange, _ changed: [ChangedKey]) -> Bool {
         range.isOneKey && (changed.first.map { !$0.past.isAbsent } ?? (tree.count(in: range) == 1))
     }
 
@@ -125,22 +125,7 @@ extension Store {
         var budget = ScanBudget(limit: Self.revertScansMax)
         let view = versions.view(of: range)
         let changed = try keptChanges(in: view, since: point, writesMax: writesMax, &budget).changed
-        // Before format 10, it matters whether a key that seems absent at that point had a TTL or a lease.
-        guard rules.keepsVersionsPerFolder else {
-            guard isKnownKey(range, changed) || !versions.lists.ended.hasAny(in: range, after: point) else {
-                throw .compacted
-            }
-            return changed
-        }
-        // That matters only for the keys that the revert would delete.
-        let ended = view.endedGaps.filter { !point.includes($0.last) }
-        var deleted = Tree()
-        for key in changed where key.past.isAbsent && !ended.isEmpty {
-            if key.name.withKey({ tree.record($0) })?.expiry == KeyExpiry.none { deleted.put(key.name) }
-        }
-        guard deleted.count == 0 || ended.allSatisfy({ deleted.count(in: $0.keys) == 0 }) else {
-            throw .compacted
-        }
+        try checkEndedKeys(among: changed, in: view, since: point)
         return changed
     }
 

@@ -161,7 +161,7 @@ public struct Restoration: ~Copyable {
     public consuming func finish() -> Store {
         endRecords()
         endLastList()
-        store.versions.lists.sortLists()
+        store.versions.lists?.sortLists()
         store.tokens = tokens.map(TokenSet.init(tokens:))
         store.quotas = QuotaSet(quotas)
         let areDistinct = store.storedReplies.indexKeys()
@@ -282,7 +282,7 @@ extension Restoration {
             times.count <= Versions.repeatedTimesMax,
             zip(times, times.dropFirst()).allSatisfy({ $0.upperBound < $1.lowerBound })
         else { return false }
-        store.versions.rules = store.rules.matching(row)
+        store.versions = Versions(rules: store.rules.matching(row))
         store.versions.summary = summary
         store.versions.repeatedTimes = times
         return true
@@ -290,7 +290,7 @@ extension Restoration {
 
     /// Sets the format of the snapshot's last entry.
     public mutating func setFormat(_ format: UInt64) {
-        store.versions.rules = ReplayRules(format: format)
+        store.versions = Versions(rules: ReplayRules(format: format))
         mayHaveCreators = store.rules.recordsLeaseCreators
     }
 
@@ -307,9 +307,9 @@ extension Restoration {
 
     func validGap(_ record: Record) -> (VersionGap, GapCause)? {
         let gap = VersionGap(stored: record)
-        guard store.versions.summary != nil, gap.isValid, gap.moment.revision <= store.revision else {
-            return nil
-        }
+        guard store.versions.summary != nil, gap.isValid, gap.moment.revision <= store.revision,
+            !gap.isConverted || store.versions.lists == nil
+        else { return nil }
         return gap.cause.map { (gap, $0) }
     }
 

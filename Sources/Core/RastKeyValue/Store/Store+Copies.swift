@@ -6,8 +6,7 @@ extension Store {
     public var withoutPast: Store {
         var store = self
         store.history = EventHistory(after: revision, limits: historyLimits)
-        (store.versions, store.writers) = (Versions(), WriterNames())
-        store.versions.rules = rules
+        (store.versions, store.writers) = (Versions(rules: rules), WriterNames())
         store.storedReplies = IdempotencyTable()
         return store
     }

@@ -11,13 +11,14 @@ extension Store {
         switch CommandReader.operation(ofEntry: command) {
         case .revert, .undo, .forget, .compact: return true
         case .deleteRange(let range): return tree.count(in: range) > keysMax
+        case .members(let format): return mayConvertLong(to: format, keysMax: keysMax)
         case .transaction(let transaction):
             var count = 0
             for case .other(let step) in transaction.then + transaction.otherwise {
                 count += deletedKeyCount(by: step)
             }
             return count > keysMax
-        case .none?, .put, .delete, .grant, .revoke, .expire, .settings, .members, .expireReplies,
+        case .none?, .put, .delete, .grant, .revoke, .expire, .settings, .expireReplies,
             .createToken, .updateToken, .revokeToken, .revokeFileToken, .importKeys, .quota, nil:
             return false
         }

@@ -28,7 +28,11 @@ extension Store {
     public mutating func relocate(_ relocation: inout Relocation) -> Bool {
         switch relocation.phase {
         case .keys(let range):
-            let rest = tree.relocate(range) { leases.updateIndexes(from: $0, to: $0) }
+            let rest = tree.replaceFirst(in: range) { record in
+                let moved = record.relocated
+                leases.updateIndexes(from: record, to: moved)
+                return moved
+            }
             relocation.phase = rest.map { .keys($0) } ?? .leases(.all)
         case .leases(let range):
             relocation.phase = leases.relocate(range).map { .leases($0) } ?? .replies(after: 0)
@@ -64,9 +68,9 @@ extension Event {
 }
 
 extension Tree {
-    /// Moves the first records of a range, and calls `moved` with each copy. Returns the rest of the range,
-    /// or nil if nothing was left.
-    mutating func relocate(_ range: KeyRange, moved: (Record) -> Void) -> KeyRange? {
+    /// Replaces those among the first few hundred records of a range for which `replacement` returns a record
+    /// with the same key. Returns the rest of the range, or nil if nothing was left.
+    mutating func replaceFirst(in range: KeyRange, _ replacement: (Record) -> Record?) -> KeyRange? {
         var records: [Record] = []
         var bytes = 0
         forEach(in: range, limit: EventHistory.chunkEvents) { record in
@@ -74,9 +78,8 @@ extension Tree {
             bytes += min(record.byteCount, Record.relocatedBytesMax)
             return bytes < EventHistory.chunkBytes
         }
-        for copy in records.lazy.map(\.relocated) {
-            put(copy)
-            moved(copy)
+        for record in records {
+            if let new = replacement(record) { put(new) }
         }
         return records.last.map { range.after($0.key) }
     }

@@ -9,8 +9,7 @@ extension Store {
         store.revision = revision
         store.history = EventHistory(after: revision, limits: historyLimits)
         if history.previousFloor != nil { store.history.previousFloor = revision }
-        store.versions = Versions()
-        store.versions.rules = rules
+        store.versions = Versions(rules: rules)
         return store
     }
 }

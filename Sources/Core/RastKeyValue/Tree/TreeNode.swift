@@ -37,8 +37,8 @@ struct TreeNodeHeader {
 ///                                                   └ a leaf ends here
 /// ```
 ///
-/// For example, a leaf with `app/db/host` and `app/db/port` has the prefix `app/db/`, and the heads `host` and
-/// `port`, each padded with zeros.
+/// For example, a leaf with `app/db/host` and `app/db/port` has the prefix `app/db/`, and the heads `host`
+/// and `port`, each padded with zeros.
 ///
 /// A node may be modified only while `isKnownUniquelyReferenced` is true for it; see ``Tree``.
 final class TreeNode: ManagedBuffer<TreeNodeHeader, UInt64> {

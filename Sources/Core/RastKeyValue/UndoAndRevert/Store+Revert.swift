@@ -3,7 +3,7 @@
 extension Store {
     /// Whether a revert leaves a key alone that is or was this record.
     func isLock(_ record: Record?) -> Bool {
-        record.map { $0.expiry != .none || rules.keepsVersionsPerFolder && $0.isTerraformLock } ?? false
+        record.map { $0.expiry != .none || $0.isTerraformLock && rules.skipsTerraformLocks } ?? false
     }
 
     /// The state that a revert or a diff assumes for a key that has the record `other` in the other state.
@@ -18,7 +18,7 @@ extension Store {
         case .record(let record) where record.expiry != .none: since = record.revision
         case .record, .absent, .unknown: return state
         }
-        guard rules.keepsSortedRuns, let other = other(), other.expiry == .none else { return state }
+        guard rules.takesNamesakesForNew, let other = other(), other.expiry == .none else { return state }
         return other.createdRevision > since ? .absent : state
     }
 
@@ -49,11 +49,8 @@ extension Store {
                 }
                 step.end = last.map { $0.key + [0] }
             }
-            let newer = store.versions.lists.newerBytes
             guard case .deleted = store.apply(step, clusterTime) else { break }
-            _ = store.versions.endEntry(beside: store.tree, newerBytesBefore: newer)
-            store = store.afterEviction
-            _ = store.versions.lists.mergeGaps(beside: store.tree)
+            _ = store.versions.endEntry(beside: store.tree)
         }
         return store
     }

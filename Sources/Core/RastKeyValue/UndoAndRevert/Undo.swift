@@ -56,7 +56,7 @@ public enum UndoRefusal: Error, Equatable, Sendable {
     case notFound(Revision)
     /// The revision precedes the start of the versions, or an import.
     case beforeVersions(Revision)
-    /// In format 9, the revision lies beyond the events, and the store has too many keys to search them.
+    /// Before format 10, the revision lies beyond the events, and the store has too many keys to search them.
     case tooManyScans(Revision)
     case tooManyKeys
 }

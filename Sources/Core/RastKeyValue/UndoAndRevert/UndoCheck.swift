@@ -49,9 +49,9 @@ public struct UndoCheck: Sendable {
         }
         do throws(UndoRefusal) {
             let known = revisions.filter { $0 <= store.revision }
-            try store.forEachChangedKey(at: known, in: range) { name throws(UndoRefusal) in
+            try store.forEachChange(at: known, in: range) { _, change throws(UndoRefusal) in
                 changes += 1
-                try limits.check(name)
+                try limits.check(change.name)
             }
             next = range.end
         } catch {

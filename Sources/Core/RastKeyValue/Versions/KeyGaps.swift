@@ -9,6 +9,10 @@ struct KeyGap: Sendable {
     /// Whether the gap covers multiple folders. If not, it covers only keys directly in its first key's
     /// folder.
     private(set) var spansFolders = false
+    /// Whether a format before 10 has recorded the gap. Only `/` then ends its folder. It is never joined,
+    /// and does not count towards the limit, so that an upgrade makes no known state unknown. That format has
+    /// bounded its memory.
+    private(set) var isConverted = false
 
     /// Creates the gap of a single key, whose history is unknown until the given version was replaced.
     init(_ version: KeptVersion) { (first, last, moment) = (version.record, version.record, version.moment) }
@@ -16,20 +20,31 @@ struct KeyGap: Sendable {
     init(stored gap: VersionGap) {
         first = gap.record.withKey { Record(name: $0) }
         last = gap.isMerged ? gap.record.withValue { Record(name: $0) } : first
-        (moment, spansFolders) = (gap.moment, gap.spansFolders)
+        (moment, spansFolders, isConverted) = (gap.moment, gap.spansFolders, gap.isConverted)
     }
+
+    init(converting gap: VersionGap) {
+        self.init(stored: gap)
+        isConverted = true
+    }
+
+    /// The keys from the first to the last one.
+    var keys: KeyRange { KeyRange(start: first.key, end: last.key + [0]) }
 
     /// Returns the representation that is stored in snapshots.
     func stored(as cause: GapCause) -> VersionGap {
         let lastKey = isOfOneKey ? [] : last.key
         return first.withKey {
-            VersionGap(cause, from: $0, through: lastKey.span, spansFolders: spansFolders, at: moment)
+            VersionGap(
+                cause, from: $0, through: lastKey.span, spansFolders: spansFolders, isConverted: isConverted,
+                at: moment)
         }
     }
 
     fileprivate var isOfOneKey: Bool { first.hasKey(of: last) }
 
     fileprivate var bytes: Int {
+        if isConverted { return 0 }
         let lastBytes = isOfOneKey ? 0 : VersionCharge.record(last.keyCount)
         return VersionCharge.gap + VersionCharge.record(first.keyCount) + lastBytes
     }
@@ -79,9 +94,11 @@ struct KeyGaps: Sendable {
         let folder = range.enclosingFolder { key in
             key.lastIndex(where: isFolderSeparator).map { Array(key[...$0]) } ?? []
         }
+        let slashFolder = range.enclosingFolder(by: slashFolder(of:))
         for gap in all {
             if let end = range.end, gap.first.withKey({ compareBytes($0, end.span) >= 0 }) { return }
             guard gap.last.withKey({ compareBytes($0, range.start.span) >= 0 }) else { continue }
+            let folder = gap.isConverted ? slashFolder : folder
             if gap.spansFolders || gap.first.withKey({ commonPrefixCount($0, folder.span) }) == folder.count {
                 body(gap)
             }
@@ -103,7 +120,7 @@ struct KeyGaps: Sendable {
             while let next = older.first, !gap.first.precedes(next.first) {
                 merged.append(older.removeFirst())
             }
-            if let last = merged.last, last.isOfOneKey, last.first.hasKey(of: gap.first) {
+            if let last = merged.last, last.isOfOneKey, !last.isConverted, last.first.hasKey(of: gap.first) {
                 merged[merged.count - 1].extend(by: gap)
             } else {
                 merged.append(gap)
@@ -112,10 +129,18 @@ struct KeyGaps: Sendable {
         if !merged.isEmpty { (all, hasChanged) = (merged + older, true) }
     }
 
+    /// Inserts converted gaps. They precede other gaps with the same first key.
+    mutating func insert(converted: [KeyGap]) {
+        if !converted.isEmpty { all = (converted + all).sorted { $0.first.precedes($1.first) } }
+    }
+
     /// Joins gaps until they fit the limit, or until each share has only one gap left.
     /// It avoids covering the versions in `archive`.
     mutating func fit(into bytesMax: Int, sparing archive: VersionArchive) {
         guard exchange(&hasChanged, with: false) || bytes > bytesMax else { return }
+        let converted = all.filter(\.isConverted)
+        all.removeAll(where: \.isConverted)
+        defer { insert(converted: converted) }
         while joinClosest(toFit: bytesMax, sparing: archive) {}
         for index in all.indices { all[index].keepOnlyKeys() }
         bytes = all.reduce(0) { $0 + $1.bytes }

@@ -35,7 +35,7 @@ public struct VersionRuns: Sendable {
     private var entryBytes = 0
 
     // The following properties are not part of the replicated state.
-    private(set) var displacedCount = 0
+    var displacedCount = 0
     /// Created by ``takeMerge()``, and discarded if the merge's input changes.
     private var pending: PendingMerge?
     /// The input of the previous merge. The thread that runs the next merge frees it.
@@ -139,6 +139,13 @@ public struct VersionRuns: Sendable {
         if isLower { _ = mergeAll() }
     }
 
+    /// Adds gaps that an older format has recorded.
+    mutating func add(converted gaps: [KeyGap], of cause: GapCause) {
+        if cause == .imported { lastImport = gaps.reduce(lastImport) { max($0, $1.moment.revision) } }
+        archive.gaps[Int(cause.rawValue)].insert(converted: gaps)
+        pending = nil
+    }
+
     /// Replaces the values of a range by marks, and returns their number.
     mutating func forget(_ range: KeyRange) -> Int {
         var count = 0
@@ -157,15 +164,15 @@ public struct VersionRuns: Sendable {
         return count
     }
 
-    /// Moves one chunk of each part to new allocations. Returns false if no part has such a chunk.
-    mutating func relocate(chunk: Int) -> Bool {
-        func moved(_ version: KeptVersion) -> KeptVersion? { version.with(version.record.relocated) }
+    /// Replaces those versions in one chunk of each part for which `replacement` returns a result with the
+    /// same key. Returns false if no part has such a chunk.
+    mutating func replace(inChunk chunk: Int, _ replacement: (KeptVersion) -> KeptVersion?) -> Bool {
         (pending, retired) = (nil, nil)
         let size = VersionBuffer.chunkVersions
         let archived = (chunk * size..<(chunk + 1) * size).clamped(to: archive.versions.indices)
-        archive.replace(at: archived, moved)
-        if chunk < sealed.chunkCount { sealed.replace(inChunk: chunk, moved) }
-        if chunk < open.chunkCount { open.replace(inChunk: chunk, moved) }
+        archive.replace(at: archived, replacement)
+        if chunk < sealed.chunkCount { sealed.replace(inChunk: chunk, replacement) }
+        if chunk < open.chunkCount { open.replace(inChunk: chunk, replacement) }
         return !archived.isEmpty || chunk < max(sealed.chunkCount, open.chunkCount)
     }
 }

@@ -4,7 +4,8 @@
 /// it.
 public struct VersionView {
     let range: KeyRange
-    private let old: VersionLists
+    /// See ``Versions/lists``.
+    private let old: VersionLists?
     private let archive: VersionArchive
     /// The positions of the range in the archive.
     private let archived: Range<Int>
@@ -36,11 +37,11 @@ public struct VersionView {
     }
 
     /// An estimate of the number of records that a search of all lists reads.
-    var scanCount: Int { 8 * old.slots.count(in: range) + 2 * (archived.count + recent.versions.count) }
+    var scanCount: Int { 8 * (old?.count(in: range) ?? 0) + 2 * (archived.count + recent.versions.count) }
 
     /// - Precondition: the key is in the range.
     public func list(of key: Span<UInt8>) -> VersionList {
-        guard old.slots.count == 0 else { return VersionList(entries: old.list(of: key).entries) }
+        if let entries = old?.entries(of: key) { return VersionList(entries: entries) }
         return list(archive.indexes(of: key, among: archived), recent.positions(of: key))
     }
 
@@ -58,7 +59,7 @@ public struct VersionView {
     public func forEachList<E: Error>(
         having isWanted: (KeptVersion) -> Bool = { _ in true }, _ body: (VersionList) throws(E) -> Bool
     ) throws(E) {
-        try old.forEachList(in: range) { list throws(E) in try body(VersionList(entries: list.entries)) }
+        try old?.forEachList(in: range) { list throws(E) in try body(VersionList(entries: list.entries)) }
         try forEachRunList(having: isWanted, body)
     }
 
@@ -75,9 +76,6 @@ public struct VersionView {
         _ body: (VersionList) -> Revision
     ) -> Int {
         var (first, visits) = (first, (archived.count + recent.versions.count) / 64)
-        visits += old.slots.forEachNewest(in: range, kind: .all, from: first) {
-            body(VersionList(entries: old[Int($0.version)].entries))
-        }
         func hasWantedMark(_ version: KeptVersion) -> Bool {
             version.end != .replaced && version.moment.revision >= first && isWanted(version.moment)
         }
@@ -120,24 +118,21 @@ public struct VersionView {
 
 extension VersionView {
     /// The gaps of a cause that overlap the range.
-    func gaps(_ cause: GapCause) -> [GapExtent] {
-        var found = old.gaps(cause, in: range)
-        archive.gaps[Int(cause.rawValue)].forEach(in: range) { found.append(GapExtent($0)) }
-        for trace in traces where trace.leavesGap(cause) { found.append(GapExtent(KeyGap(trace))) }
+    func gaps(_ cause: GapCause) -> [KeyGap] {
+        var found = old?.gaps(cause, in: range) ?? []
+        archive.gaps[Int(cause.rawValue)].forEach(in: range) { found.append($0) }
+        for trace in traces where trace.leavesGap(cause) { found.append(KeyGap(trace)) }
         return found
     }
 
-    /// The ranges in which an expiring key was removed. Only the rules before format 10 need them.
-    var endedGaps: [GapExtent] { old.rules.keepsSortedRuns ? [] : old.gaps(.ended, in: range) }
-
     /// Returns the moment of the latest gap with this cause, or `moment` if that is later.
     func latest(_ cause: GapCause, or moment: WriteMoment) -> WriteMoment {
-        gaps(cause).reduce(moment) { $1.last.revision > $0.revision ? $1.last : $0 }
+        gaps(cause).reduce(moment) { $1.moment.revision > $0.revision ? $1.moment : $0 }
     }
 
     /// Whether a key may have changed after a revision without a trace in its versions.
     func hasGap(after revision: Revision, effort: inout Int) -> Bool {
-        var isFound = old.hasGap(in: range, after: revision, effort: &effort)
+        var isFound = old?.hasGap(in: range, after: revision, effort: &effort) ?? false
         for gaps in archive.gaps {
             gaps.forEach(in: range) { isFound = isFound || $0.moment.revision > revision }
             effort += gaps.all.count / 16

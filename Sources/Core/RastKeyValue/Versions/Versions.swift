@@ -7,9 +7,8 @@
 /// busy folder does not take the versions of a quiet one. All members must drop the same versions at the same
 /// entry, also after a snapshot. Copies of this value share memory.
 ///
-/// ``VersionRuns`` stores the versions, and ``VersionLists`` did so before format 10. Readers use a
-/// ``VersionView``, which presents either as one ``VersionList`` per key. The current record of a key is only
-/// in the store's tree.
+/// ``VersionRuns`` stores the versions. Readers use a ``VersionView``, which presents them as one
+/// ``VersionList`` per key. The current record of a key is only in the store's tree.
 ///
 /// **Marks.** A *mark* is a version without a value: it says that the key was deleted, has expired, got a TTL
 /// or lease, or has lost earlier versions. Records with a TTL or lease are not kept.
@@ -49,38 +48,45 @@ public struct Versions: Sendable {
     public internal(set) var summary: Summary? {
         didSet {
             guard let budget = summary?.bytesMax, budget != oldValue?.bytesMax else { return }
-            lists.bytesMax = budget
+            lists?.bytesMax = budget
             runs.setBudget(budget)
         }
     }
     /// See ``Store/rules``.
-    public internal(set) var rules = ReplayRules.first {
-        didSet { lists.rules = rules }
+    public internal(set) var rules: ReplayRules {
+        didSet { lists?.rules = rules }
     }
     /// The times that a leader's clock went back over, in milliseconds since 1970, in order. A period from 0
     /// on has the times of format 4.
     public internal(set) var repeatedTimes: [Range<UInt64>] = []
     public internal(set) var runs = VersionRuns()
-    public internal(set) var lists = VersionLists()
+    /// The structure of the older formats. It is nil from format 11 on.
+    public internal(set) var lists: VersionLists?
+
+    init(rules: ReplayRules = .first) {
+        self.rules = rules
+        lists = rules.hasConvertedLists ? nil : VersionLists()
+        lists?.rules = rules
+    }
 
     /// The sum of the ``VersionCharge`` of all versions, which members compare. It is close to their memory.
-    public var bytes: Int { runs.bytes + lists.bytes }
+    public var bytes: Int { runs.bytes + (lists?.bytes ?? 0) }
 
     /// How often the budget has taken versions from this copy. Not a part of the state.
-    public var displacedCount: Int { runs.displacedCount + lists.displacedCount }
+    public var displacedCount: Int { runs.displacedCount + (lists?.displacedCount ?? 0) }
 
     /// The memory for the buffers beside an archive with this budget.
     public static func bufferBytes(beside budget: Int) -> Int { budget / 2 }
 
     /// The revision of the last import; 0 without one.
-    var lastImport: Revision { max(runs.lastImport, lists.lastImport) }
+    var lastImport: Revision { max(runs.lastImport, lists?.lastImport ?? Revision(0)) }
 
     /// Whether any key has versions.
-    var hasLists: Bool { lists.slots.count > 0 || runs.hasLists }
+    var hasLists: Bool { runs.hasLists || lists?.count(in: .all) ?? 0 > 0 }
 
     /// At least the number of keys with versions in a range. O(log n).
     func listCountMax(in range: KeyRange) -> Int {
-        lists.slots.count(in: range) + runs.archive.indexes(in: range).count + runs.bufferedCount
+        runs.archive.indexes(in: range).count + runs.bufferedCount
     }
 }
 
@@ -91,7 +97,10 @@ extension Versions {
     @inline(__always)
     mutating func keep(_ old: Record, replacedBy new: Record) {
         guard summary != nil else { return }
-        guard rules.keepsSortedRuns else { return lists.keep(old, replacedBy: new) }
+        guard rules.keepsSortedRuns else {
+            lists?.keep(old, replacedBy: new)
+            return
+        }
         let end: KeptVersion.End = old.expiry == .none && new.expiry != .none ? .expiring : .replaced
         runs.keep(old, end, at: new.moment, revisionSize: new.revisionSize)
     }
@@ -99,7 +108,10 @@ extension Versions {
     /// Keeps the record of a key that is deleted or has expired.
     mutating func keep(_ old: Record, _ mark: VersionMark, at moment: WriteMoment, revisionSize: Int = 0) {
         guard summary != nil else { return }
-        guard rules.keepsSortedRuns else { return lists.keep(old, mark, at: moment) }
+        guard rules.keepsSortedRuns else {
+            lists?.keep(old, mark, at: moment)
+            return
+        }
         runs.keep(old, mark == .expired ? .expired : .deleted, at: moment, revisionSize: revisionSize)
     }
 
@@ -107,36 +119,41 @@ extension Versions {
     mutating func noteSize(of changeSet: ChangeSet) -> Int {
         guard summary != nil, changeSet.changes.count > 1 else { return 0 }
         guard rules.keepsSortedRuns else {
-            lists.noteSize(of: changeSet)
+            lists?.noteSize(of: changeSet)
             return 0
         }
         return changeSet.changes.count { $0.isBetweenKeptStates && !$0.isRepeat }
     }
 
-    /// Follows each entry, with the ``VersionLists/newerBytes`` before it. Returns its effort.
+    /// Follows each entry. Returns its effort.
     @inline(__always)
-    mutating func endEntry(beside tree: Tree, newerBytesBefore: Int) -> Int {
-        if rules.keepsSortedRuns { return runs.endEntry() }
-        return lists.mayNeedTrim ? trimLists(beside: tree, newerBytesBefore: newerBytesBefore) : 0
+    mutating func endEntry(beside tree: Tree) -> Int {
+        rules.keepsSortedRuns ? runs.endEntry() : trimLists(beside: tree)
     }
 
     /// An import has replaced the key, so its versions are void.
     mutating func endPast(of key: Span<UInt8>, at moment: WriteMoment) {
-        guard rules.keepsSortedRuns else { return lists.endPast(of: key, at: moment) }
+        guard rules.keepsSortedRuns else {
+            lists?.endPast(of: key, at: moment)
+            return
+        }
         noteImport(of: key, at: moment)
     }
 
     mutating func noteImport(of key: Span<UInt8>, at moment: WriteMoment) {
-        guard rules.keepsSortedRuns else { return lists.addGap(.imported, of: key, at: moment) }
+        guard rules.keepsSortedRuns else {
+            lists?.addGap(.imported, of: key, at: moment)
+            return
+        }
         runs.append(KeptVersion(Record(name: key), .imported, at: moment))
     }
 
     /// Drops all values of a range, and returns their number. The marks still tell what is not known.
-    mutating func forget(_ range: KeyRange) -> Int { lists.forget(range) + runs.forget(range) }
+    mutating func forget(_ range: KeyRange) -> Int { runs.forget(range) + (lists?.forget(range) ?? 0) }
 
     /// Moves a few hundred records to new allocations. Returns false if there is no such chunk.
     mutating func relocate(chunk: Int) -> Bool {
-        rules.keepsSortedRuns ? runs.relocate(chunk: chunk) : lists.relocate(chunk: chunk)
+        runs.replace(inChunk: chunk) { $0.with($0.record.relocated) }
     }
 }
 

@@ -34,9 +34,7 @@ extension Store {
         advance(to: at)
         history.limits = settings
         history.trim()
-        if rules.evictsIncrementally {
-            effort += versions.lists.evict(steps: VersionLists.upkeepSteps, beside: tree)
-        }
+        effort += versions.lists?.continueEviction(beside: tree) ?? 0
         stateHash.mix(.settings, index: appliedIndex, at: clusterTime)
         stateHash.mix(UInt64(settings.historyEvents))
         stateHash.mix(UInt64(settings.historyBytes))

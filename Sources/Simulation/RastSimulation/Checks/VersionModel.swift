@@ -344,9 +344,12 @@ extension Store {
         }
         history.forEach(after: .end(of: history.floor)) { addTime($0.record) }
         let (lists, runs) = (versions.lists, versions.runs)
-        lists.forEachList(in: .all) { add($0.entries, isOlder: $0.isOlder, isCondemned: $0.isCondemned) }
-        for size in lists.sizes.all { hash = mix(mix(hash, size.revision.rawValue), UInt64(size.keyCount)) }
-        _ = add(lists.vanishedMarks + lists.gapRecords + runs.archive.gapRecords, isOlder: false)
+        lists?.forEachList(in: .all) { add($0.entries, isOlder: $0.isOlder, isCondemned: $0.isCondemned) }
+        for size in lists?.sizes.all ?? [] {
+            hash = mix(mix(hash, size.revision.rawValue), UInt64(size.keyCount))
+        }
+        _ = add(
+            (lists.map { $0.vanishedMarks + $0.gapRecords } ?? []) + runs.archive.gapRecords, isOlder: false)
         hash = mix(mix(hash, UInt64(runs.sealed.count)), UInt64(runs.open.count))
         for (_, version) in (0..<runs.count).lazy.map({ runs[$0] }) {
             hash = mix(mix(hash, version.moment.revision.rawValue), version.moment.stamp.milliseconds)

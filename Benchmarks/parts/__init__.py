@@ -3,5 +3,4 @@
 compare/, growth/, instructions/    the parts of the benchmark with that name
 c/                                  load generators, and the programs that slow down links and disks
 go/                                 the client of `reaction` and `conditions`
-javascript/                         the measurements of `javascript-client`
 """

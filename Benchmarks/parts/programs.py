@@ -8,8 +8,7 @@ from typing import Any
 
 from lib.cluster import ROOT, die_with_parent
 
-LIBRARIES: dict[str, list[str]] = {
-    "load": ["-lm"], "fanout": ["-lpthread"], "handshakes": ["-lssl", "-lcrypto", "-lpthread"]}
+LIBRARIES: dict[str, list[str]] = {"load": ["-lm"], "handshakes": ["-lssl", "-lcrypto", "-lpthread"]}
 
 
 @functools.cache

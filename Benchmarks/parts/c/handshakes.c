@@ -1,4 +1,4 @@
-// Sends each GET on a new TLS connection to 127.0.0.1. Run by `Benchmarks/compare --tls`.
+// Sends each GET on a new TLS connection to 127.0.0.1. Run by `Benchmarks/compare tls`.
 //
 //     handshakes PORT PATH CLIENTS SECONDS new|resumed CIPHER
 //

@@ -76,8 +76,7 @@ def measure(target: Target, is_write: bool) -> Figures:
     writes, conflicts = result.get("writes", requests), result.get("conflicts", 0)
     if is_write and revision is not None:
         applied = contender.counter() - revision
-        # Only load.c counts every write. kube-apiserver also writes on its own.
-        if applied < writes or (applied > writes and "writes" in result):
+        if applied != writes:
             problems.append(f"{writes} writes acknowledged, but {applied} applied")
     seconds = result["microseconds"] / 1e6
     return Figures(

@@ -3,7 +3,6 @@ import os
 import re
 import shutil
 import subprocess
-import tempfile
 
 from lib.cluster import die_with_parent
 from parts.load import Result
@@ -13,17 +12,13 @@ def missing() -> str | None:
     return None if shutil.which("h2load") else "h2load is missing: apt-get install nghttp2-client"
 
 
-def load(url: str, connections: int, seconds: float, options: list[str], body: bytes | None = None) -> Result:
-    """Keeps one request in flight on each connection: a POST if it has a body, and else a GET."""
+def load(url: str, connections: int, seconds: float, options: list[str]) -> Result:
+    """Keeps one GET in flight on each connection."""
     milliseconds = max(1, round(seconds * 1e3))
     # The log is in memory, because a file would share the disk with the servers' syncs.
-    with tempfile.NamedTemporaryFile() as data, open(os.memfd_create("latencies")) as log:
+    with open(os.memfd_create("latencies")) as log:
         command = ["h2load", f"--clients={connections}", f"--duration={milliseconds}ms", *options]
         command.append(f"--log-file=/proc/self/fd/{log.fileno()}")
-        if body is not None:
-            data.write(body)
-            data.flush()
-            command.append(f"--data={data.name}")
         try:
             done = subprocess.run(
                 [*command, url], capture_output=True, text=True, timeout=seconds + 30, pass_fds=[log.fileno()],

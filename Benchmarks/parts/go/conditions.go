@@ -73,6 +73,8 @@ func atRate(perSecond float64, do call) (times result) {
 	return times
 }
 
+func numbered(number int) string { return fmt.Sprintf("w/%d/config", number) }
+
 func putThrough(client *clientv3.Client) call {
 	return func(limited context.Context, number int) error {
 		_, err := client.Put(limited, numbered(number), smallValue)

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"flag"
-	"fmt"
 	"log"
 	"math/rand"
 	"os"
@@ -16,22 +15,17 @@ import (
 	"time"
 
 	"go.etcd.io/etcd/clientv3"
-	"go.etcd.io/etcd/clientv3/concurrency"
 	"go.uber.org/zap"
 )
 
 const (
-	watchPause    = 10 * time.Millisecond
-	attemptPause  = 5 * time.Millisecond
-	objectBytes   = 4096
-	objectClients = 64
-	timeMax       = 5 * time.Minute
+	attemptPause = 5 * time.Millisecond
+	timeMax      = 5 * time.Minute
 )
 
 var (
 	endpoints = flag.String("endpoints", "", "HOST:PORT of the nodes, with commas")
-	count     = flag.Int("count", 0, "writes, passes of the lock, writers, or objects")
-	first     = flag.Int("first", 0, "number of the first object")
+	count     = flag.Int("count", 0, "number of writers, or of values to store")
 	leader    = flag.Int("leader", 0, "process id of the leader")
 	ctx       = context.Background()
 )
@@ -77,61 +71,6 @@ func openWatch(client *clientv3.Client, prefix string) clientv3.WatchChan {
 		log.Fatalf("the watch is not created: %v", response.Err())
 	}
 	return responses
-}
-
-// receive waits for this many events, and returns the revision of the last one.
-func receive(responses clientv3.WatchChan, events int) (revision int64) {
-	for events > 0 {
-		response, isOpen := <-responses
-		if !isOpen || response.Err() != nil {
-			log.Fatalf("the watch has ended: %v", response.Err())
-		}
-		for _, event := range response.Events {
-			revision = event.Kv.ModRevision
-			events--
-		}
-	}
-	return revision
-}
-
-// watch writes through the nodes in turn, and measures until a watch on each node has the event.
-func watch(nodes []string) (times result) {
-	var watches []clientv3.WatchChan
-	for _, node := range nodes {
-		watches = append(watches, openWatch(connect(node), "setting"))
-	}
-	writer := connect(nodes...)
-	for i := 0; i < *count; i++ {
-		time.Sleep(watchPause)
-		start := time.Now()
-		written := must(writer.Put(ctx, "setting", fmt.Sprint(i))).Header.Revision
-		for _, responses := range watches {
-			if revision := receive(responses, 1); revision != written {
-				log.Fatalf("a watch has revision %d instead of %d", revision, written)
-			}
-		}
-		times.Each = append(times.Each, since(start))
-		times.Total += times.Each[i]
-	}
-	return times
-}
-
-// lock has two clients on each node take one lock and release it at once. It measures each wait for the lock.
-func lock(nodes []string) (times result) {
-	var mutexes []*concurrency.Mutex
-	for _, node := range append(nodes, nodes...) {
-		session := must(concurrency.NewSession(connect(node)))
-		defer session.Close()
-		mutexes = append(mutexes, concurrency.NewMutex(session, "lock"))
-	}
-	times.Each = make([]float64, *count)
-	times.Total = share(len(mutexes), func(client, pass int) {
-		start := time.Now()
-		must(0, mutexes[client].Lock(ctx))
-		times.Each[pass] = since(start)
-		must(0, mutexes[client].Unlock(ctx))
-	})
-	return times
 }
 
 // share has the clients do `count` tasks, and returns the time for all.
@@ -180,31 +119,6 @@ func failover(follower string, signal syscall.Signal) result {
 	}
 }
 
-// objects creates or updates objects of random bytes by transactions with a condition, under a watch.
-func objects(nodes []string, exists bool) result {
-	client := connect(nodes...)
-	responses := openWatch(client, "/objects/")
-	watched := make(chan int64)
-	go func() { watched <- receive(responses, *count) }()
-	var sources [objectClients]*rand.Rand
-	for i := range sources {
-		sources[i] = rand.New(rand.NewSource(rand.Int63()))
-	}
-	total := share(objectClients, func(worker, task int) {
-		key, value := fmt.Sprintf("/objects/%08d", *first+task), make([]byte, objectBytes)
-		sources[worker].Read(value)
-		condition := clientv3.Compare(clientv3.ModRevision(key), "=", 0)
-		if exists {
-			condition = clientv3.Compare(clientv3.Version(key), "=", 1)
-		}
-		if !must(client.Txn(ctx).If(condition).Then(clientv3.OpPut(key, string(value))).Commit()).Succeeded {
-			log.Fatalf("the condition of %s fails", key)
-		}
-	})
-	<-watched
-	return result{Total: total}
-}
-
 func main() {
 	flag.Parse()
 	rand.Seed(time.Now().UnixNano())
@@ -212,24 +126,10 @@ func main() {
 	nodes := strings.Split(*endpoints, ",")
 	var times result
 	switch command := flag.Arg(0); command {
-	case "watch":
-		times = watch(nodes)
-	case "lock":
-		times = lock(nodes)
 	case "kill":
 		times = failover(nodes[0], syscall.SIGKILL)
 	case "stop":
 		times = failover(nodes[0], syscall.SIGSTOP)
-	case "spread":
-		times = spread(nodes)
-	case "fanout", "crowd":
-		times = fanOut(nodes, command == "crowd")
-	case "lockstep":
-		times = lockstep(nodes)
-	case "beside":
-		times = beside(nodes)
-	case "create", "update":
-		times = objects(nodes, command == "update")
 	case "puts":
 		times = puts(nodes)
 	case "gets":

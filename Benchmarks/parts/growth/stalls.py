@@ -1,19 +1,11 @@
-"""The parts of `growth` that show how long large requests delay other clients."""
+"""The part of `growth` that shows how long large log entries delay other clients."""
 import argparse
 import base64
-import multiprocessing
-import os
-import sys
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
-from lib.cluster import die_with_parent
 from parts import contenders
-from parts.growth import large_requests
-from parts.growth import small_reads
-from parts.growth.probes import fill
-
-PROCESSES = multiprocessing.get_context("fork")
+from parts.growth.preload import fill
 
 
 def puts(prefix: str, numbers: range, size: int) -> dict[str, Any]:
@@ -48,57 +40,3 @@ def long_entries(arguments: argparse.Namespace, folder: str) -> Iterator[tuple[s
     first, end = (base64.b64encode(key).decode() for key in (b"large/", b"large0"))
     yield "a delete of 100,000 keys of 600 bytes, through etcd's API, ms", stall(
         "POST", "/v3/kv/deleterange", {"key": first, "range_end": end})
-
-
-def start_process(function: Callable[..., None], *arguments: Any) -> tuple[Any, Callable[[], Any]]:
-    """Runs a function in a process of its own. Returns the process, and a function that waits for its next result."""
-    receiver, sender = PROCESSES.Pipe(duplex=False)
-
-    def run() -> None:
-        die_with_parent()
-        function(sender.send, *arguments)
-
-    process = PROCESSES.Process(target=run, daemon=True)
-    process.start()
-    sender.close()
-
-    def next_result() -> Any:
-        try:
-            return receiver.recv()
-        except EOFError:
-            raise SystemExit(f"growth: {function.__module__} failed") from None
-
-    return process, next_result
-
-
-def term(cluster: contenders.Rast) -> int:
-    cluster.find_leader()
-    return int(cluster.ask("GET", "/status")["cluster"]["term"])
-
-
-def beside_large_requests(arguments: argparse.Namespace, folder: str) -> Iterator[tuple[str, float]]:
-    refused, elections = 0, 0
-    for title, prepare in large_requests.KINDS.items():
-        cluster = contenders.Rast(folder, arguments.rast)
-        cluster.start()
-        cluster.ask("PUT", "/kv/small", 0)
-        over = PROCESSES.Event()
-        load, next_result = start_process(large_requests.run, prepare, cluster, arguments.seconds, over)
-        next_result()
-        first_term = term(cluster)
-        _, small_result = start_process(small_reads.measure, cluster.ports, cluster.port, arguments.seconds)
-        seconds, failures = small_result()
-        over.set()
-        responses = ", ".join(f"{count:,} × {status}" for status, count in next_result().most_common())
-        print(f"growth: responses to {title}: {responses}", file=sys.stderr, flush=True)
-        load.kill()
-        load.join()
-        refused += failures
-        elections += term(cluster) - first_term
-        cluster.stop()
-        # The next kind starts with an idle disk.
-        os.sync()
-        yield f"beside {title}: p99, ms", sorted(seconds)[int(0.99 * len(seconds))] * 1e3
-        yield f"beside {title}: maximum, ms", max(seconds) * 1e3
-    yield "refused small requests", refused
-    yield "elections", elections

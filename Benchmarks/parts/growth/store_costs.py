@@ -7,7 +7,7 @@ from collections.abc import Iterator
 
 from lib.cluster import die_with_parent
 from parts import contenders
-from parts.growth.probes import fill
+from parts.growth.preload import fill
 from parts.load import KEY_BYTES, Keys
 
 VALUE_BYTES = 1_000

@@ -21,7 +21,6 @@ let package = Package(
         .target(name: "Client", dependencies: products),
         .executableTarget(
             name: "app", dependencies: products + ["Client"] + namesakes.map { .target(name: $0) }),
-        .executableTarget(name: "Benchmark", dependencies: [products[1]]),
         .executableTarget(name: "Counter", dependencies: [products[0]]),
         .executableTarget(name: "LockContender", dependencies: [products[1]]),
         .executableTarget(name: "StressWorker", dependencies: [products[1]]),

@@ -1,4 +1,4 @@
-# The systems that the benchmarks compare: how to start them, find the leader, and observe them.
+"""The systems that the benchmarks compare, and how to observe their costs."""
 import argparse
 import json
 import os
@@ -10,72 +10,55 @@ import subprocess
 import time
 from typing import Any
 
-from lib.cluster import ENVIRONMENT, NETWORK_ERRORS, ROOT, Process, call, free_port, missing, serve_command, wait_until
-from parts.hosts import Hosts
+from lib.cluster import ROOT, Cluster, Servers, Word, free_port, wait_until
+from lib.etcd import EtcdCluster
 
 
-def wait_for(what, is_true, seconds=30.0, every=0.005):
-    """Polls often, because some benchmarks measure the time until the condition holds."""
-    return wait_until(f"no {what}", is_true, seconds, every)
-
-
-def version_of(binary):
+def version_of(binary: Word) -> str:
     return subprocess.run([binary, "--version"], capture_output=True, text=True).stdout.split("\n")[0]
 
 
-class Contender:
-    """A system with one or more nodes. Requests go to `port`, the leader if there is one."""
+class Contender(Servers):
+    """Servers under measurement. They remember their leader, so that no measurement includes the search for it."""
 
-    name: str
-    nodes = 3
-    scheme = "http"
-    # The context of clients, for https.
-    tls: ssl.SSLContext | None = None
-    # Without hosts, all nodes are on loopback.
-    hosts: Hosts | None = None
+    leader_node: int
 
-    def __init__(self, folder):
-        self.folder = os.path.abspath(os.path.join(folder, self.name))
-        self.processes = {}
-        self.ports = []
-
-    def address(self, index: int) -> str:
-        return self.hosts.address(index) if self.hosts else "127.0.0.1"
-
-    def endpoint(self, index: int) -> str:
-        return f"{self.address(index)}:{self.ports[index]}"
-
-    def call(self, index: int, method: str, path: str, body: str | None = None, timeout: float = 5) -> tuple:
-        return call(self.ports[index], method, path, body, timeout=timeout, tls=self.tls, host=self.address(index))
-
-    def spawn(self, index, command):
-        # Beyond loopback, etcd would call its peers through a proxy that the environment names.
-        prefix, environment = (self.hosts.prefix(index), ENVIRONMENT) if self.hosts else ([], os.environ)
-        self.processes[index] = Process(str(index), [*prefix, *command], self.folder, environment)
-
-    def start(self):
-        os.makedirs(self.folder, exist_ok=True)
-        for index in range(self.nodes):
-            self.run(index)
+    def launch(self) -> None:
+        self.folder.mkdir(exist_ok=True)
+        self.start(*self.first_nodes)
         self.wait_until_ready()
         self.find_leader()
 
-    def stop(self):
-        for process in self.processes.values():
-            process.kill()
-        self.processes = {}
-        shutil.rmtree(self.folder, ignore_errors=True)
+    def remove(self) -> None:
+        self.kill()
+        for node in self.first_nodes:
+            shutil.rmtree(self.data(node), ignore_errors=True)
 
-    def pids(self):
-        return [process.pid for process in self.processes.values()]
+    def find_leader(self) -> None:
+        self.leader_node = self.leader()
 
-    def cpu_seconds(self):
+    @property
+    def follower(self) -> int:
+        return self.leader_node % len(self.first_nodes) + 1
+
+    @property
+    def port(self) -> int:
+        return self.ports[self.leader_node]
+
+    def http2_port(self) -> int:
+        return self.port
+
+    def version(self) -> str:
+        raise NotImplementedError
+
+    def counter(self) -> int | None:
+        """A counter that grows by one with each applied write; None if there is none."""
+        return None
+
+    def cpu_seconds(self) -> float:
         """CPU time of all nodes, and of their child processes that have exited."""
-        ticks = 0
-        for pid in self.pids():
-            with open(f"/proc/{pid}/stat") as file:
-                fields = file.read().rsplit(")", 1)[1].split()
-                ticks += sum(map(int, fields[11:15]))
+        stats = [pathlib.Path(f"/proc/{process.pid}/stat").read_text() for process in self.running.values()]
+        ticks = sum(int(field) for stat in stats for field in stat.rsplit(")", 1)[1].split()[11:15])
         return ticks / os.sysconf("SC_CLK_TCK")
 
     def settled_cpu_seconds(self) -> float:
@@ -88,143 +71,72 @@ class Contender:
 
     def main_thread_seconds(self) -> float:
         """CPU time of the leader's main thread."""
-        pid = self.processes[self.leader].pid
+        pid = self.running[self.leader_node].pid
         return int(pathlib.Path(f"/proc/{pid}/task/{pid}/schedstat").read_text().split()[0]) / 1e9
 
-    def resident_bytes(self):
-        """Resident memory of each node."""
-        return [process.resident_bytes() for process in self.processes.values()]
-
-    def metrics(self, index: int) -> dict[str, float]:
-        """A node's metrics that have no labels."""
-        text = self.call(index, "GET", "/metrics", timeout=60)[2].decode()
-        return {name: float(value) for name, value in re.findall(r"^(\w+) (\S+)$", text, re.MULTILINE)}
-
-    def is_answering(self, index, path, needle=b""):
-        try:
-            status, _, body = self.call(index, "GET", path, timeout=1.0)
-            return status == 200 and needle in body
-        except NETWORK_ERRORS:
-            return False
-
-    def is_ready(self, index: int) -> bool:
-        return bool(self.is_answering(index, "/"))
-
-    def wait_until_ready(self) -> None:
-        for index in self.processes:
-            wait_for(f"ready node {index + 1} of {self.name}", lambda: self.is_ready(index))
-
-    def leads(self, index):
-        return True
-
-    def find_leader(self):
-        found = wait_for(f"leader of {self.name}", lambda: [index for index in self.processes if self.leads(index)])
-        self.leader = found[0]
-        self.port = self.ports[self.leader]
-
-    @property
-    def follower(self) -> int:
-        return (self.leader + 1) % self.nodes
-
-    def restart(self, index: int) -> float:
-        """Kills a node, and starts it. Returns the seconds until it is ready, and has all writes before the kill."""
-        revision = self.counter()
-        self.processes.pop(index).kill()
-        # The other nodes may be writing a snapshot, which would take the processors from the start.
-        self.settled_cpu_seconds()
-        began = time.monotonic()
-        self.run(index)
-        wait_for(
-            f"restarted node of {self.name}", lambda: self.is_ready(index) and self.local_revision(index) >= revision,
-            seconds=600, every=0.02)
-        return time.monotonic() - began
-
-    def local_revision(self, index: int) -> int:
-        status, _, body = self.call(index, "POST", "/v3/kv/range", '{"key":"AA==","serializable":true}')
-        return int(json.loads(body)["header"]["revision"]) if status == 200 else 0
-
-    def http2_port(self):
-        return self.port
-
-    def counter(self):
-        """A counter that grows by one with each applied write; None if there is none."""
-        return None
+    def resident_bytes(self) -> int:
+        """Resident memory of the largest node."""
+        return max(process.resident_bytes() for process in self.running.values())
 
 
-class Rast(Contender):
-    name = "rast"
+class Store(Contender):
+    """rast or etcd, both of which serve etcd's API and Prometheus metrics."""
 
-    def __init__(self, folder, binary, options=()):
-        super().__init__(folder)
-        self.binary = os.path.abspath(binary)
-        self.options = options
-        self.ports = [free_port() for _ in range(self.nodes)]
-
-    missing = staticmethod(missing)
-
-    def version(self):
-        return version_of(self.binary)
-
-    def run(self, index):
-        urls = {peer + 1: f"{self.scheme}://{self.endpoint(peer)}" for peer in range(len(self.ports))}
-        data = os.path.join(self.folder, str(index + 1))
-        self.spawn(index, [*serve_command(self.binary, index + 1, urls, data), *self.options])
-
-    def is_ready(self, index):
-        return self.is_answering(index, "/readyz")
-
-    def leads(self, index):
-        return self.is_answering(index, "/status", b'"role":"leader"')
-
-    def ask(self, method: str, path: str, request: Any = None, at: int | None = None) -> Any:
+    def send(self, method: str, path: str, request: Any = None, at: int | None = None) -> Any:
         """The JSON of a successful response, by default from the leader."""
         body = None if request is None else json.dumps(request)
-        status, _, content = self.call(self.leader if at is None else at, method, path, body, timeout=120)
+        status, _, content = self.call(at or self.leader_node, method, path, body, timeout=120)
         if not 200 <= status < 300:
             raise SystemExit(f"{method} {path} fails at {self.name}: {status} {content[:200]!r}")
         return json.loads(content)
 
-    def counter(self):
-        return self.ask("GET", "/status")["store"]["revision"]
+    def metrics(self, node: int) -> dict[str, float]:
+        """A node's metrics that have no labels."""
+        text = self.call(node, "GET", "/metrics", timeout=60)[2].decode()
+        return {name: float(value) for name, value in re.findall(r"^(\w+) (\S+)$", text, re.MULTILINE)}
+
+    def counter(self) -> int:
+        return int(self.send("POST", "/v3/kv/range", {"key": "AA=="})["header"].get("revision", 0))
+
+    def local_revision(self, node: int) -> int:
+        status, _, body = self.call(node, "POST", "/v3/kv/range", '{"key":"AA==","serializable":true}')
+        return int(json.loads(body)["header"]["revision"]) if status == 200 else 0
+
+    def restart(self, node: int) -> float:
+        """Kills a node, and starts it. Returns the seconds until it is ready, and has all writes before the kill."""
+        revision = self.counter()
+        self.running.pop(node).kill()
+        # The other nodes may be writing a snapshot, which would take the processors from the start.
+        self.settled_cpu_seconds()
+        began = time.monotonic()
+        self.start(node)
+        wait_until(
+            f"node {node} of {self.name} has restarted",
+            lambda: self.is_ready(node) and self.local_revision(node) >= revision, 600, every=0.02)
+        return time.monotonic() - began
+
+
+class Rast(Store, Cluster):
+    def version(self) -> str:
+        return f"{self.name} {version_of(self.rast)}"
 
     def is_evicting(self) -> bool:
         """Whether the leader has recently dropped old versions to stay within its budget."""
-        return bool(self.is_answering(self.leader, "/status", b'"versions_dropped"'))
+        return b'"versions_dropped"' in self.ask(self.leader_node, "/status")
 
-    def snapshot_names(self, index: int) -> set[str]:
-        return set(os.listdir(os.path.join(self.folder, str(index + 1), "snapshot")))
+    def snapshot_names(self, node: int) -> set[str]:
+        return set(os.listdir(self.data(node) / "snapshot"))
 
-    def take_snapshot(self, index: int) -> None:
+    def take_snapshot(self, node: int) -> None:
         """The first request may join a snapshot of an earlier state."""
         for _ in range(2):
-            self.ask("POST", "/cluster/snapshot", at=index)
-        wait_for("removal of the old snapshot", lambda: len(self.snapshot_names(index)) == 1)
+            self.send("POST", "/cluster/snapshot", at=node)
+        wait_until("the old snapshot is removed", lambda: len(self.snapshot_names(node)) == 1)
 
 
-class Baseline(Rast):
-    name = "baseline"
-
-
-class WithoutVersions(Rast):
-    name = "rast-no-versions"
-
-    def __init__(self, folder: str, binary: str) -> None:
-        super().__init__(folder, binary, ["--versions-bytes=0"])
-
-
-class SingleNode(Rast):
-    nodes = 1
-
-
-class Etcd(Contender):
-    name = "etcd"
-
-    def __init__(self, folder, binary, options=()):
-        super().__init__(folder)
-        self.options = options
-        self.binary = os.path.abspath(shutil.which(binary))
-        self.ports = [free_port() for _ in range(self.nodes)]
-        self.peer_ports = [free_port() for _ in range(self.nodes)]
+class Etcd(Store, EtcdCluster):
+    def __init__(self, binary: str, folder: pathlib.Path, *flags: Word) -> None:
+        super().__init__("etcd", os.path.abspath(shutil.which(binary) or binary), folder, "--log-level=error", *flags)
 
     @staticmethod
     def add_option(parser: argparse.ArgumentParser) -> None:
@@ -234,7 +146,7 @@ class Etcd(Contender):
             help="etcd 3.5 or later (default: that of `scripts/setup benchmarks`, or else from the PATH)")
 
     @staticmethod
-    def missing(binary, alternative=""):
+    def missing(binary: str, alternative: str = "") -> str | None:
         advice = f"run scripts/setup benchmarks, or name etcd 3.5 or later with --etcd PATH{alternative}"
         if not shutil.which(binary):
             return f"{binary} is missing: {advice}"
@@ -245,33 +157,12 @@ class Etcd(Contender):
             return f"{shutil.which(binary)} is too old ({found[0]}): {advice}"
         return None
 
-    def version(self):
-        return version_of(self.binary)
-
-    def run(self, index):
-        cluster = ",".join(f"n{i}=http://{self.address(i)}:{port}" for i, port in enumerate(self.peer_ports))
-        own, peer = f"http://{self.endpoint(index)}", f"http://{self.address(index)}:{self.peer_ports[index]}"
-        self.spawn(
-            index,
-            [self.binary, "--name", f"n{index}", "--data-dir", os.path.join(self.folder, str(index))]
-            + ["--listen-client-urls", own, "--advertise-client-urls", own, "--listen-peer-urls", peer]
-            + ["--initial-advertise-peer-urls", peer, "--initial-cluster", cluster, "--log-level=error", *self.options],
-        )
-
-    def is_ready(self, index):
-        return self.is_answering(index, "/health", b'"true"')
-
-    def leads(self, index):
-        status = json.loads(self.call(index, "POST", "/v3/maintenance/status", "{}")[2])
-        return "leader" in status and status["leader"] == status["header"]["member_id"]
-
-    def counter(self):
-        return int(json.loads(call(self.port, "POST", "/v3/kv/range", '{"key":"AA=="}')[2])["header"]["revision"])
+    def version(self) -> str:
+        return version_of(self.etcd)
 
 
 class Nginx(Contender):
-    name = "nginx"
-    nodes = 1
+    PROGRAM = shutil.which("nginx") or "/usr/sbin/nginx"
     CONFIGURATION = """
     daemon off; master_process off; worker_processes 1; pid %(folder)s/pid; error_log %(folder)s/error.log crit;
     events { worker_connections 2048; }
@@ -284,28 +175,30 @@ class Nginx(Contender):
     }
     """
 
-    def __init__(self, folder):
-        super().__init__(folder)
-        self.ports = [free_port(), free_port()]
+    def __init__(self, folder: pathlib.Path, tls: ssl.SSLContext | None = None) -> None:
+        super().__init__("nginx", folder, nodes=[1], tls=tls)
+        # Before version 1.25, a port without TLS serves either HTTP/1.1 or HTTP/2.
+        self.second_port = free_port()
 
-    @staticmethod
-    def binary():
-        return shutil.which("nginx") or shutil.which("nginx", path="/usr/sbin:/sbin")
+    @classmethod
+    def missing(cls) -> str | None:
+        return None if shutil.which(cls.PROGRAM) else "nginx is missing: apt-get install nginx-light"
 
-    @staticmethod
-    def missing():
-        return None if Nginx.binary() else "nginx is missing: apt-get install nginx-light"
+    def version(self) -> str:
+        return subprocess.run([self.PROGRAM, "-v"], capture_output=True, text=True).stderr.strip()
 
-    def version(self):
-        return subprocess.run([self.binary(), "-v"], capture_output=True, text=True).stderr.strip()
+    def node_command(self, node: int) -> list[Word]:
+        folder = self.data(node)
+        folder.mkdir()
+        settings = {"folder": folder, "port": self.ports[node], "http2": self.second_port}
+        (folder / "nginx.conf").write_text(self.CONFIGURATION % settings)
+        return [self.PROGRAM, "-c", folder / "nginx.conf", "-p", folder]
 
-    def run(self, index):
-        file = os.path.join(self.folder, "nginx.conf")
-        port, http2 = self.ports
-        with open(file, "w") as configuration:
-            configuration.write(self.CONFIGURATION % {"folder": self.folder, "port": port, "http2": http2})
-        self.spawn(index, [self.binary(), "-c", file, "-p", self.folder])
+    def is_ready(self, node: int) -> bool:
+        return self.call(node, "GET", "/")[0] == 200
 
-    def http2_port(self):
-        """Before version 1.25, a port without TLS serves either HTTP/1.1 or HTTP/2."""
-        return self.ports[1]
+    def leads(self, node: int) -> bool:
+        return True
+
+    def http2_port(self) -> int:
+        return self.second_port

@@ -12,7 +12,7 @@ import shutil
 import struct
 import subprocess
 
-from lib.cluster import ENVIRONMENT, die_with_parent
+from lib.cluster import ENVIRONMENT, NODES, Servers, die_with_parent
 
 CLIENT = "198.18.0.100"
 CLONE_NEWNS, CLONE_NEWNET = 0x20000, 0x40000000
@@ -35,9 +35,7 @@ def isolate() -> None:
 
 
 class Hosts:
-    """The hosts 0, 1 and 2. The process that creates them reaches them without delay, and no other network."""
-
-    ALL = range(3)
+    """The hosts 1, 2 and 3. The process that creates them reaches them without delay, and no other network."""
 
     @staticmethod
     def missing() -> str | None:
@@ -46,7 +44,7 @@ class Hosts:
         absent = [name for name in ("gcc", "ip", "tc") if not shutil.which(name, path=ENVIRONMENT["PATH"])]
         return f"{absent[0]} is missing: run scripts/setup benchmarks" if absent else None
 
-    def __init__(self, folder: str) -> None:
+    def __init__(self, folder: pathlib.Path) -> None:
         self.folder = folder
         self.is_limited = False
         isolate()
@@ -54,8 +52,8 @@ class Hosts:
             source = pathlib.Path(__file__).parent / f"c/{name}.c"
             subprocess.run(["gcc", "-O2", "-pthread", "-o", f"{folder}/{name}", source], check=True)
         self.links = self._control("links")
-        self.disks = [self._control(f"disk{host}") for host in self.ALL]
-        devices = [self._create(host) for host in self.ALL]
+        self.disks = {host: self._control(f"disk{host}") for host in NODES}
+        devices = [self._create(host) for host in NODES]
         # A switch that waits for the processor would lengthen the links.
         self.switch = subprocess.Popen(
             ["nice", "-n", "-15", f"{folder}/links", f"{folder}/links.control", *map(str, devices)],
@@ -80,22 +78,25 @@ class Hosts:
         return device
 
     def address(self, host: int) -> str:
-        return f"198.18.0.{host + 1}"
+        return f"198.18.0.{host}"
 
-    def prefix(self, host: int) -> list[str]:
-        """The words that run a command on a host."""
-        return ["ip", "netns", "exec", f"h{host}", f"{self.folder}/syncs", f"{self.folder}/disk{host}.control"]
+    def place(self, servers: Servers) -> None:
+        """Makes each node start on the host with its number."""
+        for host in NODES:
+            servers.addresses[host] = self.address(host)
+            servers.wrappers[host] = [
+                "ip", "netns", "exec", f"h{host}", self.folder / "syncs", self.folder / f"disk{host}.control"]
 
     def link(self, round_trip_ms: float, loss: float = 0, of: int | None = None) -> None:
         """Sets all links between hosts, or those of one host."""
-        for source, target in itertools.permutations(self.ALL, 2):
+        for source, target in itertools.permutations(NODES, 2):
             if of in (None, source, target):
-                offset = ((source + 1) * 8 + target + 1) * 8
+                offset = (source * 8 + target) * 8
                 struct.pack_into("II", self.links, offset, int(round_trip_ms * 500), int(loss * 1e6))
 
     def bandwidth(self, megabits: int | None) -> None:
         """Limits what each host sends to all its peers, behind a queue of 10 ms. `None` removes the limit."""
-        for host in self.ALL:
+        for host in NODES:
             if self.is_limited:
                 run(f"tc -n h{host} qdisc del dev peers root")
             if megabits:
@@ -107,6 +108,6 @@ class Hosts:
 
     def disk(self, sync_ms: float, of: int | None = None, stall_ms: float = 0, every_ms: float = 0) -> None:
         """Adds a time to each sync. The stalls of the hosts are spread over the period."""
-        for host in self.ALL if of is None else [of]:
-            times = (sync_ms, stall_ms, every_ms, every_ms * host / len(self.ALL))
+        for host in NODES if of is None else [of]:
+            times = (sync_ms, stall_ms, every_ms, every_ms * (host - 1) / len(NODES))
             struct.pack_into("IIII", self.disks[host], 0, *(int(time * 1000) for time in times))

@@ -1,4 +1,4 @@
-"""Starts clusters of rast, and other servers, on loopback."""
+"""Starts clusters of rast, and other servers."""
 import atexit
 import contextlib
 import ctypes
@@ -122,10 +122,10 @@ def can_run(start: Sequence[str], part: str) -> bool:
     return False
 
 
-def serve_command(rast: Word, node: int, urls: Mapping[int, str], data: Word) -> list[Word]:
-    """The command line of one of the first members. `urls` has all of them."""
+def serve_command(rast: Word, node: int, urls: Mapping[int, str], data: Word, listen: str = "") -> list[Word]:
+    """The command line of one of the first members. `urls` has all of them. By default, it listens at its own URL."""
     peers = ",".join(f"{peer}={url}" for peer, url in urls.items())
-    listen = urls[node].partition("://")[2]
+    listen = listen or urls[node].partition("://")[2]
     return [rast, "serve", "--id", str(node), "--listen", listen, "--peers", peers, "--data", data]
 
 
@@ -196,38 +196,55 @@ def peer_secret(rast: Word, folder: pathlib.Path) -> list[Word]:
     return ["--peer-secret-file", file]
 
 
-class Cluster:
-    """Three nodes, and any that join them. With `secrets`, they use TLS and tokens."""
+class Servers:
+    """The nodes of a cluster of any store. A subclass defines `node_command`, `is_ready`, and `leads` or `leader`.
+
+    Each node gets `flags`. Clients connect with the context `tls`, if there is one.
+    """
+
+    secrets: Secrets | None = None
+    # The time that a node may take to become ready, and the cluster to elect a leader.
+    timeout_seconds = 30
 
     def __init__(
-        self, name: str, rast: Word, folder: pathlib.Path, *flags: Word, secrets: Secrets | None = None
+        self, name: str, folder: pathlib.Path, *flags: Word, nodes: Sequence[int] = NODES,
+        tls: ssl.SSLContext | None = None,
     ) -> None:
-        self.name, self.folder, self.secrets = name, folder, secrets
-        # A node keeps its program until its next start, so a change of this starts an upgrade.
-        self.rast = os.path.abspath(rast)
-        self.flags = [*flags, *(secrets.flags if secrets else [])]
-        self.ports = dict(zip(NODES, free_ports(len(NODES))))
+        self.name, self.folder, self.flags, self.first_nodes, self.tls = name, folder, list(flags), nodes, tls
+        self.ports = dict(zip(nodes, free_ports(len(nodes))))
         self.running: dict[int, Process] = {}
+        # For each node that is not on loopback: its address, and the words that run a command on its host.
+        self.addresses: dict[int, str] = {}
+        self.wrappers: dict[int, Sequence[Word]] = {}
+
+    def node_command(self, node: int) -> list[Word]:
+        raise NotImplementedError
+
+    def is_ready(self, node: int) -> bool:
+        raise NotImplementedError
+
+    def leads(self, node: int) -> bool:
+        raise NotImplementedError
+
+    def address(self, node: int) -> str:
+        return self.addresses.get(node, "127.0.0.1")
+
+    def endpoint(self, node: int) -> str:
+        return f"{self.address(node)}:{self.ports[node]}"
 
     def url(self, node: int) -> str:
-        return f"{'https' if self.secrets else 'http'}://127.0.0.1:{self.ports[node]}"
+        return f"{'https' if self.tls else 'http'}://{self.endpoint(node)}"
 
     def data(self, node: int) -> pathlib.Path:
         return self.folder / f"{self.name}-{node}"
 
     def spawn(self, node: int, command: Sequence[Word]) -> None:
-        self.running[node] = Process(f"{self.name}-{node}", [*command, *self.flags], self.folder)
+        words = [*self.wrappers.get(node, []), *command, *self.flags]
+        self.running[node] = Process(f"{self.name}-{node}", words, self.folder)
 
     def start(self, *nodes: int) -> None:
         for node in nodes:
-            self.spawn(node, serve_command(self.rast, node, {peer: self.url(peer) for peer in NODES}, self.data(node)))
-
-    def join(self, node: int, member: int, *flags: str) -> None:
-        """Starts a further node, which joins through `member`."""
-        self.ports[node] = free_port()
-        self.spawn(node, [
-            self.rast, "serve", "--listen", f"127.0.0.1:{self.ports[node]}", "--data", self.data(node),
-            "--join", self.url(member), *flags])
+            self.spawn(node, self.node_command(node))
 
     def stop(self, node: int) -> None:
         self.running.pop(node).stop()
@@ -236,16 +253,68 @@ class Cluster:
         while self.running:
             self.running.popitem()[1].kill()
 
+    def check(self) -> None:
+        for process in self.running.values():
+            process.check()
+
+    def call(
+        self, node: int, method: str, path: str, body: bytes | str | None = None, timeout: float = 5
+    ) -> tuple[int, http.client.HTTPMessage, bytes]:
+        """Sends a request with the rights of an admin. Returns status, headers and body."""
+        token = {"Authorization": f"Bearer {self.secrets.admin}"} if self.secrets else {}
+        return call(self.ports[node], method, path, body, token, timeout, self.tls, self.address(node))
+
+    def wait_for(self, what: str, holds: Callable[[], Value | None]) -> Value:
+        """Like `wait_until`, but fails with the last words of a node that has exited."""
+        def checked() -> Value | None:
+            self.check()
+            return holds()
+        return wait_until(what, checked, self.timeout_seconds, every=0.02)
+
+    def wait_until_ready(self) -> None:
+        for node in self.running:
+            self.wait_for(f"node {node} of {self.name} is ready", lambda: self.is_ready(node))
+
+    def leader(self) -> int:
+        return self.wait_for(f"{self.name} has a leader", lambda: list(filter(self.leads, self.running)))[0]
+
+
+class Cluster(Servers):
+    """Three nodes of rast, and any that join them. With `secrets`, they use TLS and tokens."""
+
+    def __init__(
+        self, name: str, rast: Word, folder: pathlib.Path, *flags: Word, secrets: Secrets | None = None,
+        nodes: Sequence[int] = NODES, tls: ssl.SSLContext | None = None,
+    ) -> None:
+        if secrets:
+            flags, tls = (*flags, *secrets.flags), secrets.context
+        super().__init__(name, folder, *flags, nodes=nodes, tls=tls)
+        self.secrets = secrets
+        # A node keeps its program until its next start, so a change of this starts an upgrade.
+        self.rast = os.path.abspath(rast)
+
+    def peer_url(self, node: int) -> str:
+        return self.url(node)
+
+    def node_command(self, node: int) -> list[Word]:
+        urls = {peer: self.peer_url(peer) for peer in self.first_nodes}
+        return serve_command(self.rast, node, urls, self.data(node), self.endpoint(node))
+
+    def join(self, node: int, member: int, *flags: str) -> None:
+        """Starts a further node, which joins through `member`."""
+        self.ports[node] = free_port()
+        self.spawn(node, [
+            self.rast, "serve", "--listen", f"127.0.0.1:{self.ports[node]}", "--data", self.data(node),
+            "--join", self.url(member), *flags])
+
     def ask(
         self, node: int, path: str, method: str = "GET", body: bytes | str | None = None, timeout: float = 5
     ) -> bytes:
         """The body of a successful response, with the rights of an admin. It follows the redirect of a follower."""
-        tls = self.secrets.context if self.secrets else None
-        token = {"Authorization": f"Bearer {self.secrets.admin}"} if self.secrets else {}
-        status, headers, content = call(self.ports[node], method, path, body, token, timeout, tls)
+        status, headers, content = self.call(node, method, path, body, timeout)
         if status == 307:
             leader = next(peer for peer in self.ports if headers["Location"].startswith(f"{self.url(peer)}/"))
-            status, _, content = call(self.ports[leader], method, path, body, token, timeout, tls)
+            status, _, content = self.call(leader, method, path, body, timeout)
         if not 200 <= status < 300:
             raise OSError(f"{method} {path} at node {node}: {status} {content[:200]!r}")
         return content
@@ -254,15 +323,11 @@ class Cluster:
         return json.loads(self.ask(node, "/status"))
 
     def is_ready(self, node: int) -> bool:
-        for process in self.running.values():
-            process.check()
+        self.check()
         return bool(self.ask(node, "/readyz"))
 
-    def wait_until_ready(self) -> None:
-        for node in self.running:
-            wait_until(f"node {node} of {self.name} is ready", lambda: self.is_ready(node), every=0.02)
-
     def leader(self) -> int:
+        """The leader according to the first running node."""
         def known() -> int | None:
             return (self.status(min(self.running))["cluster"].get("leader") or {}).get("id")
-        return wait_until(f"{self.name} has a leader", known, every=0.02)
+        return wait_until(f"{self.name} has a leader", known, self.timeout_seconds, every=0.02)

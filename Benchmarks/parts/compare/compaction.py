@@ -4,9 +4,9 @@ etcd's own periodic compaction follows the clock, so in interleaved rounds it wo
 being measured. Like kube-apiserver, the benchmark sends Compact requests instead. Each request discards the revisions
 that were replaced since the previous one, so over time etcd removes as many revisions as it writes.
 """
-import json
 from collections.abc import Callable
 
+from lib.cluster import NODES, wait_until
 from parts import contenders
 from parts.compare.comparisons import say
 from parts.load import Result
@@ -19,20 +19,18 @@ REMOVED = "etcd_debugging_mvcc_db_compaction_keys_total"
 
 
 def run_during(etcd: contenders.Etcd, load: Callable[[], Result]) -> Result:
-    before = [etcd.metrics(node) for node in range(etcd.nodes)]
+    before = {node: etcd.metrics(node) for node in NODES}
 
     def growth(metric: str) -> list[float]:
-        return [etcd.metrics(node)[metric] - before[node][metric] for node in range(etcd.nodes)]
+        return [etcd.metrics(node)[metric] - before[node][metric] for node in NODES]
 
     # etcd responds immediately, and compacts in the background.
-    status, _, body = etcd.call(etcd.leader, "POST", "/v3/kv/compaction", json.dumps({"revision": etcd.counter()}), 60)
-    if status != 200:
-        raise SystemExit(f"compare: etcd rejected the compaction: {status} {body[:200]!r}")
+    etcd.send("POST", "/v3/kv/compaction", {"revision": etcd.counter()})
     result = load()
     batches, finished = growth(BATCHES), growth(FINISHED)
-    contenders.wait_for("completed compaction on all etcd nodes", lambda: all(growth(FINISHED)), seconds=600, every=1)
+    wait_until("all etcd nodes have compacted", lambda: all(growth(FINISHED)), seconds=600, every=1)
     removed, seconds = growth(REMOVED), max(growth(MILLISECONDS)) / 1e3
     share = 1 if all(finished) else sum(batches) / max(1, sum(growth(BATCHES)))
     say(f"etcd compacted {min(removed):,.0f} revisions per node in {seconds:.1f} s, {share:.0%} of it during the load")
-    compacted = [node for node in range(etcd.nodes) if removed[node] and (batches[node] or finished[node])]
-    return result | {"nodes did not compact": etcd.nodes - len(compacted)}
+    compacted = sum(bool(keys and (begun or done)) for keys, begun, done in zip(removed, batches, finished))
+    return result | {"nodes did not compact": len(NODES) - compacted}

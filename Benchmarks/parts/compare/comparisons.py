@@ -61,9 +61,9 @@ def say(text: str) -> None:
 def measure(target: Target, is_write: bool) -> Figures:
     contender = target.contender
     contender.find_leader()
-    leader, revision, cpu = contender.leader, contender.counter(), contender.cpu_seconds()
+    leader, revision, cpu = contender.leader_node, contender.counter(), contender.cpu_seconds()
     result = target.load()
-    memory = max(contender.resident_bytes())
+    memory = contender.resident_bytes()
     # A snapshot that the load has caused belongs to its cost, and must not slow the next target.
     cpu = contender.settled_cpu_seconds() - cpu
     requests = result["requests"]
@@ -71,11 +71,11 @@ def measure(target: Target, is_write: bool) -> Figures:
         raise SystemExit(f"compare: no request to {target.name} succeeded: {result}")
     problems = [f"{result[name]} {name}" for name in FAILURES if result.get(name)]
     contender.find_leader()
-    if contender.leader != leader:
+    if contender.leader_node != leader:
         problems.append("the leader changed")
     writes, conflicts = result.get("writes", requests), result.get("conflicts", 0)
     if is_write and revision is not None:
-        applied = contender.counter() - revision
+        applied = (contender.counter() or 0) - revision
         if applied != writes:
             problems.append(f"{writes} writes acknowledged, but {applied} applied")
     seconds = result["microseconds"] / 1e6

@@ -1,23 +1,24 @@
 """The suite `rivals` of `compare`, which sends the loads of the suite `store` to other kinds of store as well."""
 import argparse
+import pathlib
 import time
 
 from parts import contenders
 from parts.compare.comparisons import Test, say
 from parts.compare.rival_stores import Nats, Valkey, ZooKeeper
-from parts.compare.store_in_use import Load, StoreInUse
+from parts.compare.store_in_use import NO_VERSIONS, Load, StoreInUse
 
-STORES = {store.name.lower(): store for store in (ZooKeeper, Nats, Valkey)}
+STORES = {store.NAME.lower(): store for store in (ZooKeeper, Nats, Valkey)}
 NAMES = ["no-versions", *STORES]
 
 
 class Rivals(StoreInUse):
     known_loads = ["put", "get"]
 
-    def __init__(self, arguments: argparse.Namespace, folder: str) -> None:
+    def __init__(self, arguments: argparse.Namespace, folder: pathlib.Path) -> None:
         super().__init__(arguments, folder)
         if "no-versions" in arguments.rivals:
-            self.stores.insert(1, contenders.WithoutVersions(folder, arguments.rast))
+            self.stores.insert(1, contenders.Rast("rast-no-versions", arguments.rast, folder, NO_VERSIONS))
         self.rivals = [STORES[name](folder) for name in arguments.rivals if name in STORES]
 
     @staticmethod
@@ -27,7 +28,7 @@ class Rivals(StoreInUse):
     def start(self) -> list[Test]:
         for rival in self.rivals:
             began = time.monotonic()
-            rival.start()
+            rival.launch()
             rival.fill(self.keys)
             rival.settled_cpu_seconds()
             say(f"filled {rival.name} in {time.monotonic() - began:.0f} s")

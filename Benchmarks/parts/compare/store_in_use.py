@@ -1,9 +1,10 @@
 """The suites `store` and `registry` of `compare`, which measure stores with many keys and a full version history."""
 import argparse
-import os
+import pathlib
 import time
 from typing import NamedTuple
 
+from lib.cluster import missing
 from parts import contenders
 from parts import report
 from parts.compare import compaction
@@ -13,7 +14,7 @@ from parts.load import Keys, Result, Shape, Transport
 QUIET_RATE = 1_000
 # The largest quota that etcd recommends. Long rounds or large values would exceed the default of 2 GiB.
 ETCD_QUOTA = f"--quota-backend-bytes={8 << 30}"
-Store = contenders.Rast | contenders.Etcd
+NO_VERSIONS = "--versions-bytes=0"
 
 
 class Load(NamedTuple):
@@ -62,30 +63,30 @@ class StoreInUse:
     default_loads = "put,get"
     known_loads = [*LOADS, *RESTARTS]
 
-    def __init__(self, arguments: argparse.Namespace, folder: str) -> None:
+    def __init__(self, arguments: argparse.Namespace, folder: pathlib.Path) -> None:
         self.arguments = arguments
         self.keys = Keys(arguments.keys, arguments.value, self.shape)
         self.one_key = Keys(1, arguments.value, self.shape)
         self.rasts = self.rast_clusters(folder)
-        self.one_key_rasts = self.rast_clusters(os.path.join(folder, "one-key"))
-        self.stores: list[Store] = [*self.rasts]
+        self.one_key_rasts = self.rast_clusters(folder / "one-key")
+        self.stores: list[contenders.Store] = [*self.rasts]
         if not arguments.no_etcd:
-            self.stores.append(contenders.Etcd(folder, arguments.etcd, [ETCD_QUOTA]))
+            self.stores.append(contenders.Etcd(arguments.etcd, folder, ETCD_QUOTA))
         self.nginx = contenders.Nginx(folder)
         # The measurements other than throughput, by title and store.
         self.figures: dict[str, dict[str, list[float]]] = {}
         self.title = f"Requests per second with {arguments.keys:,} keys; all nodes and the client on one machine"
 
-    def rast_clusters(self, folder: str) -> list[contenders.Rast]:
-        clusters = [contenders.Rast(folder, self.arguments.rast)]
+    def rast_clusters(self, folder: pathlib.Path) -> list[contenders.Rast]:
+        clusters = [contenders.Rast("rast", self.arguments.rast, folder)]
         if self.arguments.baseline:
-            clusters.append(contenders.Baseline(folder, self.arguments.baseline))
+            clusters.append(contenders.Rast("baseline", self.arguments.baseline, folder))
         return clusters
 
     @staticmethod
     def missing(arguments: argparse.Namespace) -> list[str | None]:
         return [
-            contenders.Rast.missing(arguments.baseline) if arguments.baseline else None,
+            missing(arguments.baseline) if arguments.baseline else None,
             None if arguments.no_etcd else contenders.Etcd.missing(arguments.etcd, ", or pass --no-etcd"),
             contenders.Nginx.missing() if needs_nginx(arguments) else None]
 
@@ -96,23 +97,23 @@ class StoreInUse:
                 self.fill(store)
         if any(uses_one_key):
             for store in self.one_key_rasts:
-                store.start()
+                store.launch()
                 self.one_key.fill(store.port)
         if needs_nginx(self.arguments):
-            self.nginx.start()
+            self.nginx.launch()
         return [self.test(LOADS[name], seconds) for name, seconds in self.arguments.loads.items() if name in LOADS]
 
-    def fill(self, store: Store) -> None:
+    def fill(self, store: contenders.Store) -> None:
         began = time.monotonic()
-        store.start()
+        store.launch()
         store.settled_cpu_seconds()
-        self.record("Memory usage of the largest node when empty (MB)", store, max(store.resident_bytes()) / 1e6)
+        self.record("Memory usage of the largest node when empty (MB)", store, store.resident_bytes() / 1e6)
         self.keys.fill(store.port, self.arguments.updates)
         store.settled_cpu_seconds()
         say(f"filled {store.name} in {time.monotonic() - began:.0f} s")
-        self.record("Memory usage of the largest node after the warm-up (MB)", store, max(store.resident_bytes()) / 1e6)
-        if isinstance(store, contenders.Rast) and not isinstance(store, contenders.WithoutVersions):
-            history = store.metrics(store.leader)["rast_versions_memory_bytes"]
+        self.record("Memory usage of the largest node after the warm-up (MB)", store, store.resident_bytes() / 1e6)
+        if isinstance(store, contenders.Rast) and NO_VERSIONS not in store.flags:
+            history = store.metrics(store.leader_node)["rast_versions_memory_bytes"]
             self.record("Version history size after the warm-up (MiB)", store, history / (1 << 20))
             if not store.is_evicting():
                 say(f"WARNING: the warm-up did not fill the history of {store.name}; increase --keys or --updates")
@@ -136,9 +137,9 @@ class StoreInUse:
             return result | {"without the value": int(lacks_value)}
 
         def run_and_check_snapshots(rast: contenders.Rast) -> Result:
-            before = rast.snapshot_names(rast.leader)
+            before = rast.snapshot_names(rast.leader_node)
             result = run()
-            if rast.snapshot_names(rast.leader) == before:
+            if rast.snapshot_names(rast.leader_node) == before:
                 say(f"the next result includes no snapshot of {rast.name}")
             return result
 
@@ -152,11 +153,11 @@ class StoreInUse:
             return Target(etcd.name, etcd, lambda: compaction.run_during(etcd, run))
         return Target(server.name, server, run)
 
-    def record(self, title: str, store: Store, figure: float) -> None:
+    def record(self, title: str, store: contenders.Store, figure: float) -> None:
         self.figures.setdefault(title, {}).setdefault(store.name, []).append(figure)
         say(f"{title}: {store.name}: {figure:.2f}")
 
-    def measure_restart(self, name: str, store: Store, seconds: float) -> None:
+    def measure_restart(self, name: str, store: contenders.Store, seconds: float) -> None:
         store.find_leader()
         if name == "snapshot-restart":
             if not isinstance(store, contenders.Rast):
@@ -181,8 +182,7 @@ class StoreInUse:
         return report.markdown(["Measurement", *names], rows) if rows else ""
 
     def versions(self) -> list[str]:
-        stores = [
-            f"{one.name} {one.version()}" if isinstance(one, contenders.Rast) else one.version() for one in self.stores]
+        stores = [store.version() for store in self.stores]
         return [*stores, self.nginx.version()] if needs_nginx(self.arguments) else stores
 
 

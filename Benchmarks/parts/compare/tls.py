@@ -2,9 +2,8 @@
 import argparse
 import os
 import pathlib
-import ssl
 
-from lib.cluster import Secrets
+from lib.cluster import Secrets, Word
 from parts import contenders
 from parts import programs
 from parts.compare import h2load
@@ -37,17 +36,15 @@ class Nginx(contenders.Nginx):
 class TLS:
     title = f"Requests per second over TLS 1.3, with {CIPHER} and {GROUP}"
 
-    def __init__(self, arguments: argparse.Namespace, folder: str) -> None:
+    def __init__(self, arguments: argparse.Namespace, folder: pathlib.Path) -> None:
         self.arguments = arguments
-        secrets = Secrets(os.path.abspath(arguments.rast), pathlib.Path(folder))
-        flags = ["--peer-tls-ca", secrets.ca]
+        secrets = Secrets(os.path.abspath(arguments.rast), folder)
+        flags: list[Word] = ["--peer-tls-ca", secrets.ca]
         for side in ("--tls", "--peer-tls"):
             flags += [f"{side}-cert", secrets.folder / "node.pem", f"{side}-key", secrets.folder / "node-key.pem"]
-        self.rast, self.nginx = contenders.Rast(folder, arguments.rast, flags), Nginx(folder)
+        self.rast = contenders.Rast("rast", arguments.rast, folder, *flags, tls=secrets.context)
+        self.nginx = Nginx(folder, secrets.context)
         self.servers: list[contenders.Contender] = [self.rast, self.nginx]
-        for server in self.servers:
-            server.scheme = "https"
-            server.tls = ssl.create_default_context(cafile=secrets.ca)
         configuration = secrets.folder / "openssl.cnf"
         configuration.write_text(CONFIGURATION)
         os.environ["OPENSSL_CONF"] = str(configuration)
@@ -58,8 +55,8 @@ class TLS:
 
     def start(self) -> list[Test]:
         for server in self.servers:
-            server.start()
-        self.rast.ask("POST", "/txn", {"then": [{"put": {"key": "k", "value": "v" * self.arguments.value}}]})
+            server.launch()
+        self.rast.send("POST", "/txn", {"then": [{"put": {"key": "k", "value": "v" * self.arguments.value}}]})
         local = "/kv/k?consistency=local"
         tests = [("linearizable GET on open connections", "/kv/k", "open"),
                  ("local GET on open connections", local, "open"),
@@ -83,4 +80,4 @@ class TLS:
         return ""
 
     def versions(self) -> list[str]:
-        return [f"rast {self.rast.version()}", self.nginx.version()]
+        return [self.rast.version(), self.nginx.version()]

@@ -9,4 +9,4 @@ def fill(cluster: contenders.Rast, name: str, count: int, bytes_each: int) -> No
     for first in range(0, count, each):
         numbers = range(first, min(first + each, count))
         steps = [{"put": {"key": name.format(number), "value": value}} for number in numbers]
-        cluster.ask("POST", "/txn", {"then": steps})
+        cluster.send("POST", "/txn", {"then": steps})

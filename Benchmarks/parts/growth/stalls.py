@@ -1,6 +1,7 @@
 """The part of `growth` that shows how long large log entries delay other clients."""
 import argparse
 import base64
+import pathlib
 from collections.abc import Iterator
 from typing import Any
 
@@ -12,14 +13,14 @@ def puts(prefix: str, numbers: range, size: int) -> dict[str, Any]:
     return {"then": [{"put": {"key": f"{prefix}{number}", "value": "v" * size}} for number in numbers]}
 
 
-def long_entries(arguments: argparse.Namespace, folder: str) -> Iterator[tuple[str, float]]:
-    node = contenders.SingleNode(folder, arguments.rast)
-    node.start()
+def long_entries(arguments: argparse.Namespace, folder: pathlib.Path) -> Iterator[tuple[str, float]]:
+    node = contenders.Rast("rast", arguments.rast, folder, nodes=[1])
+    node.launch()
 
     def stall(method: str, path: str, request: Any = None) -> float:
         """The main thread's milliseconds from the request to its response."""
         before = node.main_thread_seconds()
-        node.ask(method, path, request)
+        node.send(method, path, request)
         return (node.main_thread_seconds() - before) * 1e3
 
     for _ in range(11):
@@ -28,7 +29,7 @@ def long_entries(arguments: argparse.Namespace, folder: str) -> Iterator[tuple[s
     yield "a purge that drops 200,000 versions, ms", stall("DELETE", "/kv?prefix=purged/&history")
 
     fill(node, "small/{:08d}", 850_000, 8)
-    node.ask("POST", "/txn", puts("undone/", range(1), 8))
+    node.send("POST", "/txn", puts("undone/", range(1), 8))
     undone = node.counter()
     fill(node, "later/{:08d}", 130_000, 8)
     yield "an undo beyond the watch history, in a million keys, ms", stall("POST", "/undo", {"revisions": [undone]})

@@ -8,12 +8,12 @@ import os
 import pathlib
 import shutil
 import signal
-import ssl
 import subprocess
 import sys
 import tempfile
 
-from lib.cluster import NODES, ROOT, SMALL_FILES, Cluster, Process, Secrets, free_ports, wait_until
+from lib.cluster import NODES, ROOT, SMALL_FILES, Cluster, Secrets
+from lib.etcd import EtcdCluster
 from lib.tools import set_up
 
 EVERYTHING = {"key": "AA==", "range_end": "AA=="}
@@ -70,46 +70,10 @@ class Gateway:
         return int(self.call("kv/range", key="AA==")["header"].get("revision", 0))
 
 
-class EtcdCluster:
-    """Nodes of etcd, with the methods of `Cluster`. `tls` is the context of clients."""
-
-    secrets = None
-
-    def __init__(self, name, folder, *flags, nodes=NODES, tls=None):
-        set_up("etcd")
-        self.name, self.folder, self.flags, self.tls, self.running = name, folder, flags, tls, {}
-        ports = free_ports(2 * len(nodes))
-        self.ports = dict(zip(nodes, ports))
-        self.peers = {node: f"http://127.0.0.1:{port}" for node, port in zip(nodes, reversed(ports))}
-
-    def url(self, node):
-        return f"{'https' if self.tls else 'http'}://127.0.0.1:{self.ports[node]}"
-
-    def start(self, *nodes):
-        for node in nodes:
-            name = f"{self.name}-{node}"
-            self.running[node] = Process(name, [
-                "etcd", "--name", str(node), "--data-dir", self.folder / name,
-                "--listen-client-urls", self.url(node), "--advertise-client-urls", self.url(node),
-                "--listen-peer-urls", self.peers[node], "--initial-advertise-peer-urls", self.peers[node],
-                "--initial-cluster", ",".join(f"{peer}={url}" for peer, url in self.peers.items()), *self.flags,
-            ], self.folder)
-
-    kill = Cluster.kill
-
-    def status(self, node):
-        self.running[node].check()
-        return Gateway(self.ports[node], self.tls).call("maintenance/status")
-
-    def wait_until_ready(self):
-        for node in self.running:
-            wait_until(f"node {node} of {self.name} is ready", lambda: self.status(node).get("leader"))
-
-    def leader(self):
-        def leads(node):
-            status = self.status(node)
-            return status.get("leader") == status["header"]["member_id"]
-        return wait_until(f"{self.name} has a leader", lambda: next(filter(leads, self.running), None))
+def debian_etcd(name, folder, *flags, **options):
+    """A cluster of the system's etcd, which is installed if necessary."""
+    set_up("etcd")
+    return EtcdCluster(name, "etcd", folder, *flags, **options)
 
 
 @contextlib.contextmanager
@@ -131,13 +95,12 @@ def cluster_under_test(options, is_secure=False, baseline_nodes=NODES):
     sys.stdout.reconfigure(line_buffering=True)
     with tempfile.TemporaryDirectory(prefix="try-etcd-") as name:
         folder = pathlib.Path(name)
-        cluster = EtcdCluster("baseline", folder, nodes=baseline_nodes) if options.baseline else Cluster(
+        cluster = debian_etcd("baseline", folder, nodes=baseline_nodes) if options.baseline else Cluster(
             "rast", options.rast, folder, *SMALL_FILES, secrets=Secrets(options.rast, folder) if is_secure else None)
         try:
             with running(cluster):
                 yield cluster
-                for process in cluster.running.values():
-                    process.check()
+                cluster.check()
         finally:
             if options.logs:
                 os.makedirs(options.logs, exist_ok=True)
@@ -147,9 +110,8 @@ def cluster_under_test(options, is_secure=False, baseline_nodes=NODES):
 
 def gateway(cluster, node):
     """A node's API, with the rights of an admin."""
-    found = Gateway(cluster.ports[node])
+    found = Gateway(cluster.ports[node], cluster.tls)
     if cluster.secrets:
-        found.tls = ssl.create_default_context(cafile=cluster.secrets.ca)
         found.headers = {"Authorization": f"Bearer {cluster.secrets.admin}"}
     return found
 

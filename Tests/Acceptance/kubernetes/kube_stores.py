@@ -1,6 +1,5 @@
 """Clusters of rast and etcd with TLS and client certificates, whose members can be cut off from each other."""
 import contextlib
-import json
 import os
 import pathlib
 import socket
@@ -8,9 +7,9 @@ import ssl
 import subprocess
 import threading
 from collections.abc import Callable
-from typing import Any
 
-from lib.cluster import ENVIRONMENT, NODES, Process, Word, call, free_port, wait_until
+from lib.cluster import ENVIRONMENT, NODES, Cluster, Process, Servers, Word, free_port
+from lib.etcd import EtcdCluster
 
 
 def run(*command: Word) -> str:
@@ -105,18 +104,14 @@ def owns_port(process: Process, port: int) -> bool:
     return False
 
 
-class Store:
+class Store(Servers):
     """Three members. Each receives the messages of its peers through a relay."""
 
-    name = ""
+    timeout_seconds = 120
 
-    def __init__(self, program: Word, folder: pathlib.Path, certificates: Certificates) -> None:
-        self.program, self.folder, self.certificates = program, folder, certificates
-        self.ports = {node: free_port() for node in NODES}
-        self.peer_ports = {node: free_port() for node in NODES}
-        self.relays = {node: Relay(self.peer_ports[node], self.loss_at(node)) for node in NODES}
-        self.running: dict[int, Process] = {}
+    def add_relays(self, peer_ports: dict[int, int]) -> None:
         self.isolated: int | None = None
+        self.relays = {node: Relay(port, self.loss_at(node)) for node, port in peer_ports.items()}
 
     def loss_at(self, node: int) -> Callable[[int], bool]:
         def loses(client_port: int) -> bool:
@@ -130,61 +125,33 @@ class Store:
         for relay in self.relays.values():
             relay.review()
 
-    def url(self, node: int) -> str:
-        return f"https://127.0.0.1:{self.ports[node]}"
-
     @property
     def urls(self) -> str:
         return ",".join(map(self.url, NODES))
 
-    def peers(self, scheme: str) -> str:
-        return ",".join(f"{node}={scheme}://127.0.0.1:{relay.port}" for node, relay in self.relays.items())
-
-    def arguments(self, node: int) -> list[Word]:
-        raise NotImplementedError
-
     def start(self, *nodes: int) -> None:
-        for node in nodes:
-            self.running[node] = Process(f"{self.name}-{node}", [self.program, *self.arguments(node)], self.folder)
-        for node in nodes:
-            wait_until(f"member {node} of {self.name} has a leader", lambda: self.status(node).get("leader"), 120)
-
-    def kill(self, *nodes: int) -> None:
-        for node in nodes:
-            self.running.pop(node).kill()
-
-    def check(self) -> None:
-        for process in self.running.values():
-            process.check()
-
-    def status(self, node: int) -> Any:
-        self.check()
-        return json.loads(
-            call(self.ports[node], "POST", "/v3/maintenance/status", "{}", tls=self.certificates.context)[2])
-
-    def leader(self) -> int:
-        def known() -> int | None:
-            for node in self.running:
-                status = self.status(node)
-                if status.get("leader", "none") == status["header"]["member_id"]:
-                    return node
-            return None
-        return wait_until(f"{self.name} has a leader", known, 120)
+        super().start(*nodes)
+        self.wait_until_ready()
 
 
-class Rast(Store):
-    name = "rast"
+class Rast(Store, Cluster):
+    def __init__(self, program: Word, folder: pathlib.Path, certificates: Certificates) -> None:
+        super().__init__(
+            "rast", program, folder, *certificates.flags("node", "--tls-cert", "--tls-key", "--tls-client-ca"),
+            *certificates.flags("node", "--peer-tls-cert", "--peer-tls-key", "--peer-tls-ca"), tls=certificates.context)
+        self.certificates = certificates
+        self.peer_ports = {node: free_port() for node in NODES}
+        self.add_relays(self.peer_ports)
 
-    def arguments(self, node: int) -> list[Word]:
-        return [
-            "serve", "--id", str(node), "--data", f"rast-{node}", "--listen", f"127.0.0.1:{self.ports[node]}",
-            "--peer-listen", f"127.0.0.1:{self.peer_ports[node]}", "--peers", self.peers("https"),
-            "--advertise", self.url(node),
-            *self.certificates.flags("node", "--tls-cert", "--tls-key", "--tls-client-ca"),
-            *self.certificates.flags("node", "--peer-tls-cert", "--peer-tls-key", "--peer-tls-ca")]
+    def peer_url(self, node: int) -> str:
+        return f"https://127.0.0.1:{self.relays[node].port}"
+
+    def node_command(self, node: int) -> list[Word]:
+        listener = f"127.0.0.1:{self.peer_ports[node]}"
+        return [*super().node_command(node), "--peer-listen", listener, "--advertise", self.url(node)]
 
     def command(self, *words: Word) -> list[Word]:
-        return [self.program, *words, "--endpoints", self.urls, "--timeout", "60s",
+        return [self.rast, *words, "--endpoints", self.urls, "--timeout", "60s",
                 *self.certificates.flags("admin", "--cert", "--key", "--cacert")]
 
     def create_tokens(self) -> None:
@@ -193,13 +160,12 @@ class Rast(Store):
             run(*self.command("token", "create", name, "--admin", "--certificate", name))
 
 
-class Etcd(Store):
-    name = "etcd"
+class Etcd(Store, EtcdCluster):
+    def __init__(self, program: Word, folder: pathlib.Path, certificates: Certificates) -> None:
+        super().__init__(
+            "etcd", program, folder, "--client-cert-auth",
+            *certificates.flags("node", "--cert-file", "--key-file", "--trusted-ca-file"), tls=certificates.context)
+        self.add_relays(self.peer_ports)
 
-    def arguments(self, node: int) -> list[Word]:
-        return [
-            "--name", str(node), "--data-dir", f"etcd-{node}", "--listen-client-urls", self.url(node),
-            "--advertise-client-urls", self.url(node), "--initial-cluster", self.peers("http"),
-            "--listen-peer-urls", f"http://127.0.0.1:{self.peer_ports[node]}",
-            "--initial-advertise-peer-urls", f"http://127.0.0.1:{self.relays[node].port}", "--client-cert-auth",
-            *self.certificates.flags("node", "--cert-file", "--key-file", "--trusted-ca-file")]
+    def peer_url(self, node: int) -> str:
+        return f"http://127.0.0.1:{self.relays[node].port}"

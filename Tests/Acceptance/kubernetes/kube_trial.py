@@ -19,6 +19,7 @@ from collections.abc import Callable
 from lib.cluster import NODES, ROOT, Process, end_all, missing, wait_until
 from kube_plane import KINDS, APIServer, ControlPlane, Load, Watcher, new_object, require, version_of, versions_of
 from kube_stores import Certificates, Etcd, Rast, Relay, Store, run
+from lib.etcd import etcd_status
 from lib.tools import install_conda
 
 PACKAGES = ["kubernetes-server=1.34", "kubernetes-client=1.34", "etcd=3.4"]
@@ -163,7 +164,7 @@ def compaction(trial: Trial) -> str:
 def restart(trial: Trial) -> str:
     """First the store loses its processes under writes, and then Kubernetes does."""
     loads = trial.begin_loads("restart")
-    trial.store.kill(*NODES)
+    trial.store.kill()
     trial.store.start(*NODES)
     trial.proceed(loads)
     # A quiet watch that resumes after an earlier compaction is told so.
@@ -182,11 +183,15 @@ def killed_leader(trial: Trial) -> str:
     loads = trial.begin_loads("killed-leader")
     for _ in range(3):
         leader = trial.store.leader()
-        trial.store.kill(leader)
+        trial.store.running.pop(leader).kill()
         trial.proceed(loads)
         trial.store.start(leader)
         trial.proceed(loads)
     return verified(loads)
+
+
+def knows_leader(store: Store, node: int) -> bool:
+    return bool(etcd_status(store, node).get("leader"))
 
 
 def cut_off(trial: Trial) -> str:
@@ -198,12 +203,12 @@ def cut_off(trial: Trial) -> str:
         time.sleep(61 if results else 0)
         loads = trial.begin_loads(f"cut-off-{node}")
         trial.store.isolate(node)
-        wait_until(f"member {node} has lost its leader", lambda: not trial.store.status(node).get("leader"))
+        trial.store.wait_for(f"member {node} has lost its leader", lambda: not knows_leader(trial.store, node))
         for load in loads:
             load.proceed(10)
         results.append(verified(loads))
         trial.store.isolate(None)
-        wait_until(f"member {node} has a leader again", lambda: trial.store.status(node).get("leader"), 120)
+        trial.store.wait_for(f"member {node} has a leader again", lambda: knows_leader(trial.store, node))
     return " / ".join(results)
 
 
@@ -234,8 +239,8 @@ def move(options: argparse.Namespace, tools: pathlib.Path, folder: pathlib.Path)
     run(*command, "--finish")
     for node, relay in relays.items():
         relay.switch(rast.ports[node])
-    pause, last = time.monotonic() - began, int(etcd.status(etcd.leader())["header"]["revision"])
-    etcd.kill(*NODES)
+    pause, last = time.monotonic() - began, int(etcd_status(etcd, etcd.leader())["header"]["revision"])
+    etcd.kill()
     trial.proceed(loads)
     result = verified(loads, may_expire=True)
     require(versions_of(trial.api.items(path)) == created, "objects have other versions than in etcd")

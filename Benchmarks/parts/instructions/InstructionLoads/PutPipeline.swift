@@ -155,8 +155,7 @@ struct PutPipeline {
                 commonFields, ResponseOptions(parsers[index].head), now: store.clusterTime)
             _ = request.withKey(in: bytes.span, scratch: &scratch) { key in
                 answer.appendReply(
-                    reply, key: key, route: request.route, storeRevision: revision,
-                    isKeyed: request.idempotencyKey != nil, to: &output)
+                    reply, key: key, route: request.route, storeRevision: revision, to: &output)
             }
         }
     }

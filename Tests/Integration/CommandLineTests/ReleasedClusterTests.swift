@@ -51,6 +51,15 @@ private struct RecordedCluster {
         return try decoder.finish()
     }
 
+    /// Whether a node's snapshots have the newest format, and no rows of the structure before format 10.
+    func hasOnlyNewSnapshots(_ node: Int) -> Bool {
+        let folder = cluster[node].data + "/snapshot/"
+        let files = (try? FileManager.default.contentsOfDirectory(atPath: folder)) ?? []
+        let stores = files.map { try? snapshot(at: folder + $0).store }
+        return !stores.isEmpty
+            && stores.allSatisfy { $0?.format == FormatVersion.newest.rawValue && $0?.versions.lists == nil }
+    }
+
     /// The store after a node's snapshot and its log up to `last`.
     func replay(_ node: Int, through last: UInt64) throws -> Store {
         let folder = cluster[node].data + "/snapshot/"
@@ -139,6 +148,7 @@ extension CLI {
                         }
                         try #require(found == expected, "\(path) at node \(node)")
                     }
+                    #expect(Clock.poll(seconds: 30) { recorded.hasOnlyNewSnapshots(node) }, "node \(node)")
                 }
             }
         }

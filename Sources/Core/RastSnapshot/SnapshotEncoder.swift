@@ -159,6 +159,9 @@ public struct SnapshotEncoder: Sendable {
         phase = .end
         guard let summary = store.versions.summary else { return }
         chunk.append { SnapshotRow.append(summary, of: store.versions, to: &$0) }
+        if case let floor = store.versions.undoFloor, floor > .empty {
+            chunk.append { $0 += "{\"undoFloor\":\(floor)}\n".utf8 }
+        }
         if let lists = store.versions.lists { appendGapsAndSizes(of: lists, to: &chunk) }
         for gap in store.versions.runs.archive.gapRecords {
             chunk.append { SnapshotRow.append("{\"archivedGap\":", gap, to: &$0) }

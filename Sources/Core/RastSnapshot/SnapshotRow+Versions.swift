@@ -18,7 +18,7 @@ extension SnapshotRow {
     /// ```
     /// From format 6 on, the first row is `kept`, with the same numbers, and `{"condemned":true}` may follow.
     /// From format 10 on, it is `runs`. Its gaps are `archivedGap`, and its versions have rows of their own.
-    /// From format 11 on, it is `retained`, and only those rows follow.
+    /// From format 11 on, it is `retained`, and only those rows follow, after an optional `undoFloor`.
     static func append(_ summary: Versions.Summary, of versions: Versions, to out: inout [UInt8]) {
         let row = versions.rules.versionsRow
         let unit: UInt64 = row.hasExactTimes ? 1 : 1_000
@@ -88,6 +88,9 @@ extension SnapshotRowReader {
             isAdded = try record(bytes) { restoration.add(archivedGap: $0) }
         } else if accept("{\"retained\":[", bytes) {
             isAdded = try summary(bytes, in: .retained, into: &restoration)
+        } else if accept("{\"undoFloor\":", bytes) {
+            isAdded = restoration.add(undoFloor: Revision(try number(bytes)))
+            try expect("}\n", bytes)
         } else if accept("{\"runs\":[", bytes) {
             isAdded = try summary(bytes, in: .runs, into: &restoration)
         } else if accept("{\"versions\":[", bytes) {

@@ -41,7 +41,9 @@ struct ConversionTests {
             }
         }
         for number in stride(from: 2, through: old.revision.rawValue, by: 3) {
-            let replies = [old, new].map { try? RevertPlan(Undo([Revision(number)]), in: $0).reply }
+            let replies = [old, new].map { store in
+                Result { () throws(UndoRefusal) in try RevertPlan(Undo([Revision(number)]), in: store).reply }
+            }
             #expect(replies[0] == replies[1], "undo of \(number)")
         }
     }
@@ -108,7 +110,7 @@ struct ConversionTests {
         for number in 0..<12 { model.put("a", "\(number)") }
         model.activate(format: 11)
         try model.reload()
-        #expect(model.undo([push]) == .undoRefused(.unknown(push)))
+        #expect(model.undo([push]) == .undoRefused(.beforeVersions(push)))
         #expect(model.plan("b", to: .revision(.empty)) == [0, 1])
     }
 

@@ -6,11 +6,11 @@ extension Store {
         guard ReplayRules(format: format).hasConvertedLists, let sizes = versions.lists?.sizes else {
             return false
         }
-        return sizes.last > .empty && tree.count + versions.runs.count > keysMax
+        return sizes.last > sizes.floor && tree.count + versions.runs.count > keysMax
     }
 
-    /// Removes the ``VersionLists``. Every query of the past keeps its result, and so does every undo that
-    /// would succeed. Later merges drop the same versions and join the same gaps as they would have before.
+    /// Removes the ``VersionLists``. Every query of the past, every undo and every revert keeps its result.
+    /// Later merges drop the same versions and join the same gaps as they would have before.
     mutating func convertGapsAndSizes() {
         guard let lists = exchange(&versions.lists, with: nil) else { return }
         versions.runs.displacedCount += lists.displacedCount
@@ -18,20 +18,15 @@ extension Store {
         for cause in GapCause.allCases where cause != .ended {
             versions.runs.add(converted: lists.gaps(cause, in: .all), of: cause)
         }
-        guard let start = versions.summary?.start.revision, lists.sizes.last > start else { return }
-        let known = Dictionary(uniqueKeysWithValues: lists.sizes.all.map { ($0.revision, $0.keyCount) })
-        setSizes { revision in
-            guard revision > start else { return nil }
-            // Where the size is not known, the largest one makes an undo refuse the revision.
-            let size = revision > lists.sizes.floor ? known[revision] : .max
-            return size.map { min($0, Transaction.rangeChangesMax) }
-        }
+        versions.undoFloor = lists.sizes.floor
+        let sizes = lists.sizes.all.map { ($0.revision, min($0.keyCount, Transaction.rangeChangesMax)) }
+        if !sizes.isEmpty { setSizes(Dictionary(uniqueKeysWithValues: sizes)) }
     }
 
-    /// Stores the size of each revision in its records and versions, for which `size` has a result.
-    private mutating func setSizes(_ size: (Revision) -> Int?) {
+    /// Stores the size of each of these revisions in its records and versions.
+    private mutating func setSizes(_ sizes: [Revision: Int]) {
         func sized(_ record: Record) -> Record? {
-            size(record.revision).map { record.copy(revisionSize: $0) }
+            sizes[record.revision].map { record.copy(revisionSize: $0) }
         }
         var rest: KeyRange? = .all
         while let range = rest {
@@ -45,7 +40,7 @@ extension Store {
         func sized(_ version: KeptVersion) -> KeptVersion? {
             KeptVersion(
                 sized(version.record) ?? version.record, version.end, at: version.moment,
-                revisionSize: size(version.moment.revision) ?? version.revisionSize,
+                revisionSize: sizes[version.moment.revision] ?? version.revisionSize,
                 hasRepeats: version.hasRepeats)
         }
         while versions.runs.replace(inChunk: chunk, sized) { chunk += 1 }

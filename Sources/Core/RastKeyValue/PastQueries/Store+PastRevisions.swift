@@ -90,5 +90,4 @@ extension Store {
         }
         return tree
     }
-
 }

@@ -288,6 +288,15 @@ extension Restoration {
         return true
     }
 
+    /// Follows the summary, from format 11 on.
+    public mutating func add(undoFloor: Revision) -> Bool {
+        guard store.versions.summary != nil, store.versions.lists == nil, store.versions.undoFloor == .empty,
+            undoFloor > .empty, undoFloor <= store.revision
+        else { return false }
+        store.versions.undoFloor = undoFloor
+        return true
+    }
+
     /// Sets the format of the snapshot's last entry.
     public mutating func setFormat(_ format: UInt64) {
         store.versions = Versions(rules: ReplayRules(format: format))

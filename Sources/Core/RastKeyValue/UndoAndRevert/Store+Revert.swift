@@ -82,7 +82,6 @@ extension Store {
         reply.revision = revision
         return .reverted(reply)
     }
-
 }
 
 extension StoreGrowth {

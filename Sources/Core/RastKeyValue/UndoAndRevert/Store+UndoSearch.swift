@@ -6,7 +6,8 @@ extension Store {
     /// Whether the versions can show a revision. Imported keys have the revisions of their source, which mean
     /// other changes here.
     func versionsCover(_ revision: Revision) -> Bool {
-        versions.summary.map { revision > max($0.start.revision, versions.lastImport) } ?? false
+        versions.summary.map { revision > max($0.start.revision, versions.undoFloor, versions.lastImport) }
+            ?? false
     }
 
     /// The known changes of each of these ascending revisions. `check` can end the search at any key.

@@ -76,6 +76,10 @@ public struct VersionView {
         _ body: (VersionList) -> Revision
     ) -> Int {
         var (first, visits) = (first, (archived.count + recent.versions.count) / 64)
+        old?.forEachList(in: range) {
+            first = body(VersionList(entries: $0.entries))
+            return true
+        }
         func hasWantedMark(_ version: KeptVersion) -> Bool {
             version.end != .replaced && version.moment.revision >= first && isWanted(version.moment)
         }

@@ -59,6 +59,9 @@ public struct Versions: Sendable {
     /// The times that a leader's clock went back over, in milliseconds since 1970, in order. A period from 0
     /// on has the times of format 4.
     public internal(set) var repeatedTimes: [Range<UInt64>] = []
+    /// The versions cannot undo this revision or an earlier one, because its ``Record/revisionSize`` was not
+    /// recorded.
+    public internal(set) var undoFloor = Revision.empty
     public internal(set) var runs = VersionRuns()
     /// The structure of the older formats. It is nil from format 11 on.
     public internal(set) var lists: VersionLists?

@@ -260,8 +260,7 @@ extension ClientResponse {
             status: status, code: problem?.code, outcome: problem?.outcome, retryAfter: number("Retry-After"),
             isWrite: isWrite)
         {
-        case .final:
-            return .answered(self, settles: RetryDecision.settles(status: status, code: problem?.code))
+        case .final: return AttemptResult(final: self, status: status, code: problem?.code)
         case .redirect:
             let location = field("Location").flatMap(endpoint.resolving)
             return location == nil ? .answered(self, settles: false) : .redirected(to: location)

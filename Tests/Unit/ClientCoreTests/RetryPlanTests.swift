@@ -183,6 +183,19 @@ struct RetryPlanTests {
         }
     }
 
+    @Test(
+        "an open attempt wins over already_applied, which counts only if that attempt fails",
+        arguments: [true, false])
+    func alreadyApplied(isFirstAnswered: Bool) {
+        let lost = AttemptResult<Bool>.failed(NodeFailure(endpoints[0], .lost, ""), wasSent: true)
+        let first = Fate(result: isFirstAnswered ? success.result : lost, endsAfter: 5_000 * millisecond)
+        let repeated = Fate(result: AttemptResult(final: false, status: 409, code: "already_applied"))
+        var choice = NodeChoice()
+        let run = SimulatedRequest(keyed, endpoints, &choice) { $0.id == 1 ? first : repeated }
+        #expect(run.outcome == (isFirstAnswered ? "settled" : "refused"))
+        #expect(run.attempts.count == 2)
+    }
+
     @Test("retries back off, and those of a write in doubt end before nodes forget its idempotency key")
     func longOutage() throws {
         let terms = RetryTerms(

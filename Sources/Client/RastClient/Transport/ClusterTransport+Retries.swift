@@ -189,8 +189,7 @@ extension CallResponse {
             status: status, code: problem.code, outcome: problem.outcome,
             retryAfter: head.headers.first(name: "Retry-After").flatMap { UInt64($0) }, isWrite: isWrite)
         {
-        case .final:
-            return .answered(self, settles: RetryDecision.settles(status: status, code: problem.code))
+        case .final: return AttemptResult(final: self, status: status, code: problem.code)
         case .redirect:
             let location = endpoint.resolving(Array((head.headers.first(name: "Location") ?? "").utf8))
             // Nodes forward requests that have a token, so the token need not go to any other address.

@@ -50,12 +50,24 @@ package struct RetryAttempt: Sendable {
 package enum AttemptResult<Answer> {
     /// A final response. See ``RetryDecision/settles(status:code:)``.
     case answered(Answer, settles: Bool)
+    /// Another attempt has applied the write, and only the response to that attempt has the results.
+    case alreadyApplied(Answer)
     /// Nil stands for a location that the client must not use.
     case redirected(to: (endpoint: Endpoint, target: [UInt8])?)
     /// A response that reports a temporary error.
     case declined(NodeFailure, mayBeApplied: Bool, retryAfterSeconds: UInt64)
     /// No complete response.
     case failed(NodeFailure, wasSent: Bool)
+}
+
+extension AttemptResult {
+    /// The result for a final response with this status and error code.
+    package init(final answer: Answer, status: Int, code: String?) {
+        self =
+            code == RetryDecision.alreadyAppliedCode
+            ? .alreadyApplied(answer)
+            : .answered(answer, settles: RetryDecision.settles(status: status, code: code))
+    }
 }
 
 /// The next duty of a client.

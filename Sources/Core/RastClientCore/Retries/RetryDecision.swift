@@ -18,15 +18,15 @@ package enum RetryDecision: Equatable, Sendable {
     ]
     private static let retryAfterSecondsMax: UInt64 = 60
 
-    /// The error code for the repetition of a write that was applied, but whose response was too large to
-    /// store under its idempotency key. Only the results are lost.
+    /// The error code for the repetition of a write that was applied, but whose large response the cluster
+    /// no longer has. Only the results are lost.
     package static let alreadyAppliedCode = "already_applied"
 
-    /// Errors that hold for all attempts of a write. Nodes store the first four under its idempotency key.
+    /// Errors that hold for all attempts of a write. Nodes store the first three under its idempotency key.
     /// The others answer writes that are idempotent by themselves, and report the resulting state. After
     /// the last one, no attempt can be applied any more, but an earlier one may have been.
     private static let settling: Set = [
-        "condition_failed", "lease_not_found", "lease_exists", alreadyAppliedCode,
+        "condition_failed", "lease_not_found", "lease_exists",
         "member_not_found", "member_exists", "token_not_found", "token_exists",
         WriteSlots.supersededCode,
     ]

@@ -23,6 +23,10 @@ extension RetryPlan {
             answer = (value, settles)
             if settles || !mayBeApplied { choice.preferred = attempt.node.endpoint }
             return
+        case .alreadyApplied(let value):
+            alreadyApplied = value
+            choice.preferred = attempt.node.endpoint
+            return
         case .redirected(let location): return redirect(attempt, to: location, &choice, at: now)
         case .declined(let reason, let mayBeApplied, let seconds):
             nextRoundAt = max(nextRoundAt, now.advanced(by: seconds * 1_000_000_000))

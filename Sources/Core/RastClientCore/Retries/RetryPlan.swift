@@ -35,6 +35,8 @@ package struct RetryPlan<Answer> {
     /// Set if the endpoints belong to different clusters.
     var conflict: NodeFailure?
     var answer: (value: Answer, settles: Bool)?
+    /// A response without results, which counts only if no open attempt brings a better one.
+    var alreadyApplied: Answer?
 
     /// `jitter` is a random number. It keeps many clients from retrying at the same moment.
     package init(_ terms: RetryTerms, at now: MonotonicTime, jitter: UInt64) {
@@ -81,6 +83,9 @@ package struct RetryPlan<Answer> {
     package func isOpen(_ id: Int) -> Bool { open.contains { $0.id == id } }
 
     package mutating func next(_ choice: inout NodeChoice, at now: MonotonicTime) -> RetryStep<Answer> {
+        if let alreadyApplied, answer?.settles != true {
+            return open.contains(where: \.wasSent) ? .wait(until: .never) : .answered(alreadyApplied)
+        }
         if let answer, answer.settles || !mayBeApplied { return .answered(answer.value) }
         if let conflict { return mayBeApplied ? .outcomeUnknown(doubt ?? conflict) : .failed([conflict]) }
         if rounds == 0 { return .beginRound }

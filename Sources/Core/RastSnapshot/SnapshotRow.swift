@@ -115,6 +115,13 @@ enum SnapshotRow {
         }
         out.append(literal: ",\"reply\":")
         out.append(bytes: answer.reply.span)
+        if let large = answer.large {
+            // A buffer that grows by doubling would take up to three times the size of the row.
+            out.reserveCapacity(out.count + large.answerBytes + 4_096)
+            out.append(",\"largeBytes\":", UInt64(large.answerBytes))
+            out.append(literal: ",\"large\":")
+            large.append(to: &out)
+        }
         out.append(literal: "}\n")
     }
 }

@@ -207,12 +207,21 @@ struct SnapshotRowReader {
         let slot = accept(",\"sequence\":\"", bytes) ? try slotWrite(bytes) : nil
         try expect(",\"reply\":", bytes)
         let reply = try object(bytes)
+        var large: (answerBytes: UInt64, json: Range<Int>)?
+        if accept(",\"largeBytes\":", bytes) {
+            let answerBytes = try number(bytes)
+            try expect(",\"large\":", bytes)
+            large = (answerBytes, try object(bytes))
+        }
         try expect("}\n", bytes)
         let key = text.unescaped(in: bytes)
         var json: [UInt8] = []
         json.append(bytes: bytes.extracting(reply))
-        let answer = StoredReply(
+        var answer = StoredReply(
             index: index, at: at, request: request, revision: revision, reply: json, slot: slot)
+        if let large, !answer.restoreLarge(bytes.extracting(large.json), answerBytes: large.answerBytes) {
+            throw WireError(offset: large.json.lowerBound, problem: .syntax)
+        }
         guard restoration.add(answer, key: key) else { throw WireError(offset: start, problem: .order) }
     }
 

@@ -104,6 +104,14 @@ struct ForgedSnapshotTests {
         #expect(refusal([slot("K", 1), slot("K", 2)]) == .row)
         #expect(refusal([slot("K", 1, sequence: "18446744073709551616")]) == .line(.number))
         #expect(refusal([slot("K", 1, appliedAt: 1)]) == .row, "applied after its last use")
+
+        func large(bytes: Int, _ results: String) -> [String] {
+            let reply = #"{"transacted":{"succeeded":true,"revision":1"#
+            return [row("K", 1, #"\#(reply)}},"largeBytes":\#(bytes),"large":\#(reply)\#(results)}}"#)]
+        }
+        #expect(refusal(large(bytes: 70_000, #","results":[]"#)) == nil)
+        #expect(refusal(large(bytes: 70_000, "")) == .line(.syntax), "without results")
+        #expect(refusal(large(bytes: 1 << 40, #","results":[]"#)) == .line(.syntax))
     }
 
     @Test("rows in another form are refused")

@@ -76,6 +76,9 @@ extension Command {
             out.append(jsonString: slot.name.span)
             out.append(",\"sequence\":\"", slot.sequence)
         }
+        if idempotencyKey.largeBytesMax > 0 {
+            out.append("\",\"largeMax\":\"", UInt64(idempotencyKey.largeBytesMax))
+        }
         out.append(literal: "\"}")
     }
 

@@ -64,6 +64,7 @@ extension CommandReader {
     mutating func readOnce(_ bytes: Span<UInt8>) throws(MalformedCommand) -> IdempotencyKey {
         var key: [UInt8]?
         var request: IdempotencyKey.Fingerprint?
+        var largeBytesMax: UInt64?
         var slotName: JSONString?
         var sequence: JSONString?
         try expectObject(bytes)
@@ -80,16 +81,22 @@ extension CommandReader {
                 slotName = text
             } else if name.equals("sequence", in: bytes), sequence == nil {
                 sequence = text
+            } else if name.equals("largeMax", in: bytes), largeBytesMax == nil {
+                largeBytesMax = UInt64(decimal: bytes.extracting(text.range))
+                guard largeBytesMax != nil else { throw MalformedCommand() }
             } else {
                 throw MalformedCommand()
             }
         }
         guard let key, let request else { throw MalformedCommand() }
-        if slotName == nil, sequence == nil { return IdempotencyKey(key: key, request: request) }
+        var read = IdempotencyKey(key: key, request: request)
+        read.largeBytesMax = Int(clamping: largeBytesMax ?? 0)
+        if slotName == nil, sequence == nil { return read }
         guard let slotName, let sequence, let slot = Self.slot(slotName, sequence, in: bytes) else {
             throw MalformedCommand()
         }
-        return IdempotencyKey(key: key, request: request, slot: slot)
+        read.slot = slot
+        return read
     }
 
     /// The slot with these members of `once`; nil if they are invalid.

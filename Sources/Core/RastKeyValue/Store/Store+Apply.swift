@@ -76,7 +76,7 @@ extension Store {
         return apply(idempotencyKey, read.at) { store in
             // The reply is stored on every member.
             store.apply(
-                read.operation, command, read.at, hasResults: true, limits: .stored(by: store.rules))
+                read.operation, command, read.at, hasResults: true, limits: store.limits(for: idempotencyKey))
         }
     }
 

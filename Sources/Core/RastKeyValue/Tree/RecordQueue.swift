@@ -103,7 +103,7 @@ extension RecordQueue {
 
 extension Array {
     /// The index after the `skipped` elements, which must come before all others. O(log n).
-    fileprivate func firstIndex(skipping skipped: (Element) -> Bool) -> Int {
+    func firstIndex(skipping skipped: (Element) -> Bool) -> Int {
         var (low, high) = (0, count)
         while low < high {
             let middle = (low + high) / 2

@@ -150,7 +150,8 @@ extension EtcdError {
                 "The response exceeds its limit, or the free memory. Nothing was changed. Ask for fewer keys."
             )
         case .written, .deleted, .conditionFailed, .transacted, .granted, .revoked, .replayed, .keyReused,
-            .superseded, .keysFull, .none, .reverted, .undoRefused, .malformed:
+            .superseded, .keysFull, .none, .reverted, .undoRefused, .malformed, .tooLargeToKeep,
+            .largeRepliesFull:
             self.init(.invalidArgument, "The command was not understood.")
         }
     }

@@ -48,7 +48,7 @@ struct LeaderTasks: Sendable {
         case .none, .malformed: finishExpiry(through: index, in: store, now: now)
         case .written, .deleted, .conditionFailed, .transacted, .tooManyKeys, .answerTooLarge, .leaseExists,
             .leaseNotFound, .leaseFull, .replayed, .keyReused, .keysFull, .leaseForbidden, .tokenRefused,
-            .superseded, .failed, .reverted, .undoRefused:
+            .superseded, .failed, .reverted, .undoRefused, .tooLargeToKeep, .largeRepliesFull:
             return
         }
     }

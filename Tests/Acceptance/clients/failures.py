@@ -1,12 +1,15 @@
 """Scenarios in which the cluster fails. All variants go through each failure together."""
 import itertools
+import json
 import shutil
 import signal
 import socket
+import subprocess
 import time
 
 from faulty_proxy import LOST_RESPONSE, FaultyProxy
 from lib.cluster import NODES, SMALL_FILES, Cluster, wait_until
+from lib.cluster import call as http_call
 from remote import equal
 
 
@@ -101,6 +104,63 @@ def a_lock_that_survives_an_outage_stays_with_its_holder(site, clients):
             lock.release()
 
 
+def fill_inbox(rast, prefix: str) -> dict:
+    """Stores 100 kB under a prefix, and returns the transaction that takes it."""
+    rast.transaction({"then": [{"put": {"key": f"{prefix}{n}", "value": "x" * 1000}} for n in range(100)]})
+    return {"then": [{"list": {"prefix": prefix}}, {"delete": {"prefix": prefix}}]}
+
+
+def a_stall_loses_no_large_response(site, clients) -> None:
+    """The leader cannot commit while its followers are frozen, so every client sends its write more than once."""
+    leader = site.cluster.leader()
+    endpoints = [site.cluster.url(leader)]
+    clients = [rast.another(endpoints=endpoints, timeout=30) for rast in clients]
+    drains = [fill_inbox(rast, f"stall/{rast.name}/") for rast in clients]
+    (site.folder / "drain.json").write_text(json.dumps(fill_inbox(clients[0], "stall/command/")))
+    followers = [site.cluster.running[node] for node in NODES if node != leader]
+    for follower in followers:
+        follower.send_signal(signal.SIGSTOP)
+    command = subprocess.Popen(
+        [site.cluster.rast, "txn", "drain.json", "--output", "json", "--timeout", "30s", "--endpoints", *endpoints],
+        cwd=site.folder, env=site.environment, stdout=subprocess.PIPE)
+    calls = [rast.start("transaction", drain) for rast, drain in zip(clients, drains)]
+    time.sleep(2.5)
+    for follower in followers:
+        follower.send_signal(signal.SIGCONT)
+    output, _ = command.communicate(timeout=60)
+    equal(command.returncode, 0)
+    for response in [json.loads(output), *(each.next() for each in calls)]:
+        equal(response["results"][0]["list"]["count"], 100)
+    site.cluster.wait_until_ready()
+
+
+def a_large_response_is_repeated_after_a_failover_and_a_restart(site, clients) -> None:
+    """A plain HTTP client with its own idempotency key, whose write each follower forwards."""
+    cluster = site.cluster
+    drain = json.dumps(fill_inbox(clients[0], "repeated/"))
+    headers = {"Authorization": f"Bearer {site.token}", "Idempotency-Key": "drain"}
+
+    def take(node: int) -> bytes:
+        def attempt() -> bytes | None:
+            status, _, body = http_call(
+                cluster.ports[node], "POST", "/txn?redirect=no", drain, headers, 30, site.secrets.context)
+            return None if status in (503, 504) else body
+        return wait_until(f"node {node} responds", attempt)
+
+    leader = cluster.leader()
+    first = take(leader)
+    equal(json.loads(first)["results"][0]["list"]["count"], 100)
+    cluster.running.pop(leader).kill()
+    for node in cluster.running:
+        equal(take(node), first)
+        cluster.ask(node, "/cluster/snapshot", "POST", timeout=30)
+    cluster.kill()
+    cluster.start(*NODES)
+    cluster.wait_until_ready()
+    for node in NODES:
+        equal(take(node), first)
+
+
 def services_recover_from_an_outage_longer_than_their_leases(site, clients):
     """The services know only node 3, so the other nodes let their leases expire while it is frozen."""
     services = [Service(rast, "outage", ttl=5, endpoints=site.cluster.url(3), timeout=2) for rast in clients]
@@ -188,6 +248,7 @@ def services_follow_a_restore_although_hosts_stay_lost(site, clients):
 
 QUICK = [
     a_revoked_token_is_reported_and_can_be_replaced, a_lock_that_survives_an_outage_stays_with_its_holder,
+    a_stall_loses_no_large_response, a_large_response_is_repeated_after_a_failover_and_a_restart,
 ]
 # The restore comes last, because it leaves a single node.
 LONG = [

@@ -80,7 +80,7 @@ def a_repeat_of_a_write_with_a_large_response_is_not_applied(site, rast):
 
         rast.put("inbox/large", "x" * 100_000)
         proxy.faults = iter([LOST_RESPONSE])
-        client.start("transaction", drain).fails("already_applied", may_be_applied=True)
+        equal(client.transaction(drain)["results"][1]["list"]["count"], 1)
         equal(rast.get(drains), "2")
 
 

@@ -20,7 +20,12 @@ extension ResponseWriter {
 
     /// The response of `appendReply`, in parts.
     public func parts(of reply: Reply, key: Span<UInt8>, route: Route, storeRevision: Revision) -> HTTPParts {
-        guard case .transacted(let transaction) = reply else {
+        if case .replayed(let first, let revision) = reply {
+            var again = self
+            again.isReplay = true
+            return again.parts(of: first, key: key, route: route, storeRevision: revision)
+        }
+        guard case .transacted(let transaction) = reply, !transaction.hasDroppedResults else {
             return HTTPParts {
                 appendReply(reply, key: key, route: route, storeRevision: storeRevision, to: &$0)
             }

@@ -82,6 +82,10 @@ extension ResponseWriter {
         case .keyReused: return append(.keyReused, storeRevision: revision, to: &out)
         case .superseded: return append(.superseded, storeRevision: revision, to: &out)
         case .keysFull: return append(.keysFull, storeRevision: revision, to: &out)
+        case .largeRepliesFull: return append(.largeRepliesFull, storeRevision: revision, to: &out)
+        case .tooLargeToKeep(let bytes, let bytesMax):
+            let refusal = Refusal.tooLargeToKeep(bytes: bytes, bytesMax: bytesMax)
+            return append(refusal, storeRevision: revision, to: &out)
         case .none, .malformed:
             // No request of this API leads to these replies.
             return append(.badRequest("The command was not understood, and nothing was changed."), to: &out)
@@ -157,11 +161,11 @@ extension ResponseWriter {
         return status
     }
 
-    /// `409`: a repeated write, whose first response was too large to store.
+    /// `409`: a repeated write, whose large response is no longer kept.
     private func appendAlreadyApplied(_ reply: TransactionReply, to out: inout [UInt8]) -> Int {
         let detail =
-            "An earlier copy of this request was applied. Its response exceeded "
-            + "\(readable(bytes: IdempotencyKey.answerBytesMax)), and was not stored. Do not send it again."
+            "An earlier copy of this request was applied. Do not send it again. Its response exceeded "
+            + "\(readable(bytes: IdempotencyKey.answerBytesMax)), and is no longer kept."
         return appendProblem(Refusal(409, .alreadyApplied, detail), storeRevision: reply.revision, to: &out) {
             $0.field("succeeded", reply.succeeded)
             $0.field("revision", reply.revision.rawValue)

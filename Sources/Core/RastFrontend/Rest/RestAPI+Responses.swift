@@ -87,9 +87,9 @@ extension RestAPI {
 
     private static func respond(to reply: Reply, _ revision: Revision, _ call: borrowing CallContext) {
         let route = call.request.route
-        if case .transacted(let transaction) = reply, transaction.answerBytes >= TimeBudget.largeBytes {
+        if reply.answerBytes >= TimeBudget.largeBytes {
             let key = call.key.copied
-            return call.respondInParts(.write, bytes: transaction.answerBytes) {
+            return call.respondInParts(.write, bytes: reply.answerBytes) {
                 .http($0.parts(of: reply, key: key.span, route: route, storeRevision: revision))
             }
         }

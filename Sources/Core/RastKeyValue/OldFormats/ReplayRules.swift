@@ -67,6 +67,7 @@ public struct ReplayRules: Hashable, Sendable {
 
     /// The store has no ``VersionLists``: their gaps and sizes are part of the archive and of the records.
     var hasConvertedLists: Bool { format >= 11 }
+
     /// Results that are too large to store are kept in ``LargeReplies``, or else their write is refused.
     public var keepsLargeReplies: Bool { format >= 11 }
 }

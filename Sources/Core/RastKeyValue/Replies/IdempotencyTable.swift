@@ -10,8 +10,10 @@ struct IdempotencyTable: Sendable {
     private var repliesBySlot = Tree()
     /// The records of both trees, oldest first.
     private var repliesByAge = RecordQueue()
-    /// The accounted size in bytes. It is not the memory in use, because all nodes must reach the limit at
-    /// the same entry.
+    /// The results that some of the newest records lack.
+    private(set) var large = LargeReplies()
+    /// The accounted size of the records in bytes. It is not the memory in use, because all nodes must reach
+    /// the limit at the same entry.
     private(set) var bytes = 0
     /// A hash of the last use of all slots; 0 without slots.
     private(set) var slotsHash: UInt64 = 0
@@ -19,17 +21,18 @@ struct IdempotencyTable: Sendable {
     private(set) var lastReplaced: ReplacedReply?
 
     var count: Int { repliesByAge.count }
-    /// The memory in use, in bytes: the trees with their records, and a reference to each one in the queue.
+    /// The memory in use, in bytes: the trees with their records, the queue's references, and large replies.
     var memoryBytes: Int {
         repliesByKey.memoryBytes + repliesBySlot.memoryBytes + count * MemoryLayout<Record>.stride
+            + large.bytes
     }
 
     func reply(for key: [UInt8]) -> StoredReply? {
-        repliesByKey.record(key.span).map(IdempotencyTable.decode)
+        repliesByKey.record(key.span).map(decode)
     }
 
     func reply(in slot: IdempotencySlot) -> StoredReply? {
-        repliesBySlot.record(slot.name.span).map(IdempotencyTable.decode)
+        repliesBySlot.record(slot.name.span).map(decode)
     }
 
     /// The sequence of the slot's reply; nil if it has none. Unlike ``reply(in:)``, it copies nothing.
@@ -40,11 +43,17 @@ struct IdempotencyTable: Sendable {
     /// The accounted size of the slot's reply; nil if it has none.
     func bytes(in slot: IdempotencySlot) -> Int? { repliesBySlot.record(slot.name.span).map(Self.bytes) }
 
-    /// The cluster time after which the oldest reply may be removed.
+    /// The size of the slot's large reply; 0 if it has none.
+    func largeBytes(in slot: IdempotencySlot) -> Int {
+        guard large.bytes > 0, let record = repliesBySlot.record(slot.name.span) else { return 0 }
+        return large.reply(at: Self.number(.index, of: record))?.answerBytes ?? 0
+    }
+
+    /// The cluster time after which the oldest reply, or the oldest large one, may be removed.
     var nextExpiry: ClusterTime? {
-        repliesByAge.first.map {
-            ClusterTime(milliseconds: Self.number(.at, of: $0) + IdempotencyKey.storedMilliseconds)
-        }
+        guard let oldest = repliesByAge.first else { return nil }
+        let end = ClusterTime(milliseconds: Self.number(.at, of: oldest) + IdempotencyKey.storedMilliseconds)
+        return min(end, large.nextExpiry ?? end)
     }
 
     /// The accounted size of the newest reply if it belongs to entry `index`, and otherwise 0.
@@ -77,6 +86,7 @@ struct IdempotencyTable: Sendable {
         let index = Self.number(.index, of: replaced)
         repliesByAge.removeFirst(skipping: { Self.number(.index, of: $0) < index })
         discount(replaced)
+        large.remove(at: index)
         lastReplaced = ReplacedReply(index: index, bytes: Self.bytes(of: replaced))
     }
 
@@ -93,8 +103,9 @@ struct IdempotencyTable: Sendable {
     }
 
     /// Removes replies that are older than ``IdempotencyKey/storedMilliseconds``, oldest first, at most
-    /// `limit`.
+    /// `limit`. Also removes all large results that have expired.
     mutating func removeExpired(by now: ClusterTime, limit: Int) {
+        large.removeExpired(by: now)
         guard now.milliseconds > IdempotencyKey.storedMilliseconds else { return }
         let oldest = now.milliseconds - IdempotencyKey.storedMilliseconds
         for _ in 0..<limit {
@@ -115,7 +126,7 @@ struct IdempotencyTable: Sendable {
     /// false.
     func forEach(after index: UInt64, _ body: (_ key: [UInt8], StoredReply) -> Bool) {
         for record in repliesByAge.records(skipping: { IdempotencyTable.number(.index, of: $0) <= index }) {
-            guard body(record.key, IdempotencyTable.decode(record)) else { return }
+            guard body(record.key, decode(record)) else { return }
         }
     }
 }
@@ -136,6 +147,7 @@ extension IdempotencyTable {
     mutating func append(_ key: [UInt8], _ reply: StoredReply) -> Record {
         let record = IdempotencyTable.encode(key, reply)
         repliesByAge.append(record)
+        large.append(reply)
         bytes += IdempotencyTable.bytes(of: record)
         slotsHash ^= Self.slotHash(of: record)
         return record
@@ -230,6 +242,12 @@ extension IdempotencyTable {
                 bigEndian: unsafe value.bytes.unsafeLoadUnaligned(
                     fromByteOffset: 8 * number.rawValue, as: UInt64.self))
         }
+    }
+
+    private func decode(_ record: Record) -> StoredReply {
+        var stored = Self.decode(record)
+        stored.large = large.reply(at: stored.index)
+        return stored
     }
 
     private static func decode(_ record: Record) -> StoredReply {

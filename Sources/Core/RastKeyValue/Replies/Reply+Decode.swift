@@ -19,6 +19,19 @@ extension Reply {
 }
 
 extension StoredReply {
+    /// Sets ``large`` from its JSON and the size of its response. Returns false if they are invalid.
+    public mutating func restoreLarge(_ json: Span<UInt8>, answerBytes: UInt64) -> Bool {
+        var reader = CommandReader()
+        guard answerBytes <= Transaction.answerBytesMax,
+            case .transacted(let read)? = try? reader.readReply(json, slot?.appliedAt ?? at),
+            !read.hasDroppedResults
+        else { return false }
+        large = TransactionReply(
+            succeeded: read.succeeded, revision: read.revision, at: read.at, results: read.results,
+            answerBytes: Int(answerBytes))
+        return true
+    }
+
     /// The end of the reply at `start`, if it is the usual one of a put. Faster than a scan of any JSON.
     public static func endOfWritten(in bytes: Span<UInt8>, at start: Int) -> Int? {
         var offset = start

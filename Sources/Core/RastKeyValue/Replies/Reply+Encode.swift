@@ -52,7 +52,7 @@ extension Reply {
             out.append(",\"revision\":", revision.rawValue)
             out.append(literal: "}}")
         case .tooManyKeys, .leaseFull, .answerTooLarge, .replayed, .keyReused, .superseded, .keysFull,
-            .leaseForbidden,
+            .leaseForbidden, .tooLargeToKeep, .largeRepliesFull,
             .tokenRefused, .undoRefused, .failed, .none, .malformed:
             preconditionFailure("a reply that is never stored")
         }
@@ -71,7 +71,10 @@ extension Transaction.OperationPosition {
 }
 
 extension TransactionReply {
-    fileprivate func append(to out: inout [UInt8]) {
+    /// Appends the reply as JSON.
+    ///
+    /// - Precondition: it is the reply to a write with an idempotency key.
+    public func append(to out: inout [UInt8]) {
         out.append(literal: "{\"transacted\":{\"succeeded\":")
         out.append(literal: succeeded ? "true" : "false")
         out.append(",\"revision\":", revision.rawValue)

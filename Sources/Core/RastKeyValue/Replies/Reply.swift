@@ -18,6 +18,10 @@ public enum Reply: Equatable, Sendable {
     /// The results of a transaction exceed the maximum size of a response, and nothing changed. Before format
     /// 10, an idempotency key lowers that size to the maximum of a stored reply.
     case answerTooLarge(at: Transaction.OperationPosition)
+    /// The response of a transaction exceeds ``IdempotencyKey/largeBytesMax``, and nothing changed.
+    case tooLargeToKeep(bytes: Int, bytesMax: Int)
+    /// The same, but only together with the large replies that are kept now.
+    case largeRepliesFull
     /// An operation has failed, and nothing changed.
     case failed(OperationFailure, at: Transaction.OperationPosition?)
     /// A lease was granted.
@@ -46,6 +50,15 @@ public enum Reply: Equatable, Sendable {
     case none
     /// The command is malformed, and nothing changed.
     case malformed
+}
+
+extension Reply {
+    /// ``TransactionReply/answerBytes`` for a transaction or its repetition, and 0 for any other reply.
+    public var answerBytes: Int {
+        if case .replayed(let first, _) = self { return first.answerBytes }
+        if case .transacted(let transaction) = self { return transaction.answerBytes }
+        return 0
+    }
 }
 
 /// The reason why an operation fails.
@@ -92,9 +105,9 @@ public final class TransactionReply: Sendable, Equatable {
     public let at: ClusterTime
     /// One for each operation of the branch; none if no client waits for them.
     public let results: [Result]
-    /// Whether this is a stored reply whose results were too large to store.
+    /// Whether this is a stored reply whose results were too large to store, or are no longer kept.
     public let hasDroppedResults: Bool
-    /// The maximum size of the response; 0 if the reply was not made by this transaction.
+    /// The maximum size of the response; 0 if the reply was decoded from the idempotency table.
     public let answerBytes: Int
 
     /// Creates a reply. `results` is nil if they were dropped.

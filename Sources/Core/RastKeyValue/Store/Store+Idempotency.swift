@@ -35,12 +35,22 @@ extension Store {
                 sequence: $0.sequence, keyHash: IdempotencyKey.hash(of: idempotencyKey.key),
                 appliedAt: clusterTime)
         }
-        storedReplies.insert(
-            idempotencyKey.slot?.name ?? idempotencyKey.key,
-            StoredReply(
-                index: appliedIndex, at: clusterTime, request: idempotencyKey.request, revision: revision,
-                reply: json, slot: slotWrite))
+        var stored = StoredReply(
+            index: appliedIndex, at: clusterTime, request: idempotencyKey.request, revision: revision,
+            reply: json, slot: slotWrite)
+        if rules.keepsLargeReplies { stored.large = reply.largeTransaction?.detached }
+        storedReplies.insert(idempotencyKey.slot?.name ?? idempotencyKey.key, stored)
         return reply
+    }
+
+    /// The limits of a transaction with this idempotency key.
+    func limits(for idempotencyKey: IdempotencyKey) -> TransactionLimits {
+        var limits = TransactionLimits(isReplyStored: true)
+        if !rules.dropsLargeResults { limits.answerBytesMax = IdempotencyKey.answerBytesMax }
+        guard rules.keepsLargeReplies else { return limits }
+        let replaced = idempotencyKey.slot.map(storedReplies.largeBytes) ?? 0
+        limits.largeReplies = (largeReplyBytes - replaced, idempotencyKey.largeBytesMax)
+        return limits
     }
 
     private static func replyBytesMax(for idempotencyKey: IdempotencyKey) -> Int {
@@ -54,7 +64,8 @@ extension Store {
         guard stored.request == idempotencyKey.request, let reply = Reply(stored) else {
             return finish(.refused, .keyReused)
         }
-        return finish(.replayed, .replayed(reply, revision: stored.revision))
+        return finish(
+            .replayed, .replayed(stored.large.map(Reply.transacted) ?? reply, revision: stored.revision))
     }
 
     /// Answers a write whose sequence is not higher than that of its slot's reply.
@@ -79,10 +90,13 @@ extension Store {
     /// The cluster time after which the oldest stored reply may be removed; nil if there is none.
     public var nextReplyExpiry: ClusterTime? { storedReplies.nextExpiry }
 
-    /// The size of all stored replies, as ``IdempotencyKey/bytesMax`` counts it. It exceeds their memory.
-    public var storedReplyBytes: Int { storedReplies.bytes }
+    /// The size of all stored replies, as the leader counts it. It exceeds their memory.
+    public var storedReplyBytes: Int { storedReplies.bytes + largeReplyBytes }
 
-    /// The part of ``storedReplyBytes`` that the last applied entry has added.
+    /// The part of ``storedReplyBytes`` that is kept for ``IdempotencyKey/largeMilliseconds`` only.
+    public var largeReplyBytes: Int { storedReplies.large.bytes }
+
+    /// The part of ``storedReplyBytes`` that the last applied entry has added, without large results.
     public var lastStoredReplyBytes: Int { storedReplies.bytes(ofEntry: appliedIndex) }
 
     /// The reply that the last applied entry has replaced in its slot, if any.
@@ -90,7 +104,7 @@ extension Store {
         lastStoredReplyBytes > 0 ? storedReplies.lastReplaced : nil
     }
 
-    /// The part of ``storedReplyBytes`` that belongs to a slot; nil if the slot has no reply.
+    /// The part of ``storedReplyBytes`` that belongs to a slot, without large results; nil if it has none.
     public func storedReplyBytes(in slot: IdempotencySlot) -> Int? { storedReplies.bytes(in: slot) }
 
     /// A hash of the last use of all slots; 0 without slots. Unlike ``hash``, it follows from the content.
@@ -126,11 +140,15 @@ extension Command {
 }
 
 extension Reply {
-    /// The reply for repeated writes. It lacks the results of a transaction if they are too large to store.
+    /// The reply of a transaction whose results are too large for the idempotency table.
+    fileprivate var largeTransaction: TransactionReply? {
+        guard case .transacted(let reply) = self else { return nil }
+        return reply.answerBytes > IdempotencyKey.answerBytesMax ? reply : nil
+    }
+
+    /// The reply for the table. It lacks the results of a transaction if they are too large to store.
     fileprivate var storable: Reply {
-        guard case .transacted(let reply) = self, reply.answerBytes > IdempotencyKey.answerBytesMax else {
-            return self
-        }
+        guard let reply = largeTransaction else { return self }
         return .transacted(
             TransactionReply(succeeded: reply.succeeded, revision: reply.revision, at: reply.at, results: nil)
         )
@@ -144,7 +162,7 @@ extension Reply {
             true
         case .failed(.keyNotFound, let position?): position.kind == .setExpiry
         case .tooManyKeys, .leaseFull, .answerTooLarge, .replayed, .keyReused, .superseded, .keysFull,
-            .leaseForbidden,
+            .leaseForbidden, .tooLargeToKeep, .largeRepliesFull,
             .tokenRefused, .undoRefused, .failed, .none, .malformed:
             false
         }

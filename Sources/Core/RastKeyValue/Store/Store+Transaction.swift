@@ -62,9 +62,12 @@ extension Store {
             }
             if let failure = changeSet.unreadableRevision { throw .failed(failure) }
         } catch {
+            abortReason = error
+        }
+        let refusal = abortReason == nil ? limits.refusal(ofResponse: changeSet.answerBytes) : nil
+        if abortReason != nil || refusal != nil {
             effort += 2 * changeSet.effort
             changeSet.undo()
-            abortReason = error
         }
         exchangeTrees(with: &changeSet)
         if case .failed(let failure) = abortReason, number == steps.count {
@@ -77,6 +80,7 @@ extension Store {
                 at)
         }
         advance(to: at)
+        if let refusal { return finish(.refused, refusal) }
         commit(changeSet, holds ? .then : .otherwise)
         return .transacted(
             TransactionReply(
@@ -155,11 +159,15 @@ struct TransactionLimits {
     var isReplyStored = false
     /// Whether all members apply it, and must get the same result.
     var isLogged = true
+    /// The size and the limit of the ``LargeReplies`` that a large response joins; nil if it is not kept.
+    var largeReplies: (bytes: Int, bytesMax: Int)?
 
     static var logged: Self { Self() }
 
-    static func stored(by rules: ReplayRules) -> Self {
-        let bytesMax = rules.dropsLargeResults ? Transaction.answerBytesMax : IdempotencyKey.answerBytesMax
-        return Self(answerBytesMax: bytesMax, isReplyStored: true)
+    /// The refusal of a transaction whose response of this size could not be repeated; otherwise nil.
+    func refusal(ofResponse bytes: Int) -> Reply? {
+        guard bytes > IdempotencyKey.answerBytesMax, let (kept, bytesMax) = largeReplies else { return nil }
+        if bytes > bytesMax { return .tooLargeToKeep(bytes: bytes, bytesMax: bytesMax) }
+        return kept + bytes > bytesMax ? .largeRepliesFull : nil
     }
 }

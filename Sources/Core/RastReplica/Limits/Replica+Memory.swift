@@ -86,11 +86,14 @@ extension Replica {
         let isOverwrite = !key.isEmpty && growth.bytes <= store.memoryBytes(ofKey: key)
         let isHarmless =
             isOverwrite && applied >= storeLimit.lastTrial && raft.log.term(at: applied) == raft.term
-        let fits =
-            growth.bytes == 0 || storeBytesTaken + growth.bytes <= storeLimit.bytesMax || isHarmless
+        if idempotencyKey?.largeBytesMax ?? 0 > 0 { storeLimit.lastLargeReply = index }
+        let large = storeLimit.proposedLargeBytes(in: store)
+        let taken = storeLimit.countedBytes(of: store, addedReplyBytes: large) + proposedGrowthBytes
+        let fits = growth.bytes == 0 || taken + growth.bytes <= storeLimit.bytesMax || isHarmless
         let replyFits =
             idempotencyKey.map {
-                storeLimit.admits(reply: growth.answerBytes, for: $0, in: store, plus: proposedGrowthBytes)
+                storeLimit.admits(
+                    reply: growth.answerBytes, for: $0, in: store, plus: proposedGrowthBytes + large)
             } ?? true
         storeLimit.quotas.follow(store, in: raft.term, lastIndex: raft.log.lastIndex, cache)
         var charges = storeLimit.quotas.charges(of: keys, key: key, bytes: growth.bytes)
@@ -120,7 +123,8 @@ extension Replica {
             return storeFullFailure
         }
         let reply = after.lastStoredReplyBytes
-        if let idempotencyKey, reply > 0, !storeLimit.admits(reply: reply, for: idempotencyKey, in: before) {
+        let added = reply + max(0, after.largeReplyBytes - before.largeReplyBytes)
+        if let idempotencyKey, reply > 0, !storeLimit.admits(reply: added, for: idempotencyKey, in: before) {
             return .idempotencyFull
         }
         storeLimit.quotas.record(charges, at: index)

@@ -29,6 +29,8 @@ struct StoreLimit: Sendable {
     var leastDataBytes = Int.max
     /// The last proposed entry that removes expired replies.
     var lastReplyExpiry = LogIndex.zero
+    /// The last proposed entry that may keep a large reply.
+    var lastLargeReply = LogIndex.zero
 
     static let trialEffortMax = 2 * ApplyProgress.effortMax
     /// The memory by which the digits of counters may enlarge a full store.
@@ -41,9 +43,18 @@ struct StoreLimit: Sendable {
         replyBytes = settings.replyBytes
     }
 
-    /// The memory that counts toward the limit.
-    func countedBytes(of store: borrowing Store) -> Int {
-        store.dataMemoryBytes + max(0, store.storedReplyMemoryBytes - replyBytes)
+    /// The memory that counts toward the limit, if replies grow by `addedReplyBytes`.
+    func countedBytes(of store: borrowing Store, addedReplyBytes: Int = 0) -> Int {
+        store.dataMemoryBytes + max(0, store.storedReplyMemoryBytes + addedReplyBytes - replyBytes)
+    }
+
+    /// The limit for all large replies. It leaves the other half of the dedicated memory to small ones, and
+    /// does not depend on the keys, so that a full store can still be drained in the same batches.
+    var largeBytesMax: Int { replyBytes / 2 }
+
+    /// The most that all proposed entries together add to the large replies.
+    func proposedLargeBytes(in store: borrowing Store) -> Int {
+        LogIndex(store.appliedIndex) < lastLargeReply ? max(0, largeBytesMax - store.largeReplyBytes) : 0
     }
 
     /// Counts the trial of one entry. A single large entry, such as a revert of a folder, leaves some of the

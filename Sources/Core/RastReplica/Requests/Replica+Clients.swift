@@ -49,11 +49,13 @@ extension Replica {
         until deadline: Instant, onFollower: Bool = false
     ) {
         if transaction.isReadOnly { return read(for: ticket, until: deadline, onFollower: onFollower) }
-        propose(
-            StoreGrowth(transaction, idempotencyKey: idempotencyKey), keys: .of(transaction), idempotencyKey,
-            for: ticket,
-            until: deadline
-        ) {
+        let growth = StoreGrowth(transaction, idempotencyKey: idempotencyKey)
+        var idempotencyKey = idempotencyKey
+        let mayBeLarge = growth.answerBytes >= IdempotencyKey.answerBytesMax
+        if mayBeLarge, ReplayRules(format: logFormat.rawValue).keepsLargeReplies {
+            idempotencyKey?.largeBytesMax = storeLimit.largeBytesMax
+        }
+        propose(growth, keys: .of(transaction), idempotencyKey, for: ticket, until: deadline) {
             Command.append(transaction, idempotencyKey: idempotencyKey, at: $0, to: &$1)
         }
     }

@@ -36,6 +36,7 @@ struct StateHashCheckpoints: Sendable {
             for number in extents { hash = (hash ^ number) &* 0x9E37_79B9_7F4A_7C15 }
             hash ^= UInt64(store.versions.bytes) &* 0xD6E8_FEB8_6659_FD93
             hash ^= store.slotsHash
+            hash ^= UInt64(store.largeReplyBytes) &* 0xC2B2_AE3D_27D4_EB4F
         }
         let checkpoint = Checkpoint(index: LogIndex(store.appliedIndex), hash: hash)
         if checkpoints.count < Self.countMax {

@@ -13,7 +13,7 @@ internal import RastReplica
 public struct MemoryPlan: Hashable, Sendable {
     /// For keys and leases, and for stored responses beyond `replyBytes`.
     public let storeBytes: Int
-    /// For the stored responses of idempotency keys.
+    /// For the stored responses of idempotency keys. Responses above 64 KiB can take half of it.
     public let replyBytes: Int
     /// The limits of the history.
     public let history: Store.HistoryLimits

@@ -9,6 +9,8 @@ struct IdempotencyCheck {
     private struct Once {
         let key: String
         let slot: (name: String, sequence: UInt64)?
+        /// The leader's limit for large replies.
+        let largeBytesMax: Int
     }
 
     /// By key: the cluster time at which its write took effect.
@@ -17,6 +19,8 @@ struct IdempotencyCheck {
     private var lastWrites: [String: (sequence: UInt64, at: ClusterTime)] = [:]
     /// The ordinary keys and the slots so far. Each can have one stored reply.
     private var keysAndSlots: Set<String> = []
+    /// By key: the large reply that its repetitions must get.
+    private var largeReplies: [String: TransactionReply] = [:]
 
     /// Returns the promise that an entry breaks, if any.
     mutating func problem(
@@ -40,6 +44,7 @@ struct IdempotencyCheck {
         }
         // No client asks for the 16 MiB that any response may have.
         if case .answerTooLarge = reply, after.format >= 10 { return "refuses \(once.key) for its response" }
+        if let problem = problem(withLargeReplyTo: once, reply, from: before, to: after) { return problem }
         // A key without a token is in the log as the client has sent it.
         let isSlotKey = once.key.hasPrefix("rast-slot:")
         let slot = isSlotKey ? String(once.key.split(separator: ":")[1]) : once.slot?.name
@@ -48,6 +53,32 @@ struct IdempotencyCheck {
             return "leaves \(after.storedReplyCount) replies for \(keysAndSlots.count) keys and slots"
         }
         return problem(inSlotOf: once, reply, after)
+    }
+
+    /// A prompt repetition gets the results of a large reply, and only the leader's limit refuses a write.
+    private mutating func problem(
+        withLargeReplyTo once: Once, _ reply: Reply, from before: Store, to after: Store
+    ) -> String? {
+        if after.largeReplyBytes > max(before.largeReplyBytes, once.largeBytesMax) {
+            return "keeps \(after.largeReplyBytes) bytes of large replies"
+        }
+        switch reply {
+        case .transacted(let first):
+            let isKept = after.rules.keepsLargeReplies && first.answerBytes > IdempotencyKey.answerBytesMax
+            largeReplies[once.key] = isKept ? first : nil
+        case .replayed(.transacted(let again), _):
+            guard let first = largeReplies[once.key], first.results.count != again.results.count,
+                after.clusterTime.milliseconds <= first.at.milliseconds + IdempotencyKey.largeMilliseconds
+            else { return nil }
+            return "repeats \(once.key) without its results"
+        case .tooLargeToKeep, .largeRepliesFull:
+            if after.revision > before.revision { return "refuses \(once.key), but applies it" }
+            // No client asks for more than twice the size that the table stores.
+            let hasRoom = before.largeReplyBytes + 2 * IdempotencyKey.answerBytesMax <= once.largeBytesMax
+            if hasRoom || once.largeBytesMax == 0 { return "refuses \(once.key) without need" }
+        default: break
+        }
+        return nil
     }
 
     /// A write is superseded if, and only if, another one has reached its sequence.
@@ -78,13 +109,15 @@ struct IdempotencyCheck {
         // The clients' keys contain neither quotes nor braces, so names and values alternate between quotes.
         let object = command[(comma + mark.count)...].prefix { $0 != UInt8(ascii: "}") }
         let parts = object.split(separator: UInt8(ascii: "\""))
-        func value(_ member: Int) -> String? {
-            4 * member + 2 < parts.count ? String(decoding: parts[4 * member + 2], as: UTF8.self) : nil
+        func value(_ name: String) -> String? {
+            stride(from: 0, to: parts.count - 2, by: 4).first { parts[$0].elementsEqual(name.utf8) }
+                .map { String(decoding: parts[$0 + 2], as: UTF8.self) }
         }
-        guard let key = value(0) else { return nil }
-        guard let name = value(2), let sequence = value(3).flatMap({ UInt64($0) }) else {
-            return Once(key: key, slot: nil)
+        guard let key = value("key") else { return nil }
+        let largeBytesMax = value("largeMax").flatMap { Int($0) } ?? 0
+        guard let name = value("slot"), let sequence = value("sequence").flatMap({ UInt64($0) }) else {
+            return Once(key: key, slot: nil, largeBytesMax: largeBytesMax)
         }
-        return Once(key: key, slot: (name, sequence))
+        return Once(key: key, slot: (name, sequence), largeBytesMax: largeBytesMax)
     }
 }

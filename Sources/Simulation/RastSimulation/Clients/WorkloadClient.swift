@@ -19,6 +19,8 @@ final class WorkloadClient {
     let process = ClientProcess()
     /// With an idempotency key, the request can be repeated after an unknown outcome.
     var idempotencyKey: WriteKey?
+    /// The body of a large response to the current request, which the client has treated as lost.
+    var discardedBody: [UInt8]?
     /// The highest revision that any client had received when the request began.
     var revisionAtStart = Revision.empty
     /// The lease that it last held.

@@ -51,7 +51,7 @@ enum ExpiryWorkloadRequest {
             return ("POST /kv/\(key)?ttl=\(ttl)&", nil)
         case .count(let ttl, hasLargeResponse: false): return ("POST /kv/\(key)?add=1&ttl=\(ttl)ms&", nil)
         case .count(let ttl, hasLargeResponse: true):
-            // The results have more than the 64 KiB that an idempotency key stores.
+            // The results have more than the 64 KiB that the idempotency table stores.
             let filler = String(repeating: "x", count: 1_024)
             let steps = [
                 #"{"add":{"key":"\#(key)","by":1,"ttl":"\#(ttl)ms"}}"#,
@@ -101,7 +101,7 @@ extension Workloads {
             try check(request, of: client, at: revision)
         case (.expire, "key_not_found"), (.putKeepingExpiry, "key_not_found"):
             try check(absenceIn: response, of: client)
-        // `IdempotencyCheck` allows this only in format 9.
+        // `IdempotencyCheck` allows this only if the leader has too little memory to keep the response.
         case (.count(_, hasLargeResponse: true), "answer_too_large"): break
         default: throw Violation("expiry: \(request) is answered with \(response.status) \(response.text)")
         }

@@ -71,6 +71,7 @@ final class Workloads: RequestOwner {
             client.request = nextRequest(client)
             client.requestNumber += 1
             client.tries = 0
+            client.discardedBody = nil
             client.idempotencyKey.take()?.end()
             if client.random.happens(700_000), !awaitsFirstToken {
                 let ordinary = "\(client.index)/\(client.requestNumber)"
@@ -218,9 +219,32 @@ final class Workloads: RequestOwner {
                 return retry(client, at: redirect(in: response))
             }
             if response.field("idempotency-replayed") != nil { world.counts.count(.writeReplayed) }
+            if try discardsLarge(response, client) { return }
             try complete(client, request, response, body)
             scheduleNextRequest(client)
         }
+    }
+
+    /// Treats the first large response to a write as lost, and checks that a retry gets the same one.
+    ///
+    /// The retry waits long enough for failovers, restarts and snapshots, and goes to any node.
+    private func discardsLarge(
+        _ response: ReceivedResponse, _ client: WorkloadClient
+    ) throws(Violation) -> Bool {
+        guard response.status < 300, client.idempotencyKey != nil else { return false }
+        if let discarded = client.discardedBody {
+            guard response.field("idempotency-replayed") == nil || response.body == discarded else {
+                throw Violation("idempotency: a retry gets another response than the first attempt")
+            }
+            return false
+        }
+        guard case .expiry = client.request, response.body.count > IdempotencyKey.answerBytesMax else {
+            return false
+        }
+        client.discardedBody = response.body
+        client.node = client.random.index(nodes.count)
+        scheduleStep(client, after: client.random.draw(20...3_000))
+        return true
     }
 
     /// Repeats the request with the same idempotency key, so it takes effect once.

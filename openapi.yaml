@@ -2252,8 +2252,10 @@ components:
       description: |
         A key that the client chooses for this write. If the client repeats the write on any node, it takes effect only
         once. For at least ten minutes, repetitions get the same response, with `Idempotency-Replayed: true`. The key
-        has 1 to 128 printable ASCII characters. Quotes around it are not part of it. A response above 64 KiB is not
-        stored, so a repetition gets `409` `already_applied`, with only the write's `revision` and `succeeded`.
+        has 1 to 128 printable ASCII characters. Quotes around it are not part of it. A response above 64 KiB is kept
+        for one minute. A later repetition gets `409` `already_applied`, with only the write's `revision` and
+        `succeeded`. If the cluster has no memory to keep such a response, it rejects the write: with `429`
+        `idempotency_full` if a retry can succeed, and otherwise with `400` `answer_too_large`.
 
         Keys of the form `rast-slot:SLOT:SEQUENCE:UNIQUE` share one stored response per `SLOT`. A write with a higher
         `SEQUENCE` replaces that response. A write with a lower `SEQUENCE`, or with the same one and another `UNIQUE`,

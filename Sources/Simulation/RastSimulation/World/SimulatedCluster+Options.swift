@@ -99,6 +99,9 @@ extension SimulatedCluster {
         settings.snapshotBytesPerSecond = 8 << 20
         if world.hasFaults, let storeBytesMax = checkers.storeBytesMax {
             (settings.storeBytesMax, settings.replyBytes) = (storeBytesMax, checkers.replyBytes)
+        } else if world.hasFaults, plan.seed % 21 == 12 {
+            // In a third of the runs with large responses, the nodes can keep only one or two.
+            settings.replyBytes = 200_000 << (node.id.rawValue & 1)
         }
         if plan.seed >> 9 & 1 == 0 {
             settings.versionBytesMax = 2_000 << ((plan.seed >> 10 & 3) + (node.id.rawValue & 1))

@@ -393,6 +393,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case largeReplyStored
     /// A write whose results are too large to store is applied, but not remembered.
     case largeReplyForgotten
+    /// A retry of a write with a large response lacks the results, although it is prompt.
+    case largeReplyLost
     /// An addition with a TTL leaves a permanent counter permanent.
     case counterStaysPermanent
     /// A compaction fails because the limits have dropped its events already (rule 24).

@@ -32,6 +32,7 @@ public enum StoreMutants {
     nonisolated(unsafe) public static var keptExpiryCreatesKey = false
     nonisolated(unsafe) public static var largeReplyStored = false
     nonisolated(unsafe) public static var largeReplyForgotten = false
+    nonisolated(unsafe) public static var largeReplyLost = false
     nonisolated(unsafe) public static var counterStaysPermanent = false
     nonisolated(unsafe) public static var compactionRefusedBelowHistory = false
 }

@@ -9,6 +9,7 @@ import { createSecureContext } from 'node:tls';
  */
 
 const TOKEN_BYTES_MAX = 4096;
+const PEM_MARKER = /-----(BEGIN|END) [A-Z0-9 ]+-----/;
 
 /** A value that is read from files, and read again when they change. */
 export class Reloaded {
@@ -84,14 +85,21 @@ export function readTlsFiles({ cacert, cert, key }) {
   }
 }
 
-/** @param {string} kind @param {string} path */
+/**
+ * Node.js would skip an invalid or misplaced certificate without an error, and then not trust that CA.
+ * @param {string} kind @param {string} path
+ */
 function readCertificates(kind, path) {
-  const text = readText(kind, path);
+  const lines = readText(kind, path).split('\n').map(line => /^\s*#/.test(line) ? '' : line.replace(/^\uFEFF/, ''));
+  const misplaced = lines.findIndex(line => (PEM_MARKER.exec(line)?.[0] ?? line.trimEnd()) !== line.trimEnd());
+  if (misplaced >= 0) throw new TypeError(`${kind} ${path}: line ${misplaced + 1} is indented or joined to another`);
+  const text = lines.join('\n');
+  const blocks = text.split(/(?=-----BEGIN )/).filter(block => block.includes('CERTIFICATE-----'));
+  if (!blocks.length) throw new TypeError(`${kind} ${path} is not PEM, or contains no certificate`);
   try {
-    // Node.js would ignore an invalid CA, and then trust no node.
-    new X509Certificate(text);
+    for (const block of blocks) new X509Certificate(block);
   } catch {
-    throw new TypeError(`${kind} ${path} is not PEM, or contains no certificate`);
+    throw new TypeError(`${kind} ${path} contains an incomplete or damaged certificate`);
   }
   return text;
 }

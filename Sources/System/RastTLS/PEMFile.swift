@@ -17,22 +17,30 @@ struct PEMFile {
         text = Notation.text(ofFile: bytes) ?? bytes
     }
 
-    /// The certificates in the file's order, at least one.
+    /// All certificates in the file's order, at least one.
     func certificates() throws(TLSError) -> [Certificate] {
-        try parse("a certificate", orElse: "the key, incomplete") { input -> [Certificate]? in
+        let (certificates, isAtEnd) = try parse { input in
             var certificates: [Certificate] = []
             while let raw = PEM_read_bio_X509(input, nil, Self.noPassword, nil) {
                 certificates.append(Certificate(owning: raw))
             }
-            let isComplete = ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE
-            return isComplete && !certificates.isEmpty ? certificates : nil
+            return (certificates, ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE)
         }
+        if let problem = PEMMarkers(text).problem(afterReading: certificates.count) {
+            throw TLSError("\(path): \(problem)")
+        }
+        guard isAtEnd, !certificates.isEmpty else {
+            throw failure(toFind: "a certificate", orElse: "the key, incomplete")
+        }
+        return certificates
     }
 
     func key() throws(TLSError) -> PrivateKey {
-        try parse("a private key", orElse: "the certificate, encrypted") { input in
+        let key = try parse { input in
             PEM_read_bio_PrivateKey(input, nil, Self.noPassword, nil).map(PrivateKey.init(owning:))
         }
+        guard let key else { throw failure(toFind: "a private key", orElse: "the certificate, encrypted") }
+        return key
     }
 
     /// Without this callback, OpenSSL would ask for the password of an encrypted key at the terminal.
@@ -41,18 +49,19 @@ struct PEMFile {
             _, _, _, _ in -1
         }
 
-    /// `mistakes` are the likely causes if `body` finds no `thing`.
-    private func parse<Value>(
-        _ thing: String, orElse mistakes: String, _ body: (OpaquePointer) -> Value?
-    ) throws(TLSError) -> Value {
+    /// `mistakes` are the likely causes if the file has no `thing`.
+    private func failure(toFind thing: String, orElse mistakes: String) -> TLSError {
+        let guess = "it is not \(thing) in PEM format; it may be \(mistakes), or in DER or PKCS#12 format"
+        return TLSError("\(path): \(PEMMarkers(text).layoutProblem ?? guess)")
+    }
+
+    private func parse<Value>(_ body: (OpaquePointer) -> Value) throws(TLSError) -> Value {
         ERR_clear_error()
         defer { ERR_clear_error() }
         guard let input = BIO_new(BIO_s_mem()) else { throw OpenSSL.failure(to: "read \(path)") }
         defer { BIO_free(input) }
         BIO_write(input, text, Int32(text.count))
-        if let value = body(input) { return value }
-        throw TLSError(
-            "\(path): it is not \(thing) in PEM format; it may be \(mistakes), or in DER or PKCS#12 format")
+        return body(input)
     }
 
     private static func contents(of path: String) throws(TLSError) -> [UInt8] {

@@ -1,6 +1,7 @@
 """Reads endpoints and credentials from arguments, or from the environment variables of the `rast` command."""
 import codecs
 import contextlib
+import errno
 import os
 import re
 import ssl
@@ -12,6 +13,7 @@ from ._arguments import TIMEOUT_MAX, check_seconds, check_type
 
 FilePath = str | os.PathLike[str]
 TOKEN_BYTES_MAX = 4096
+PEM_MARKER = re.compile(rb"-----(BEGIN|END) [A-Z0-9 ]+-----")
 # A secret is sometimes given in place of its file, so no message quotes a path that does not exist.
 MISSING_FILE = "does not exist: specify its path, not its content"
 ENDPOINT = re.compile(
@@ -111,10 +113,23 @@ def _path(argument: FilePath | None, variable: str) -> str | None:
     return os.fspath(argument) if argument else os.environ.get(variable) or None
 
 
+def _check_markers(name: str, path: str) -> None:
+    """Refuses a PEM file in which OpenSSL would skip a block without an error."""
+    with open(path, "rb") as file:
+        for number, line in enumerate(file, 1):
+            text = line.removeprefix(b"\xef\xbb\xbf").rstrip()
+            if PEM_MARKER.search(text) and not PEM_MARKER.fullmatch(text) and not text.lstrip().startswith(b"#"):
+                raise ssl.SSLError(
+                    errno.EINVAL, f"cannot load {name} {path}: line {number} is indented or joined to another")
+
+
 def _tls_context(cacert: str | None, cert: str | None, key: str | None) -> ssl.SSLContext:
     for name, path in [("the CA file", cacert), ("the certificate file", cert), ("the key file", key)]:
         if path and not os.path.exists(path):
             raise FileNotFoundError(f"{name} {MISSING_FILE}")
+        # A pipe can be read only once.
+        if path and os.path.isfile(path):
+            _check_markers(name, path)
     loading = f"the CA file {cacert}" if cacert else "the system's CAs"
     try:
         context = ssl.create_default_context(cafile=cacert)

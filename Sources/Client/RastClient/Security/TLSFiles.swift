@@ -63,12 +63,12 @@ struct PEMText: Equatable {
 
     func failure(_ problem: String) -> RastError { .invalidArgument("\(path): \(problem).") }
 
-    /// The certificates in the file's order, at least one.
+    /// All certificates in the file's order, at least one.
     func certificates() throws -> [NIOSSLCertificate] {
-        guard !bytes.isEmpty, let found = try? NIOSSLCertificate.fromPEMBytes(bytes), !found.isEmpty else {
-            throw failure(
-                "it has no certificate in PEM format; check that the files are not swapped, "
-                    + "and that no line is indented or joined to another")
+        let found = bytes.isEmpty ? [] : (try? NIOSSLCertificate.fromPEMBytes(bytes)) ?? []
+        if let problem = PEMMarkers(bytes).problem(afterReading: found.count) { throw failure(problem) }
+        guard !found.isEmpty else {
+            throw failure("it has no certificate in PEM format; check that the files are not swapped")
         }
         return found
     }

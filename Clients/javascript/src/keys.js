@@ -89,7 +89,7 @@ export async function readKey(cluster, key, options) {
 
 /**
  * Returns the response's fields. As in a transaction, an absent key has the revision 0.
- * @param {Cluster} cluster @param {'put' | 'add' | 'delete'} operation @param {string} key
+ * @param {Cluster} cluster @param {'put' | 'add' | 'expire' | 'delete'} operation @param {string} key
  * @param {WriteOptions} options
  */
 export async function writeKey(cluster, operation, key, options) {
@@ -101,7 +101,7 @@ export async function writeKey(cluster, operation, key, options) {
   if (contentType) headers['content-type'] = contentType;
   if (ifRevision === 0) headers['if-none-match'] = '*';
   if (ifRevision) headers['if-match'] = `"${ifRevision}"`;
-  const method = { put: 'PUT', add: 'POST', delete: 'DELETE' }[operation];
+  const method = { put: 'PUT', add: 'POST', expire: 'POST', delete: 'DELETE' }[operation];
   return (await cluster.send(method, path, { ...options, headers })).json();
 }
 

@@ -53,6 +53,7 @@ class Rast(Client):
     entry = _blocking(Operations.entry)
     put = _blocking(Operations.put)
     add = _blocking(Operations.add)
+    expire = _blocking(Operations.expire)
     delete = _blocking(Operations.delete)
     delete_prefix = _blocking(Operations.delete_prefix)
     list = _blocking(Operations.list)

@@ -67,6 +67,14 @@ class Operations:
         query = {"add": str(amount)} | expiry_query(ttl, None)
         return int((await self._json(Request("POST", key_path(key), query), timeout))["value"])
 
+    async def expire(
+        self, key: str, ttl: str | float, *, if_revision: int | None = None, timeout: float | None = None,
+    ) -> int:
+        """Gives a key a new TTL, keeps its value, and returns its revision. An absent key raises `key_not_found`."""
+        check_type("ttl", ttl, str, int, float)
+        request = Request("POST", key_path(key), expiry_query(ttl, None), condition_fields(if_revision))
+        return int((await self._json(request, timeout))["revision"])
+
     async def update(
         self, key: str, function: Callable[[str | None], Value | Awaitable[Value]], *, timeout: float | None = None,
     ) -> Value:

@@ -176,12 +176,12 @@ async function deleteFolder() {
   await deletePrefix(prefix);
   $('delete-folder').disabled = false;
 }
-/** Deletes all keys with a prefix. The API deletes at most 10,000 at once, so more are deleted in steps. */
+/** Deletes all keys of a confirmed folder, even `/`. The API deletes at most 10,000 at once, so more take steps. */
 async function deletePrefix(prefix) {
   const revisions = [];
   let deleted = 0, end = {};
   for (;;) {
-    const query = new URLSearchParams({ prefix, redirect: 'no', timeout: '30s', ...end });
+    const query = new URLSearchParams({ prefix, partial: 'yes', redirect: 'no', timeout: '30s', ...end });
     const answer = await request(`kv?${query}`, { method: 'DELETE', patience: 35000 });
     noteChange(answer);
     if (answer.status === 200) {

@@ -36,8 +36,8 @@ async function sendChange(path, fields) {
   conclude('bad', path === 'undo' ? explain(answer) : explainHistory(answer));
   return null;
 }
-/** `scope` has a `key`, or a `prefix` that is not empty. */
-const sendRevert = (scope, to, dryRun) => sendChange('revert', { ...scope, to, dryRun });
+/** `scope` has a `key`, or a `prefix` that is not empty. The user confirms the plan, so the folder may be `/`. */
+const sendRevert = (scope, to, dryRun) => sendChange('revert', { ...scope, to, dryRun, partial: true });
 /** Shows the result of a revert or an undo. */
 function showChanged(head, body) {
   const { restored, deleted, revision } = body;

@@ -5,19 +5,14 @@ internal import RastJSON
 internal import RastProgramSupport
 
 /// The option of commands that destroy keys by prefix, or that add a prefix to names or strip it.
-///
-/// The check looks only at the text of the prefix. So a script with `tenants/1` fails on its first run, not
-/// on the day that `tenants/10` arrives.
 struct PartialPrefixOption: ParsableArguments {
-    @Flag(help: "Accept a prefix that ends within a name: tenants/1 also matches tenants/10.")
+    @Flag(help: "Accept a prefix that is not a name with a separator: tenants/1 also matches tenants/10.")
     var yes = false
 
-    /// Refuses a prefix that ends within a name. Each command has its own rule for an empty prefix.
+    /// Refuses a prefix with a `PrefixFlaw`. Each command has its own rule for an empty prefix.
     func check(_ prefix: [UInt8]) throws(UsageError) {
-        guard !yes, Self.isPartial(prefix) else { return }
-        throw UsageError(
-            "The prefix \(quoted(prefix)) ends within a name. For a folder, use "
-                + "\(quoted(prefix + "/".utf8)). To use the prefix as it is, add --yes.")
+        guard !yes, let flaw = PrefixFlaw(of: prefix) else { return }
+        throw UsageError(flaw.explanation(of: quoted(prefix), consent: "--yes"))
     }
 
     func check(_ keys: KeySelection) throws(UsageError) {
@@ -25,7 +20,7 @@ struct PartialPrefixOption: ParsableArguments {
     }
 
     /// Whether a node refuses to delete, revert or purge this prefix without `partial`.
-    static func isPartial(_ prefix: [UInt8]) -> Bool { !prefix.isEmpty && !Notation.endsInSeparator(prefix) }
+    static func isPartial(_ prefix: [UInt8]) -> Bool { PrefixFlaw(of: prefix) != nil }
 }
 
 /// The option of commands that turn a prefix into a configuration.

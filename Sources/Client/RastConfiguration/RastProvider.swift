@@ -45,7 +45,8 @@ public final class RastProvider: Sendable {
     ///
     /// - Parameters:
     ///   - client: its token must be able to read the prefix.
-    ///   - prefix: the beginning of all keys, usually with a final slash.
+    ///   - prefix: the beginning of all keys. It must be empty, or end in a separator such as a slash.
+    ///   - partial: whether to accept any other prefix. With `shop`, the setting `db` is the key `shopdb`.
     ///   - allowMissing: whether to start empty if the cluster is unavailable. ``run()`` then loads the keys.
     ///   - allowEmpty: whether a prefix without keys is valid, as it is for optional overrides. By default,
     ///     an empty prefix is an error at startup, and the provider keeps its last values if all keys are
@@ -56,10 +57,13 @@ public final class RastProvider: Sendable {
     ///   - logger: gets outages, and the keys of values with a wrong type. By default it is the client's.
     /// - Throws: `RastError`, if the keys cannot be loaded, or if there are none and `allowEmpty` is false.
     public init(
-        client: RastClient, prefix: String, allowMissing: Bool = false, allowEmpty: Bool = false,
-        bytesDecoder: (any ConfigBytesFromStringDecoder)? = nil,
+        client: RastClient, prefix: String, partial: Bool = false, allowMissing: Bool = false,
+        allowEmpty: Bool = false, bytesDecoder: (any ConfigBytesFromStringDecoder)? = nil,
         secretsSpecifier: SecretsSpecifier<String, RastValue> = .all, logger: Logger? = nil
     ) async throws {
+        if !partial, let problem = SettingsPrefix.problem(of: prefix) {
+            throw RastError.invalidArgument(problem)
+        }
         var logger = logger ?? client.logger
         logger[metadataKey: "prefix"] = "\(prefix)"
         var state = RastState(entries: [], revision: 0, isStale: true)

@@ -98,15 +98,10 @@ public enum Notation {
         return items.isEmpty ? [""] : items.map(String.init)
     }
 
-    /// Whether a prefix stops between two names, as `tenants/1/`, `user:1:` and `APP_` do.
-    ///
-    /// A *separator* is any ASCII character except a letter or digit. Without one, `tenants/1` also selects
-    /// `tenants/10/`, so a prefix that destroys, renames or grants keys must pass this test.
+    /// Whether a prefix stops after a whole name, as `tenants/1/`, `user:1:` and `APP_` do: it is not empty,
+    /// and has no ``PrefixFlaw``.
     public static func endsInSeparator(_ prefix: [UInt8]) -> Bool {
-        guard let last = prefix.last, last < 0x80 else { return false }
-        let isLetter = (last | 0x20) &- UInt8(ascii: "a") < 26
-        let isDigit = last &- UInt8(ascii: "0") < 10
-        return !isLetter && !isDigit
+        !prefix.isEmpty && PrefixFlaw(of: prefix) == nil
     }
 
     /// Decodes a text file to UTF-8 without a byte order mark. Every text file is read through this function.

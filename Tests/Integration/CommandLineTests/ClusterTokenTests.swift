@@ -219,7 +219,7 @@ extension CLI {
         @Test(
             "a grant that probably covers other keys than intended is refused, and no token is created",
             arguments: [
-                ("--grant pay:rw", "Use pay/:rw for the folder or '=pay:rw' for the single key"),
+                ("--grant pay:rw", "For the single key, use '=pay:rw'"),
                 ("--grant :r --yes", "add --all"), ("--grant 'app/*:r'", "not a wildcard"),
                 ("--lock lock/job", "lock/"),
             ])

@@ -24,25 +24,28 @@ struct PartialPrefixTests {
             ("POST /revert", #"{"prefix":"t/1","to":2,"dryRun":true<>}"#, #","partial":true"#),
         ])
     func destroying(line: String, body: String, option: String) throws {
-        func ask(adding text: String) throws -> (status: Int, text: String) {
-            let response = try node.ask(line.replacing("<>", with: text), body.replacing("<>", with: text))
+        func ask(_ prefix: String, adding text: String) throws -> (status: Int, text: String) {
+            let parts = [line, body].map { $0.replacing("t/1", with: prefix).replacing("<>", with: text) }
+            let response = try node.ask(parts[0], parts[1])
             return (response.status, response.text)
         }
         let history = try node.ask("GET /kv?prefix=t/&history").text
-        let refusal = try ask(adding: "")
-        #expect(refusal.status == 400)
-        #expect(refusal.text.contains("partial_prefix"))
-        #expect(refusal.text.contains(#"as in \"t/1/\""#))
+        for (prefix, cause) in [("t/1", "within a name"), ("t/*", "not a wildcard"), ("/", "no name")] {
+            let refusal = try ask(prefix, adding: "")
+            #expect(refusal.status == 400)
+            #expect(refusal.text.contains("partial_prefix"))
+            #expect(refusal.text.contains(cause))
+        }
         #expect(try node.ask("GET /kv?prefix=t/&history").text == history)
-        #expect(try ask(adding: option).status == 200)
+        for prefix in ["t/1", "t/*", "/"] { #expect(try ask(prefix, adding: option).status == 200) }
     }
 
     @Test(
-        "every ASCII character except letters and digits is a separator",
+        "every ASCII character except letters, digits and the star is a separator",
         arguments: [
             ("a/", 200), ("user:1:", 200), ("APP_", 200), ("a.", 200), ("a-", 200), ("a%23", 200),
             ("A", 400), ("z", 400), ("9", 400), ("caf%C3%A9", 400), ("a&partial=no", 400),
-            ("a&partial=", 400), ("&partial=yes", 400),
+            ("a&partial=", 400), ("&partial=yes", 400), ("a:*", 400), ("//", 400), ("_:", 400), ("/a/", 200),
         ])
     func separators(prefix: String, status: Int) throws {
         #expect(try node.ask("DELETE /kv?prefix=\(prefix)").status == status)
@@ -55,6 +58,8 @@ struct PartialPrefixTests {
             (#""prefix":"pay""#, "", 400), (#""prefix":"pay""#, #","all":true"#, 400),
             (#""prefix":"pay""#, #","partial":true"#, 200), (#""prefix":"""#, "", 400),
             (#""prefix":"""#, #","partial":true"#, 400), (#""prefix":"""#, #","all":true"#, 200),
+            (#""prefix":"pay/*""#, "", 400), (#""prefix":"/""#, "", 400),
+            (#""prefix":"/""#, #","partial":true"#, 200),
         ])
     func granting(keys: String, option: String, status: Int) throws {
         let admin = try node.createToken(#"{"name":"root","admin":true}"#, as: "")

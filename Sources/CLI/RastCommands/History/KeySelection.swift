@@ -62,6 +62,7 @@ enum KeySelection {
             case .key(let key): ([], key)
             case .prefix(let prefix): ([prefix.isEmpty ? "--all" : "--prefix"], prefix)
             }
+        let options = isPartial && ["delete", "revert"].contains(name) ? ["--yes"] + options : options
         let word = argument.isEmpty ? [] : [String(decoding: argument, as: UTF8.self)]
         let rest = argument.first == UInt8(ascii: "-") ? options + ["--"] + word : word + options
         return shellCommand(["rast", name] + flags + rest)

@@ -54,6 +54,7 @@ struct CopyArguments: ParsableArguments {
     var to: String
     @Flag(help: "Treat FROM and TO as folders, and include all keys under FROM.")
     var prefix = false
+    @OptionGroup var partial: PartialPrefixOption
     @Flag(help: "Overwrite existing keys. Other keys under TO are kept.")
     var force = false
     @Flag(help: "Preview the old and new names without changing anything.")
@@ -115,11 +116,8 @@ struct CopyArguments: ParsableArguments {
             return (source, destination)
         }
         // Otherwise `pay` would also match `payroll/`, and `a/x` would become `payx`.
-        let unterminated = [source, destination].filter { !Notation.endsInSeparator($0) }
-        if !unterminated.isEmpty {
-            let folders = unterminated.map { quoted($0 + [slash]) }.joined(separator: " and ")
-            throw UsageError("--prefix expects folders: did you mean \(folders)?")
-        }
+        try partial.check(source)
+        try partial.check(destination)
         if source.starts(with: destination) || destination.starts(with: source) {
             throw UsageError(
                 "The folders \(quoted(source)) and \(quoted(destination)) overlap. Use a temporary "

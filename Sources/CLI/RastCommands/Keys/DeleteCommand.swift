@@ -70,7 +70,7 @@ struct DeleteCommand: ParsableCommand {
 
     /// A script that means a folder must not continue as if that were gone.
     private func refuseFolder(_ name: [UInt8], _ client: ClusterClient) throws {
-        let folder = Notation.endsInSeparator(name) ? name : name + "/".utf8
+        let folder = PrefixFlaw(of: name) == .endsWithinName ? name + "/".utf8 : name
         guard name.last == UInt8(ascii: "/") || FolderHint(at: folder, client) != nil else { return }
         let command = KeySelection.prefix(folder).command("delete", options.words)
         throw failed("nothing was deleted, because \(quoted(name)) is a folder. Use: \(command)")

@@ -71,18 +71,12 @@ struct GrantOptions: ParsableArguments {
             throw UsageError(
                 "\(argument) has an empty prefix, and covers all keys. If you mean that, add --all.")
         }
-        if yes { return }
-        if grant.prefix.last == UInt8(ascii: "*") {
-            throw UsageError(
-                "\(argument): \"*\" is not a wildcard. Omit it, or add --yes if keys contain it.")
-        }
-        if Notation.endsInSeparator(grant.prefix) { return }
-        var (folder, key) = (grant, grant)
-        folder.prefix.append(UInt8(ascii: "/"))
+        guard !yes, let flaw = PrefixFlaw(of: grant.prefix) else { return }
+        var key = grant
         key.isExact = true
-        throw UsageError(
-            "\(argument) also covers longer names. Use \(shellQuoted(folder.text)) for the folder or "
-                + "\(shellQuoted(key.text)) for the single key, or add --yes.")
+        let single = flaw == .endsWithinName ? " For the single key, use \(shellQuoted(key.text))." : ""
+        let explanation = flaw.explanation(of: quoted(grant.prefix), consent: "--yes")
+        throw UsageError("\(argument): \(explanation)\(single)")
     }
 
     static func grants(forLock name: String) -> [Grant] {

@@ -234,6 +234,18 @@ struct ProviderTests {
         }
     }
 
+    @Test("a prefix that is not a name with a separator needs partial", arguments: ["shop", "shop/*", "/"])
+    func flawedPrefix(prefix: String) async throws {
+        try await withClient { client in
+            try await client.put("\(prefix)port", "6000")
+            let error = await #expect(throws: RastError.self) {
+                try await RastProvider(client: client, prefix: prefix)
+            }
+            #expect(error?.description.contains("`partial: true`") == true)
+            _ = try await RastProvider(client: client, prefix: prefix, partial: true)
+        }
+    }
+
     @Test("without allowEmpty, the last values remain from the deletion of the prefix until keys return")
     func deletedPrefix() async throws {
         try await RastNode.withNode(quickConfiguration()) { node in

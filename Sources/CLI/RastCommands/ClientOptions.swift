@@ -209,6 +209,12 @@ func fileContents(_ path: String, limit: (mebibytes: Int, of: String)? = nil) th
                 "\(path == "-" ? "Standard input" : path) is too large: the limit for \(limit.of) is "
                     + "\(limit.mebibytes) MiB. Nothing was changed.")
         }
-        throw StartFailure("\(path == "-" ? "Standard input" : "Cannot read \(path)"): \(error.reason).")
+        let subject = path == "-" ? "Standard input" : "Cannot read \(unreadableName(path))"
+        throw StartFailure("\(subject): \(error.reason).")
     }
+}
+
+/// A path that cannot be read, for an error. With a line break, it is probably the file's secret content.
+func unreadableName(_ path: String) -> String {
+    path.contains(where: \.isNewline) ? "the file, whose path contains a line break" : path
 }

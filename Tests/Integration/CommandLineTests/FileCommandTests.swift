@@ -329,15 +329,27 @@ extension CLI {
             try shell.run("rast put a/dbPass old; printf 'dbPass=new\\nurl=pg://u:hidden@h\\nport=80' >e")
             let review = "rast import e --prefix a/ --dry-run --diff --detailed-exit-code"
             try shell.run("\(review) --no-mask-secrets", 4, "+new", "hidden")
-            for output in ["text", "json"] {
-                let text = try shell.run("\(review) -o \(output)", 4, "80", "<new secret>")
+            for (output, mask) in [("text", "<new secret>"), ("json", #""new":{"masked":true}"#)] {
+                let text = try shell.run("\(review) -o \(output)", 4, "80", mask, "add --no-mask-secrets")
                 #expect(!text.contains("hidden"))
             }
             try shell.run("rast import missing --dry-run --detailed-exit-code", 1)
             try shell.run("rast diff a/ --from 1 --detailed-exit-code --mask-secrets", 4, "<new secret>")
-            #expect(try !shell.run("rast diff a/ --from 1", 0, "<new secret>").contains("old"))
+            #expect(try !shell.run("rast diff a/ --from 1", 0, "add --no-mask-secrets").contains("old"))
             try shell.run("rast diff a/ --from 1 --no-mask-secrets", 0, "+old")
             try shell.run("rast diff a/ --from 2 --detailed-exit-code")
+            try shell.run("rast put b/require_password true; rast put b/require_password false")
+            #expect(try !shell.run("rast diff b/ --from 3", 0, "-true", "+false").contains("mask"))
+            try shell.run("rast put b/require_password hidden")
+            #expect(try !shell.run("rast diff b/ --from 3", 0, "-true", "+<new secret>").contains("hidden"))
+        }
+
+        @Test("a file's content in place of its path is not repeated")
+        func contentAsPath() throws {
+            for command in ["import", "put a --file"] {
+                let text = try shell.run("rast \(command) \"$(printf 'A=1\\nB=hidden')\"", 1, "line break")
+                #expect(!text.contains("hidden"))
+            }
         }
 
         @Test("an edit or a put warns of invalid JSON, and of a key that looks like a folder")

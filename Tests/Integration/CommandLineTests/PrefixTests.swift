@@ -14,18 +14,22 @@ extension CLI {
             try shell.run("rast put tenants/1/A x; rast put tenants/10/A x; echo B=1 >e; rast export >before")
         }
 
-        @Test("a prefix that ends within a name is refused, whichever keys exist")
+        @Test("a prefix that is not a name with a separator is refused, whichever keys exist")
         func partial() throws {
-            for prefix in ["tenants/1", "unused"] {
+            for (prefix, cause) in [
+                ("tenants/1", "within a name"), ("unused", "within a name"),
+                ("'tenants/*'", "not a wildcard"), ("/", "contains no name"),
+            ] {
                 for command in [
                     "delete --prefix P", "delete --prefix P --dry-run", "revert --prefix P --to 1",
                     "history --prefix P --purge", "import e --prefix P", "import e --prefix P --prune",
                     "import before --select P --prune", "import before --select P --prefix b/",
                     "export P --format yaml", "export P --to out", "exec tenants/ P -- touch out",
-                    "quota set P 1MiB",
+                    "quota set P 1MiB", "copy --prefix P b/", "move --prefix b/ P",
+                    "token create a --grant P:rw",
                 ] {
                     let line = command.replacing(" P", with: " \(prefix)")
-                    try shell.run("rast \(line)", 2, #"use "\#(prefix)/""#, "add --yes")
+                    try shell.run("rast \(line)", 2, cause, "add --yes")
                 }
             }
             try shell.run("rast export | cmp - before; test ! -e out")
@@ -40,6 +44,9 @@ extension CLI {
             try shell.run("rast import e --prefix app --yes; rast get appB")
             #expect(try shell.run("rast export app --format env --yes") == "B=1\n")
             #expect(try shell.run("rast exec app --yes -- printenv B") == "1\n")
+            try shell.run("rast copy --prefix app / --yes; rast get /B")
+            try shell.run("rast delete /", 1, "rast delete --prefix / --yes")
+            #expect(try shell.run("rast delete --prefix / --yes 2>/dev/null") == "1\n")
         }
 
         @Test("any separator ends a prefix, and commands that only read take any prefix")
@@ -72,7 +79,7 @@ extension CLI {
         @Test("a prefix without keys is no configuration, unless it may be empty")
         func withoutKeys() throws {
             for command in [
-                "exec shpo/ OPTION -- touch out", "exec tenants/1/ shpo/ OPTION -- touch out",
+                "exec shpo/ OPTION -- touch out", "exec shpo/ tenants/1/ OPTION -- touch out",
                 "exec shpo/ --restart OPTION -- touch out", "watch shpo/ --count 1 OPTION -- touch out",
                 "export shpo/ OPTION --to out",
             ] {
@@ -80,9 +87,19 @@ extension CLI {
                 try shell.run("test ! -e out")
                 try shell.run("rast \(command.replacing("OPTION", with: "--no-fail-if-empty")); rm -r out")
             }
+            #expect(try shell.run("rast exec tenants/1/ overrides/ -- printenv A") == "x\n")
             try shell.run("rast export shpo/", 1, "no keys found")
             try shell.run("rast export shpo/ --fail-if-empty", 1, "no keys found")
             try shell.run("rast exec tenants/ -- true", 1, "--upper", "no usable variables")
+        }
+
+        @Test("the hint for a folder is a command that works")
+        func folderHint() throws {
+            try shell.run(#"rast put -- '-a\b/c' x"#)
+            for command in ["get", "history"] {
+                let hint = #"$(rast \#(command) -- '-a\b' 2>&1 | sed 's/.*: rast /rast /')"#
+                try shell.run(#"eval "\#(hint)""#, 0, "b/c")
+            }
         }
 
         @Test("deleting a folder as a key fails, and deleting an absent key succeeds")

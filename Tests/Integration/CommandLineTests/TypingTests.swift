@@ -64,6 +64,7 @@ extension CLI {
                     ("rast put k $UNSET </dev/null", "VALUE is missing"),
                     ("echo next line | rast put k $UNSET", "VALUE is missing"),
                     ("false | rast put k -", "input is empty"),
+                    ("false | rast put k --file /dev/stdin", "input is empty"),
                     ("rast put k --file - </dev/null", "input is empty"),
                 ] {
                     let run = try shell(script, cluster)

@@ -19,7 +19,17 @@ struct DifferenceOptions: ParsableArguments {
     }
 
     func shown(_ difference: ValueDifference) -> ValueDifference {
-        maskSecrets != false && difference.looksSecret ? difference.masked : difference
+        masks(difference) ? difference.masked : difference
+    }
+
+    /// Names the option that shows the masked values, if there are any.
+    func explainMasks(in differences: [ValueDifference]) {
+        guard differences.contains(where: masks) else { return }
+        printError("values that look like secrets are masked. To show them, add --no-mask-secrets.")
+    }
+
+    private func masks(_ difference: ValueDifference) -> Bool {
+        maskSecrets != false && difference.looksSecret
     }
 
     func exit(isDifferent: Bool) throws(ExitCode) {

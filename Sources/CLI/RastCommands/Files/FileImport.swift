@@ -98,6 +98,7 @@ struct FileImport: ParsableArguments {
             var client = try options.client()
             KeySelection(folderOf: plan.changes.map(\.entry.key), below: target).warnOfChange(with: &client)
         }
+        if diff { differences.explainMasks(in: plan.changes.compactMap(\.difference)) }
         try differences.exit(isDifferent: !plan.changes.isEmpty)
     }
 

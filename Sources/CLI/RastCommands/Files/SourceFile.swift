@@ -39,7 +39,8 @@ final class SourceFile {
 
     private func readChunk() throws(StartFailure) {
         func failure() -> StartFailure {
-            StartFailure("Cannot read \(name): \(String(cString: strerror(errno))).")
+            let reason = String(cString: strerror(errno))
+            return StartFailure("Cannot read \(unreadableName(name)): \(reason).")
         }
         if descriptor < 0 { throw failure() }
         chunk = [UInt8](repeating: 0, count: Self.chunkBytes)

@@ -72,6 +72,7 @@ struct DiffCommand: ParsableCommand {
             try writeOutput(
                 output == .json ? JSONWriter.line(difference.write) : Array(diff.text(of: difference).utf8))
         }
+        report.explainMasks(in: differences)
         let retyped = old.keys.filter { new[$0] != nil && new[$0]?.type != old[$0]?.type }
         if !retyped.isEmpty {
             let names = keyNames(retyped.sorted { $0.lexicographicallyPrecedes($1) })

@@ -74,7 +74,7 @@ struct HistoryCommand: ParsableCommand {
         let response = try client.send(request)
         if case .key(let key) = keys, response.problem?.code == "key_not_found" {
             let hint = FolderHint(at: key, client).map {
-                ", but \($0.text): rast history --prefix \($0.prefix)"
+                ", but \($0.text): \(KeySelection.prefix($0.prefix).command("history"))"
             }
             if hint == nil { try keys.refuseFolder(for: "history", options.words, with: &client) }
             throw failed("no versions found for \(keys.text)\(hint ?? ".")")

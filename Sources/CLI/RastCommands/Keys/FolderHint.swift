@@ -6,8 +6,8 @@ internal import RastClientCore
 struct FolderHint {
     /// Such as `2 keys start with a/`.
     let text: String
-    /// The common beginning, quoted for a shell.
-    let prefix: String
+    /// The common beginning.
+    let prefix: [UInt8]
 
     private static let nanosecondsMax: UInt64 = 1_000_000_000
 
@@ -20,9 +20,8 @@ struct FolderHint {
         else { return nil }
         let folder = key + [UInt8(ascii: "/")]
         let isFolder = entries.allSatisfy { $0["key"]?.bytes?.starts(with: folder) == true }
-        let start = printable(isFolder ? folder : key)
+        prefix = isFolder ? folder : key
         let count = "\(page["next"] == nil ? "" : "more than ")\(keyCount(entries.count))"
-        text = "\(count) \(entries.count == 1 ? "starts" : "start") with \(start)"
-        prefix = shellQuoted(start)
+        text = "\(count) \(entries.count == 1 ? "starts" : "start") with \(printable(prefix))"
     }
 }

@@ -71,7 +71,7 @@ struct GetCommand: ParsableCommand {
             if let fallback { return try write(output == .json ? entry(key, fallback) : fallback) }
             if let moment { throw failed("there was no key \(quoted(key)) at \(moment.text).") }
             let hint = FolderHint(at: key, client).map {
-                ", but \($0.text): rast list \($0.prefix)"
+                ", but \($0.text): \(KeySelection.key($0.prefix).command("list"))"
             }
             let ending = hint ?? SlashHint(for: key, options, client).map { ", but \($0.text)" } ?? "."
             throw failed("there is no key \(quoted(key))\(ending)")

@@ -105,9 +105,10 @@ struct PutCommand: ParsableCommand {
             throw UsageError("VALUE is missing: specify a value, --file PATH, or - for standard input.")
         }
         let bytes = try fileContents(path, limit: (ImportPlan.valueBytesMax >> 20, "a value"))
-        if path == "-", bytes.isEmpty {
+        // An empty pipe usually means that the command before it has failed.
+        if bytes.isEmpty, path == "-" || Path.regularFileStatus(path) == nil {
             throw UsageError(
-                "Standard input is empty, so nothing was stored for \(quoted(key)). To store an empty value, "
+                "The input is empty, so nothing was stored for \(quoted(key)). To store an empty value, "
                     + "pass '' as VALUE.")
         }
         return bytes

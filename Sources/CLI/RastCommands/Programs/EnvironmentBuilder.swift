@@ -7,8 +7,8 @@ internal import RastClientCore
 struct CommandVariables {
     /// `NAME=value`, sorted.
     let environment: [[UInt8]]
-    /// The index of the first prefix that sets no variable.
-    let emptyPrefix: Int?
+    /// Whether the first prefix sets no variable. Later prefixes are overrides, which may be empty.
+    let isBaseEmpty: Bool
 }
 
 /// Builds a command's environment from the inherited one and from keys.
@@ -90,7 +90,7 @@ struct EnvironmentBuilder {
         }
         return CommandVariables(
             environment: variables.values.sorted { $0.lexicographicallyPrecedes($1) },
-            emptyPrefix: counts.firstIndex(of: 0))
+            isBaseEmpty: counts.first == 0)
     }
 
     /// Without the line ends at its end: LF, or CR LF.

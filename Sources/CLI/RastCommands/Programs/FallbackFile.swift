@@ -64,15 +64,15 @@ struct FallbackFile {
                 + "in \(copy).")
     }
 
-    /// The saved keys and their variables, if a prefix has lost all its keys in `current`.
+    /// The saved keys and their variables, if the first prefix has lost all its keys in `current`.
     func replacement(
         for current: CommandVariables, by builder: inout EnvironmentBuilder
     ) -> (KeyState, CommandVariables)? {
-        guard let index = current.emptyPrefix, let keys = try? read().keys,
-            let variables = try? builder.variables(from: keys.ranges), variables.emptyPrefix == nil
+        guard current.isBaseEmpty, let keys = try? read().keys,
+            let variables = try? builder.variables(from: keys.ranges), !variables.isBaseEmpty
         else { return nil }
         printError(
-            "all keys with the prefix \(quoted(prefixes[index])) are gone. Use --no-fail-if-empty if this "
+            "all keys with the prefix \(quoted(prefixes[0])) are gone. Use --no-fail-if-empty if this "
                 + "is intended.")
         announce(keys)
         return (keys, variables)

@@ -74,8 +74,8 @@ final class RestartedCommand {
                 exitStatus: 1)
         }
         cluster = keys.cluster ?? cluster
-        if !allowsEmpty, let index = variables.emptyPrefix {
-            let prefix = builder.prefixes[index]
+        if !allowsEmpty, variables.isBaseEmpty {
+            let prefix = builder.prefixes[0]
             throw CommandError(
                 description: "all keys with the prefix \(quoted(prefix)) are gone. Use `rast revert` to "
                     + "restore them, or --no-fail-if-empty to restart without them.",

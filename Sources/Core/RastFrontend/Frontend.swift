@@ -6,6 +6,7 @@ internal import RastCollections
 public import RastKeyValue
 internal import RastReplica
 public import RastService
+internal import Synchronization
 
 /// Turns the bytes of connections into requests to the service, and the replies into responses and streams.
 /// The main thread and each I/O thread have one.
@@ -176,6 +177,8 @@ public struct Frontend: ~Copyable {
         requestEvents(of: &service)
         if Swift.exchange(&calls.isReceivingLog, with: false) { service.replica.noteReplicationProgress() }
         service.replica.gauges.connections = (calls.identity.group.connections, calls.connectionsMax)
+        service.replica.gauges.hasRefusedClients =
+            calls.now < calls.identity.group.refusalWarningEnd.load(ordering: .relaxed)
     }
 
     /// Sends the responses to everything that the service has decided in this iteration.

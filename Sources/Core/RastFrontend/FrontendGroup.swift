@@ -49,6 +49,8 @@ public final class FrontendGroup: Sendable {
     let bodyShare = FairShare()
     /// The number of pins that the service has revoked so far.
     let revocations = Atomic(0)
+    /// Until when the node reports that it has refused a client with `node_closed`.
+    let refusalWarningEnd = Atomic<UInt64>(0)
     /// The memory that old copies of the store hold, and the part of it that is in ``bytesHeld``.
     private let pinnedBytes = Atomic(0)
     private let budgetedPinnedBytes = Atomic(0)

@@ -16,7 +16,7 @@ public protocol Transport: AnyObject {
     func shutDownWriting()
     /// Whether the other end sees an error when the connection is closed, even by the death of this process.
     func resetWhenClosed(_ resets: Bool)
-    /// The other end, as host and port.
+    /// The other end, as host and port, and whether both ends are loopback addresses.
     var remote: (address: String, isLoopback: Bool) { get }
     /// This end, as host and port.
     var localAddress: String? { get }

@@ -15,6 +15,8 @@ enum FrontendTimes {
     static let dateRefresh = Interval.milliseconds(1_000)
     /// The request rate of a client covers one to two of these periods.
     static let clientSample = Interval.milliseconds(5_000)
+    /// How long the status shows that a node without tokens has refused a client.
+    static let refusalWarning = Interval.milliseconds(600_000)
     /// Open calls end within this time after their token has expired.
     static let accessReview = Interval.milliseconds(250)
 

@@ -38,6 +38,16 @@ public enum Field: UInt8, Sendable, CaseIterable {
         default: nil
         }
     }
+
+    /// Whether proxies add a field of this name to the requests that they relay.
+    @inlinable @inline(__always)
+    static func isAddedByProxies(_ name: Span<UInt8>) -> Bool {
+        switch name.count {
+        case 3: name.equalsIgnoringCase("via")
+        case 9: name.equalsIgnoringCase("forwarded") || name.equalsIgnoringCase("x-real-ip")
+        default: name.begins(with: "x-forwarded-", ignoringCase: true)
+        }
+    }
 }
 
 /// The positions of the values of known fields.
@@ -49,7 +59,8 @@ public struct Fields: Sendable {
     /// Bit n: the field n has several lines.
     @usableFromInline var repeated: UInt16 = 0
     /// The number of field lines.
-    @usableFromInline var count: UInt32 = 0
+    @usableFromInline var count: UInt16 = 0
+    @usableFromInline var hasProxyField = false
     /// The start of the first field line.
     @usableFromInline var start = 0
 
@@ -83,7 +94,10 @@ public struct Fields: Sendable {
     mutating func add(_ line: Range<Int>, in bytes: Span<UInt8>) throws(MessageError) {
         let parsed = try FieldLine(line, in: bytes)
         count &+= 1
-        guard let field = parsed.field else { return }
+        guard let field = parsed.field else {
+            if Field.isAddedByProxies(bytes.extracting(parsed.name)) { hasProxyField = true }
+            return
+        }
         let bit: UInt16 = 1 &<< UInt16(field.rawValue)
         if present & bit == 0 {
             present |= bit
@@ -135,6 +149,7 @@ struct PackedRange: Sendable {
 /// A field line: name, colon, value (RFC 9112 §5).
 @usableFromInline
 struct FieldLine {
+    @usableFromInline let name: Range<Int>
     /// The field, if its name is known.
     @usableFromInline let field: Field?
     /// Without whitespace around it.
@@ -144,6 +159,7 @@ struct FieldLine {
     init(_ line: Range<Int>, in bytes: Span<UInt8>) throws(MessageError) {
         let colon = colonOffset(line, in: bytes)
         let name = line.lowerBound..<colon
+        self.name = name
         field = Field.named(bytes.extracting(name))
         if field == nil {
             // Known names are tokens. Other names must be checked.

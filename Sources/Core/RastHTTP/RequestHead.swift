@@ -71,6 +71,8 @@ public struct RequestHead: Sendable {
     @inlinable public var query: Range<Int>? { packedQuery.optionalRange }
     /// The requested host, from an absolute target or the Host field. It can be nil only in HTTP/1.0.
     @inlinable public var host: Range<Int>? { packedHost.optionalRange }
+    /// Whether a proxy has added `Forwarded`, `Via`, `X-Real-IP` or any `X-Forwarded-…` field.
+    @inlinable public var isRelayed: Bool { fields.hasProxyField }
 
     /// A placeholder where there is no head.
     public init() {}

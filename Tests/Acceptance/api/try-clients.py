@@ -224,7 +224,8 @@ def serve(options, ways, folder, stack, secrets):
     ports = dict(zip(["nginx", "haproxy", "haproxy-leader", "caddy", "nginx-default"], free_ports(5)))
 
     def cluster(name, *flags):
-        made = Cluster(name, options.rast, folder, *SMALL_FILES, *flags, secrets=secrets)
+        made = Cluster(name, options.rast, folder, *SMALL_FILES, *flags, *([] if secrets else ["--insecure"]),
+                       secrets=secrets)
         stack.callback(made.kill)
         made.start(*made.ports)
         made.wait_until_ready()

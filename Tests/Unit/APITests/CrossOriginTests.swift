@@ -5,7 +5,7 @@ import RastAPI
 import RastHTTP
 import Testing
 
-private let accepted = OriginPolicy(origins: ["https://App.example.com"], hosts: [])
+private let accepted = OriginPolicy(origins: ["https://App.example.com"])
 
 /// The lines of a response to this request that are added for a page.
 private func added(_ line: String, _ fields: String) throws -> [String] {

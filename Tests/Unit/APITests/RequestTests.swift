@@ -305,7 +305,7 @@ private func refusal(
 @Test("configured origins are accepted besides the node's own, and no others")
 func acceptedOrigins() throws {
     let named = ["https://kv.Example.com", "http://b:8080"]
-    let originPolicy = OriginPolicy(origins: named, hosts: [])
+    let originPolicy = OriginPolicy(origins: named)
     for origin in named { #expect(OriginPolicy.isOrigin(origin)) }
     for origin in ["https://kv.example.com", "HTTPS://KV.Example.COM", "http://b:8080", "http://h:1"] {
         #expect(try refusal(host: "h:1", origin: origin, by: originPolicy) == nil, "\(origin)")
@@ -321,33 +321,9 @@ func acceptedOrigins() throws {
     }
 }
 
-@Test("with configured hosts, others are refused, except addresses and localhost")
-func acceptedHosts() throws {
-    let named = ["KV.example.com", "b:8080"]
-    let originPolicy = OriginPolicy(origins: [], hosts: named)
-    for host in named { #expect(OriginPolicy.isHost(host)) }
-    for any in [nil, OriginPolicy(origins: ["http://b"], hosts: [])] {
-        #expect(try refusal(host: "evil.example", by: any) == nil)
-    }
-    for host in [
-        "kv.example.com", "kv.EXAMPLE.com:8001", "b:8080", "10.0.0.1", "127.0.0.1:8001", "[::1]:8001",
-        "[fe80::1]",
-        "localhost", "LOCALHOST:1",
-    ] {
-        #expect(try refusal(host: host, by: originPolicy) == nil, "\(host)")
-    }
-    for host in [
-        "evil.example", "kv.example.com.evil", "xkv.example.com", "b", "b:80", "1.2.3.4.evil", "1.2.3",
-        "1.2.3.x",
-        "1234.1.1.1", "localhost.evil", "", "a:1:2",
-    ] {
-        #expect(try refusal(host: host, by: originPolicy) == .crossOrigin, "\(host)")
-    }
-    // The host of an absolute target takes precedence.
-    #expect(try refusal(host: "kv.example.com", by: originPolicy, target: "http://evil/kv/a") == .crossOrigin)
-    #expect(try refusal(host: "evil", by: originPolicy, target: "http://kv.example.com/kv/a") == nil)
-    // In a DNS rebinding attack, both fields have the attacker's name.
-    #expect(try refusal(host: "evil", origin: "http://evil", by: originPolicy) == .crossOrigin)
+@Test("a host is a name with an optional port")
+func hostSyntax() {
+    for host in ["KV.example.com", "b:8080"] { #expect(OriginPolicy.isHost(host)) }
     for text in ["", "a/b", "http://a", "a b", "*"] {
         #expect(!OriginPolicy.isHost(text), "\(text)")
     }

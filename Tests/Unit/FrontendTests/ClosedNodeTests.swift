@@ -53,6 +53,58 @@ struct ClosedNodeTests {
     }
 
     @Test(
+        "a request with a proxy's header is not local, in any protocol",
+        arguments: ["Forwarded", "Via", "X-Real-IP", "X-Forwarded-For", "x-forwarded-proto", "X-FORWARDED-A"])
+    func relayed(name: String) throws {
+        let (field, metadata) = ("\(name): 127.0.0.1\r\n", [(name.lowercased(), "127.0.0.1")])
+        for isInsecure in [false, true] {
+            let node = try node { $0.access.isInsecure = isInsecure }
+            let (client, http2) = (LocalClient(node), LocalHTTP2(node))
+            let peer = try LocalClient(node).ask("POST /raft/hello", "{}", fields: Self.peerFields + field)
+            #expect(peer.status == 403)
+            #expect(try client.ask("GET /readyz", fields: field).status == 200)
+            #expect(http2.ask("GET", "/kv", nil, metadata).status == (isInsecure ? 200 : 403))
+            let call = http2.call("/etcdserverpb.Maintenance/Status", ProtobufMessage(), metadata)
+            #expect(call.grpcStatus == (isInsecure ? 0 : 7))
+            let requests: [(String, String?)] = [
+                ("PUT /kv/a", "1"), ("GET /kv", nil), ("GET /", nil), ("GET /metrics", nil),
+                ("POST /v3/kv/range", #"{"key":"YQ=="}"#), ("POST /cluster/tokens", Self.root),
+            ]
+            for (line, body) in requests {
+                let response = try client.ask(line, body, fields: field)
+                #expect(isInsecure ? response.status < 300 : response.status == 403, "\(line)")
+                #expect(isInsecure || response.text.contains("rast token create"), "\(line)")
+            }
+        }
+        let node = try node()
+        let admin = try node.createToken(Self.root, as: "")
+        #expect(try LocalClient(node).ask("GET /kv", fields: admin + field).status == 200)
+    }
+
+    @Test(
+        "similar headers are not a proxy's", arguments: ["Vie", "Forwarder", "X-Forwarded", "X-Request-ID"])
+    func notRelayed(name: String) throws {
+        #expect(try LocalClient(node()).ask("GET /kv", fields: "\(name): 1\r\n").status == 200)
+    }
+
+    @Test("the status warns of refused clients until the first token exists")
+    func warning() throws {
+        let node = try node()
+        #expect(try !node.ask("GET /status").text.contains("clients_refused"))
+        #expect(try remoteClient(of: node).ask("GET /kv").status == 403)
+        #expect(try node.ask("GET /status").text.contains("clients_refused"))
+        let admin = try node.createToken(Self.root, as: "")
+        #expect(try !node.ask("GET /status", as: admin).text.contains("clients_refused"))
+    }
+
+    @Test("a node that a local command cannot reach advises only a tokens file")
+    func withoutLoopback() throws {
+        let text = try remoteClient(of: node { $0.access.hasPlainLoopback = false }).ask("GET /kv").text
+        #expect(text.contains("--tokens FILE"))
+        #expect(!text.contains("--admin`"))
+    }
+
+    @Test(
         "probes work from anywhere, under any name", arguments: ["/livez", "/readyz", "/healthz", "/health"])
     func probes(path: String) throws {
         let node = try node()
@@ -93,17 +145,28 @@ struct ClosedNodeTests {
         arguments: [
             ("localhost:8001", 200), ("rast", 200), ("10.0.0.1:8001", 200), ("[::ffff:10.0.0.1]:1", 200),
             ("Own.example:8001", 200), ("page.example:8001", 403), ("127.0.0.1.page.example", 403),
-            ("own.example.page.example", 403),
+            ("own.example.page.example", 403), ("host.docker.internal:8001", 200), ("kv.LOCALHOST", 200),
+            ("rast.default.svc.cluster.local.:8001", 200), ("nas.home.arpa", 200), ("a.notlocal", 403),
+            ("a.internal.example", 403), ("port.example:1", 200), ("port.example:2", 403),
         ], [false, true])
     func hosts(example: (host: String, status: Int), isInsecure: Bool) throws {
-        let node = try node { ($0.access.ownHosts, $0.access.isInsecure) = (["own.example"], isInsecure) }
+        let names = HostNames(["own.example", "port.example:1"])
+        let node = try node { ($0.access.hostNames, $0.access.isInsecure) = (names, isInsecure) }
         #expect(try status("GET /kv", host: example.host, on: node) == example.status)
     }
 
-    @Test("--allow-host adds a name, and a web page cannot use the routes of peers")
-    func allowedHost() throws {
-        let named = try node { $0.originPolicy = OriginPolicy(origins: [], hosts: ["kv.example"]) }
-        #expect(try status("GET /kv", host: "kv.example", on: named) == 200)
+    @Test(
+        "the host of an absolute target counts, and a closed node advises a token", arguments: [false, true])
+    func foreignHost(isInsecure: Bool) throws {
+        let node = try node { $0.access.isInsecure = isInsecure }
+        let response = try LocalClient(node).ask("GET http://page.example/kv")
+        #expect(response.text.contains("cross_origin"))
+        #expect(response.text.contains("rast token create") == !isInsecure)
+        #expect(try status("GET http://localhost/kv", host: "page.example", on: node) == 200)
+    }
+
+    @Test("a web page cannot use the routes of peers")
+    func pageAsPeer() throws {
         let (node, origin) = (try node(), "Origin: http://page.example\r\n")
         #expect(try status("POST /raft/hello", host: "page.example", Self.peerFields, on: node) == 400)
         #expect(

@@ -82,8 +82,8 @@ struct ServeCommand: ParsableCommand {
         help: .value(
             "list",
             """
-            Accepted names in the Host header, besides IP addresses and the node's own names. Default: any \
-            if clients are authenticated, and otherwise names without a dot.
+            Additional public names that a node without authentication accepts in the Host header, besides \
+            those in its own URLs.
             """))
     var allowHost: ListArgument?
     @Option(

@@ -17,20 +17,27 @@ extension Refusal {
     public static let tlsRequired = Refusal(
         400, .tlsRequired, "This port expects TLS (HTTPS), but received plain HTTP: use https:// in the URL.")
 
-    /// `403`: a node that authenticates nobody was called from another machine.
+    /// `403`: a node that authenticates nobody was called from another machine, or through a proxy.
     ///
     /// A container's published port counts as another machine, so most readers run the image. The commands
-    /// contain no character that JSON escapes.
-    public static let nodeClosed = Refusal(
-        403, .nodeClosed,
-        """
-        This node has no tokens, so it serves only its own loopback address. To open it, create a token on \
-        its machine with `rast token create root --admin`, or restart it with --tokens FILE after \
-        `rast token create root --admin --file FILE`. To serve anyone \
-        without a token, restart it with --insecure. With Docker, create the token with \
-        `docker exec $(docker ps -qf label=rast) rast token create root --admin`, or replace the container \
-        with `docker run --rm -p 127.0.0.1:8001:8001 -v rast:/data rast serve --insecure`.
-        """)
+    /// contain no character that JSON escapes. Without `hasPlainLoopback`, a command on the node's machine
+    /// cannot create the first token either.
+    public static func nodeClosed(hasPlainLoopback: Bool) -> Refusal {
+        let cause = "This node has no tokens, so it serves only its own loopback address, and no proxy."
+        let restart = """
+            restart it with --tokens FILE after `rast token create root --admin --file FILE`. To serve \
+            anyone without a token, restart it with --insecure.
+            """
+        guard hasPlainLoopback else { return Refusal(403, .nodeClosed, "\(cause) To open it, \(restart)") }
+        return Refusal(
+            403, .nodeClosed,
+            """
+            \(cause) To open it, create a token on its machine with `rast token create root --admin`, or \
+            \(restart) With Docker, create the token with \
+            `docker exec $(docker ps -qf label=rast) rast token create root --admin`, or replace the \
+            container with `docker run --rm -p 127.0.0.1:8001:8001 -v rast:/data rast serve --insecure`.
+            """)
+    }
 
     /// How to give peers a proof without splitting a running cluster.
     public static let peerProofAdvice = """

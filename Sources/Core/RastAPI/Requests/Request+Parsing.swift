@@ -16,9 +16,6 @@ extension Request {
     public init(
         _ head: borrowing RequestHead, in bytes: Span<UInt8>, limits: RequestLimits, scratch: inout [UInt8]
     ) throws(Refusal) {
-        if let originPolicy = limits.originPolicy, !Request.isFromPeer(head, in: bytes) {
-            try originPolicy.checkHost(head, in: bytes)
-        }
         if let origin = head[.origin] {
             try OriginPolicy.checkOrigin(bytes.extracting(origin), head, in: bytes, limits.originPolicy)
         }
@@ -54,15 +51,6 @@ extension Request {
             detail += " To release a lock, revoke its lease with DELETE /leases/ID. GET shows the lease."
         }
         return Refusal(405, .methodNotAllowed, detail, allowing: route)
-    }
-
-    /// Peers may know this node by any name. A web page cannot use their routes without an origin.
-    private static func isFromPeer(_ head: borrowing RequestHead, in bytes: Span<UInt8>) -> Bool {
-        var call = PeerCall.hello
-        guard head[.origin] == nil, case .peer? = try? route(head, in: bytes, call: &call) else {
-            return false
-        }
-        return true
     }
 
     private static func route(

@@ -10,7 +10,7 @@ public struct RequestLimits: Sendable {
     public var peerBytesMax: Int
     /// Whether a follower may redirect clients to the leader.
     public var mayRedirect: Bool
-    /// The accepted origins and hosts; nil for the node's own origin, and any host.
+    /// The accepted origins; nil for only the node's own.
     public var originPolicy: OriginPolicy?
 
     public static let defaultValueBytesMax = 1 << 20

@@ -1,5 +1,5 @@
 // Decides who a sender is, and whether it may use a route (http-api.md §9).
-internal import RastAPI
+public import RastAPI
 public import RastAccess
 internal import RastHTTP
 public import RastKeyValue
@@ -19,8 +19,10 @@ public struct AccessSettings: Sendable {
     public var isInsecure = false
     /// Whether the node has no secret and no certificate for its peers, and no `--insecure-peers` either.
     public var lacksPeerProof = false
-    /// The names in the node's own URLs.
-    public var ownHosts: [String] = []
+    /// The names in the node's own URLs, and those of `--allow-host`.
+    public var hostNames = HostNames([])
+    /// Whether the node listens at a loopback address, and needs no certificate for it.
+    public var hasPlainLoopback = true
     public var isAudited = false
 
     public init() {}
@@ -48,8 +50,6 @@ struct AccessControl {
     /// Counts changes of the tokens, so that a call is checked again only after one.
     private(set) var generation = 0
     private(set) var isOnlyMember = false
-    /// The names that a node accepts in the Host field while it authenticates nobody.
-    let ownHosts: OriginPolicy
     private let host: any FrontendHost
     /// When open streams are next compared with the tokens.
     private var reviewAt: UInt64 = 0
@@ -61,7 +61,6 @@ struct AccessControl {
         self.settings = settings
         self.credentials = credentials
         self.host = host
-        ownHosts = OriginPolicy(origins: [], hosts: ["localhost"] + settings.ownHosts)
     }
 
     var requiresTokens: Bool { isClosedByCluster || credentials.tokens != nil }
@@ -209,7 +208,7 @@ struct AccessControl {
             if case .invalid(let error) = peer.peerCertificate { reason = error }
             throw .forbidden("Peers need a certificate from --peer-tls-ca in --peer-tls-cert: \(reason)")
         }
-        guard peer.isLoopback else {
+        guard peer.isLocal(head) else {
             throw .forbidden(
                 "Peers on other machines must authenticate: give all nodes --peer-tls-cert or "
                     + "--peer-secret-file, or --insecure-peers if the network is trusted.")

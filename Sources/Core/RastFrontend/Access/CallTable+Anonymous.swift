@@ -1,17 +1,18 @@
-// Keeps a node that authenticates nobody closed to other machines and to web pages (http-api.md §9).
+// Keeps a node that authenticates nobody closed to other machines, proxies and web pages (http-api.md §9).
 internal import RastAPI
 internal import RastAccess
 internal import RastCollections
 internal import RastHTTP
 internal import RastService
 internal import RastWire
+internal import Synchronization
 
 extension CallTable {
     /// Whether a new request needs ``authenticate(_:)``. That of a local client of an open node does not.
     @inline(__always)
     func needsAccessCheck(_ id: CallID) -> Bool {
         calls[id].caller != nil || calls[id].isFromPeer || access.isClosedByCluster
-            || calls[id].message.mayHaveForeignHost
+            || calls[id].message.head.isRelayed || calls[id].message.mayHaveForeignHost
     }
 
     /// Refuses a caller that has no rights but those of its location.
@@ -20,7 +21,10 @@ extension CallTable {
     /// even with `--insecure`.
     func admitAnonymous(_ caller: Caller, _ message: RequestMessage) throws(Refusal) {
         if access.authenticatesClients { return }
-        guard caller.isLoopback || settings.access.isInsecure else { throw .nodeClosed }
+        guard caller.isLocal(message.head) || settings.access.isInsecure else {
+            identity.group.refusalWarningEnd.store(now + FrontendTimes.refusalWarning, ordering: .relaxed)
+            throw .nodeClosed(hasPlainLoopback: settings.access.hasPlainLoopback)
+        }
         try checkHost(of: message)
     }
 
@@ -38,10 +42,11 @@ extension CallTable {
     }
 
     private func checkHost(of message: RequestMessage) throws(Refusal) {
-        // With `--allow-host`, the parser checks every request against that list.
-        guard message.mayHaveForeignHost, settings.originPolicy?.restrictsHosts != true else { return }
+        guard message.mayHaveForeignHost else { return }
         let bytes = message.bytes.bytes
-        try access.ownHosts.checkHost(message.head, in: bytes.span.extracting(message.bytes.range))
+        try settings.access.hostNames.check(
+            message.head, in: bytes.span.extracting(message.bytes.range),
+            isClosed: !settings.access.isInsecure && !access.authenticatesClients)
     }
 }
 
@@ -50,7 +55,7 @@ extension RequestMessage {
     @inline(__always)
     fileprivate var mayHaveForeignHost: Bool {
         guard hasHead, let host = head.host, !isGRPC || head[.origin] != nil else { return false }
-        return bytes.withSpan { OriginPolicy.mayBePublicName($0.extracting(host)) }
+        return bytes.withSpan { HostNames.mayBePublicName($0.extracting(host)) }
     }
 
     /// Whether it presents a token, which may be valid though this node has not heard of tokens yet.

@@ -17,6 +17,7 @@ public final class Caller {
     }
 
     public let address: String
+    /// Whether both ends of the connection are loopback addresses.
     let isLoopback: Bool
     /// Whether it has arrived at `--peer-listen`.
     public let isAtPeerPort: Bool
@@ -55,6 +56,9 @@ public final class Caller {
         self.isLoopback = isLoopback
         self.isAtPeerPort = isAtPeerPort
     }
+
+    /// Whether this request comes from the node's own machine. A local proxy relays those of other machines.
+    func isLocal(_ head: borrowing RequestHead) -> Bool { !head.isRelayed && isLoopback }
 
     /// Requires the right that the head of its latest request needs.
     func requirePermission() throws(Refusal) { try token?.require(permission ?? .admin) }

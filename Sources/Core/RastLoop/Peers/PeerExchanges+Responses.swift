@@ -105,7 +105,7 @@ extension PeerExchanges {
             guard status == 200 else {
                 log(.debug, "node \(links[link].peer) answered \(status) to \(route.rawValue)")
                 if reachability[link / Self.linksPerPeer].otherNode == nil {
-                    events.append(.refused(link: link, status: status))
+                    events.append(.refused(link: link, status: status, problem: Array(bytes[range])))
                 }
                 reportLoss(link, at: now + 100_000_000)
                 return false

@@ -418,8 +418,8 @@ public enum LinkEvent: Sendable {
     case connect(LinkAttempt)
     /// Another node than the peer has responded. `isNew`: it was not the last one to respond there.
     case stranger(link: Int, NodeID, isNew: Bool)
-    /// The peer refuses a request, for example because it is still starting.
-    case refused(link: Int, status: Int)
+    /// The peer refuses a request, for example because it is still starting. `problem` is the body.
+    case refused(link: Int, status: Int, problem: [UInt8])
     /// The peer accepts connections, but answers no heartbeats.
     case mute(link: Int)
     case log(LogMessage)

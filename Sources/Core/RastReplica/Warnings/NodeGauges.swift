@@ -32,6 +32,8 @@ public struct CertificateTerm: Sendable {
 /// The facts about this node that its service and its host supply.
 public struct NodeGauges: Sendable {
     public var connections = (count: 0, limit: 0)
+    /// Whether it has recently refused a client with `node_closed`.
+    public var hasRefusedClients = false
     /// The certificates whose end locks out clients or peers. Each path is a certificate, and then its CAs.
     public var certificatePaths: [[CertificateTerm]] = []
     /// The members with which the last handshake was refused.

@@ -38,6 +38,7 @@ public struct NodeWarning: Hashable, Sendable {
         case idempotencyNearLimit = "idempotency_near_limit"
         case certificateExpires = "certificate_expires"
         case lessProtected = "less_protected"
+        case clientsRefused = "clients_refused"
         case tokensDiffer = "tokens_differ"
         case tokensReloadFailed = "tokens_reload_failed"
         case pastShortened = "past_shortened"
@@ -89,7 +90,7 @@ public struct NodeWarning: Hashable, Sendable {
             .handshakeRefused, .slowDisk, .cpuThrottled, .farLeader, .clockSkew, .storeNearLimit,
             .connectionsNearLimit,
             .idempotencyNearLimit, .certificateExpires, .lessProtected, .tokensDiffer, .tokensReloadFailed,
-            .pastShortened, .quotaNearLimit, .pastExceedsDisk, .pastExceedsMemory:
+            .pastShortened, .quotaNearLimit, .pastExceedsDisk, .pastExceedsMemory, .clientsRefused:
             .warning
         case .evenVoters, .memberNotStarted, .formatHeldBack, .pastLimitsDiffer, .versionsDropped: .notice
         }

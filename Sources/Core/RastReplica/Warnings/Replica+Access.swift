@@ -1,4 +1,4 @@
-// Warns of a cluster that admits everybody despite TLS, or that nobody can administer (rule 39).
+// Warns of a cluster that lacks the tokens it needs, or that nobody can administer (rule 39).
 internal import RaftCore
 package import RastKeyValue
 internal import RastWire
@@ -7,7 +7,16 @@ extension Replica {
     var accessWarnings: [NodeWarning] {
         // An outdated store may lack the tokens.
         guard knownLeader != nil, appliedTerm == raft.term else { return [] }
-        return [missingAuthentication, missingAdmin].compactMap { $0 }
+        return [refusedClients, missingAuthentication, missingAdmin].compactMap { $0 }
+    }
+
+    /// Health probes pass at a closed node, so nothing else would show that its clients fail.
+    private var refusedClients: NodeWarning? {
+        guard gauges.hasRefusedClients, store.tokens == nil else { return nil }
+        return NodeWarning(
+            .clientsRefused, raft.id,
+            "Node \(raft.id) has no tokens, and has refused clients on other machines or behind a proxy.",
+            "To serve them, create tokens, or restart the node with --insecure.")
     }
 
     /// If another member authenticates clients, the comparison of the members reports this one.
@@ -18,8 +27,8 @@ extension Replica {
         else { return nil }
         return NodeWarning(
             .lessProtected, nil,
-            "The cluster uses TLS, but does not authenticate clients: anyone who can connect can read "
-                + "and write all keys.",
+            "The cluster uses TLS, but does not authenticate clients: it serves only local ones, or with "
+                + "--insecure anyone, and they can read and write all keys.",
             "If the cluster had tokens before, it has lost its data and you should restore a backup. "
                 + "Otherwise create an admin token.",
             command: "rast token create root --admin --to root.token")

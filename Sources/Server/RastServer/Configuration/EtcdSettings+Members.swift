@@ -36,7 +36,7 @@ extension NodeConfiguration {
 }
 
 extension HostPort {
-    fileprivate var isEveryAddress: Bool { self != locallyReachable }
+    var isEveryAddress: Bool { self != locallyReachable }
 }
 
 extension EtcdSettings {

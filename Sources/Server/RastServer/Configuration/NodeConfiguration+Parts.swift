@@ -1,5 +1,6 @@
 // The settings that each deterministic part of a node gets from its configuration.
 internal import RaftCore
+internal import RastAPI
 internal import RastFrontend
 internal import RastProgramSupport
 internal import RastReplica
@@ -45,7 +46,7 @@ extension NodeConfiguration {
         (settings.connectionsMax, settings.connectionBytesMax) = (connectionsMax, connectionBytesMax)
         settings.connectionOverhead = connectionOverhead
         (settings.headTime, settings.idleTime) = (headTime, idleTime)
-        (settings.originPolicy, settings.http2) = (acceptedPlaces, http2)
+        (settings.originPolicy, settings.http2) = (originPolicy, http2)
         // A closed leader would refuse a client that is sent to it. Clients with tokens are never redirected.
         settings.mayRedirect = mayRedirect && (advertise.isLoopback || !security.startsClosed)
         (settings.servesEtcdEverywhere, settings.etcdPort) = (etcd.isOnNormalPort, etcd.listen?.port)
@@ -57,7 +58,9 @@ extension NodeConfiguration {
         settings.access.allowsInsecurePeers = security.allowsInsecurePeers
         settings.access.isInsecure = security.servesAnyone
         settings.access.lacksPeerProof = security.lacksPeerProof
-        settings.access.ownHosts = [advertise.place.host, peerURL.place.host, listen.host]
+        let ownHosts = [advertise.place.host, peerURL.place.host, listen.host]
+        settings.access.hostNames = HostNames(ownHosts + allowedHosts)
+        settings.access.hasPlainLoopback = hasPlainLoopback
         settings.access.isAudited = security.auditFile != nil
         return settings
     }

@@ -232,14 +232,17 @@ public struct NodeConfiguration: Sendable {
         }
     }
 
-    /// The origins and hosts that requests may name. Peers and redirected clients use the node's own URLs, so
-    /// these hosts are always allowed.
-    var acceptedPlaces: OriginPolicy? {
-        if allowedOrigins.isEmpty && allowedHosts.isEmpty && !security.acceptsTLS { return nil }
-        let own = [advertise, peerURL].map(\.place.host)
+    /// The origins that requests may name.
+    var originPolicy: OriginPolicy? {
+        if allowedOrigins.isEmpty && !security.acceptsTLS { return nil }
         return OriginPolicy(
-            origins: allowedOrigins, hosts: allowedHosts.isEmpty ? [] : allowedHosts + own,
+            origins: allowedOrigins,
             schemes: security.requiresTLS ? .https : security.acceptsTLS ? .both : .http)
+    }
+
+    /// Whether a command on this machine can connect to a loopback address. A certificate may not name one.
+    var hasPlainLoopback: Bool {
+        !security.requiresTLS && (listen.isEveryAddress || BaseURL(listen).isLoopback)
     }
 
     /// The least memory that all connections need if values have at most `valueBytesMax` bytes.

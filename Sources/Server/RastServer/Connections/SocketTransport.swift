@@ -17,15 +17,22 @@ final class SocketTransport: Transport, @unchecked Sendable {
 
     init(_ socket: consuming Descriptor, _ settings: SecuritySettings = SecuritySettings()) {
         if settings.isActive {
-            let address = socket.remoteAddress()
+            let (address, isLoopback) = Self.remote(of: socket)
             let port = settings.peerListen?.port
             caller = Caller(
-                address: address?.description ?? "unknown", isLoopback: address?.isLoopback == true,
+                address: address, isLoopback: isLoopback,
                 isAtPeerPort: port != nil && socket.ownAddress()?.port == port)
         } else {
             caller = nil
         }
         self.socket = socket
+    }
+
+    /// A service mesh's sidecar connects from a loopback address to the pod's address, so both ends count.
+    private static func remote(of socket: borrowing Descriptor) -> (address: String, isLoopback: Bool) {
+        guard let address = socket.remoteAddress() else { return ("unknown", false) }
+        guard address.isLoopback else { return (address.description, false) }
+        return (address.description, socket.ownAddress()?.isLoopback == true)
     }
 
     func takeSocket() -> Descriptor { exchange(&socket, with: .none) }
@@ -60,10 +67,7 @@ final class SocketTransport: Transport, @unchecked Sendable {
     func announceEnd() { tls?.sendCloseNotify() }
     func shutDownWriting() { socket.shutDownWriting() }
     func resetWhenClosed(_ resets: Bool) { socket.resetWhenClosed(resets) }
-    var remote: (address: String, isLoopback: Bool) {
-        let address = socket.remoteAddress()
-        return (address?.description ?? "unknown", address?.isLoopback == true)
-    }
+    var remote: (address: String, isLoopback: Bool) { Self.remote(of: socket) }
     var localAddress: String? { socket.ownAddress()?.description }
     var localPort: UInt16? { socket.ownAddress()?.port }
     var unacknowledgedBytes: Int { socket.unacknowledgedBytes }

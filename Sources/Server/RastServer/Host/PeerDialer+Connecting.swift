@@ -12,7 +12,13 @@ extension PeerDialer {
         switch event {
         case .connect(let attempt): connect(attempt, &exchanges)
         case .stranger(let link, let node, let isNew): report(stranger: node, on: link, isNew: isNew)
-        case .refused(let link, let status):
+        case .refused(let link, 403, let problem):
+            // Only the peer knows which proof this node lacks.
+            let (member, reason) = (members[place(ofLink: link)], PeerHandshake.detail(problem))
+            locations[place(ofLink: link)].failed(reason)
+            let text = "no secure connection to \(member.id.logName) at \(member.peerURL): \(reason)"
+            log.log(LogMessage(.warning, text, limitedAs: .refusedPeers))
+        case .refused(let link, let status, _):
             locations[place(ofLink: link)].failed("it responds with status \(status)")
         case .mute(let link):
             locations[place(ofLink: link)].failed("it accepts connections, but does not respond")

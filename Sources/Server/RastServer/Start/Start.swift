@@ -175,7 +175,7 @@ extension Node {
         if configuration.security.startsClosed, recovered.replay.store.tokens == nil,
             !addresses.allSatisfy(\.isLoopback)
         {
-            log.notice("\(Refusal.nodeClosed.detail)")
+            log.notice("\(Refusal.nodeClosed(hasPlainLoopback: configuration.hasPlainLoopback).detail)")
         }
     }
 

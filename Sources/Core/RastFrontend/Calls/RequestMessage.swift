@@ -57,9 +57,12 @@ struct RequestMessage {
 
     /// Whether the rest of the body cannot be discarded, so that a refusal must end the connection.
     ///
-    /// A client that expects `100 Continue` and gets another response may send the body or not.
+    /// A client that expects `100 Continue` and gets another response may send the body or not. After an
+    /// early response, HAProxy drops the body and reuses the connection, so discarding the missing bytes
+    /// would cut off the start of another client's request.
     var isUnreadable: Bool {
-        !hasHead || surplus < -Self.discardedBytesMax || surplus < 0 && head.expectation != .none
+        !hasHead || surplus < -Self.discardedBytesMax
+            || surplus < 0 && (head.expectation != .none || head.isRelayed)
     }
 
     /// A part of the head, without a copy.

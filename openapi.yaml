@@ -446,7 +446,7 @@ paths:
         - $ref: '#/components/parameters/Start'
         - $ref: '#/components/parameters/End'
         - { name: all, in: query, description: Allows ranges that may cover all keys. It must not be empty., schema: { type: boolean, default: false } }
-        - { name: partial, in: query, description: Allows a prefix that ends within a name. It must not be empty., schema: { type: boolean, default: false } }
+        - { name: partial, in: query, description: Allows a prefix that is not a name followed by a separator. It must not be empty., schema: { type: boolean, default: false } }
         - $ref: '#/components/parameters/IdempotencyKey'
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
@@ -2766,8 +2766,8 @@ components:
     Partial:
       type: boolean
       description: >-
-        Allows a prefix that does not end in a separator, which is any ASCII character except a letter or digit. Without
-        it, such a prefix fails with `400` `partial_prefix`.
+        Allows a prefix that is not a name followed by a separator, which is any ASCII character except a letter, a
+        digit or `*`. Without it, such a prefix fails with `400` `partial_prefix`.
     Revert:
       type: object
       description: Requires either `key` or `prefix`, and either `to` or `afterDelete`.
@@ -3306,7 +3306,7 @@ components:
             required: [code, message]
             additionalProperties: true
             properties:
-              code: { type: string, x-extensible-enum: [even_voters, member_down, member_not_started, learner_behind, member_outdated, format_held_back, removed, member_stuck, leader_unreachable, writes_stalled, behind, not_admitted, duplicate_node, other_cluster, outdated_disk, damaged, wiped, wrong_state, disk_full, disk_failed, store_full, less_protected, tokens_differ, tokens_reload_failed, past_limits_differ, past_exceeds_disk, past_exceeds_memory, past_shortened, versions_dropped, no_leader, majority_lost, states_differ, link_down, handshake_refused, slow_disk, far_leader, clock_skew, store_near_limit, quota_near_limit, connections_near_limit, idempotency_near_limit, certificate_expires, no_admin_token, cpu_throttled] }
+              code: { type: string, x-extensible-enum: [even_voters, member_down, member_not_started, learner_behind, member_outdated, format_held_back, removed, member_stuck, leader_unreachable, writes_stalled, behind, not_admitted, duplicate_node, other_cluster, outdated_disk, damaged, wiped, wrong_state, disk_full, disk_failed, store_full, less_protected, clients_refused, tokens_differ, tokens_reload_failed, past_limits_differ, past_exceeds_disk, past_exceeds_memory, past_shortened, versions_dropped, no_leader, majority_lost, states_differ, link_down, handshake_refused, slow_disk, far_leader, clock_skew, store_near_limit, quota_near_limit, connections_near_limit, idempotency_near_limit, certificate_expires, no_admin_token, cpu_throttled] }
               severity: { type: string, x-extensible-enum: [critical, warning, notice] }
               member: { type: integer, format: int64 }
               message: { type: string }

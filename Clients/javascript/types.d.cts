@@ -268,6 +268,8 @@ export class Rast {
   /** Adds to a 64-bit counter atomically, and returns the sum. Beyond `Number.MAX_SAFE_INTEGER`, that is a bigint. */
   add(key: string, amount?: number, options?: AddOptions): Promise<number>;
   add(key: string, amount?: number | bigint, options?: AddOptions): Promise<number | bigint>;
+  /** Gives a key a new TTL, keeps its value, and returns its revision. An absent key throws `key_not_found`. */
+  expire(key: string, ttl: string | number, options?: DeleteOptions): Promise<number>;
   /**
    * Replaces a text value, or null for an absent key, with the result of `change`, and returns that result. If another
    * client writes the key meanwhile, `change` is called again. The key keeps its TTL or lease, and its content type.

@@ -72,6 +72,14 @@ export class Rast extends Settings {
     return (await writeKey(this.#cluster, 'add', key, { query, timeoutMs, signal })).value;
   }
 
+  /** @param {string} key @param {string | number} ttl @param {import('../types.cjs').DeleteOptions} options */
+  async expire(key, ttl, options = {}) {
+    checkType('ttl', ttl, 'string', 'number');
+    checkOptions(options, 'ifRevision', 'timeoutMs', 'signal');
+    const query = { ttl: `${checkedTtl({ ttl })}` };
+    return (await writeKey(this.#cluster, 'expire', key, { ...options, query })).revision;
+  }
+
   /**
    * @template {Value} Result
    * @param {string} key @param {(value: string | null) => Result | Promise<Result>} change @param {CallOptions} options

@@ -42,6 +42,17 @@ def counters_have_64_bits(site, rast):
         rast.delete(key)
 
 
+def expire_renews_the_ttl_and_keeps_the_value(site, rast):
+    for key in ["session", "."]:
+        first = rast.put(key, "ada", ttl="1m")
+        revision = rast.expire(key, 3600)
+        entry = rast.entry(key)
+        equal((entry["value"], entry["revision"], entry["ttl"] > 3000), ("ada", revision, True))
+        rast.start("expire", key, "1m", if_revision=first).fails("condition_failed")
+        rast.delete(key)
+        rast.start("expire", key, "1m").fails("key_not_found")
+
+
 def conditions_use_the_revision_of_the_key(site, rast):
     for key in ["swap", ".."]:
         revision = rast.put(key, "1", ttl="1h", if_revision=0)
@@ -195,6 +206,9 @@ def credential_files_are_pem_and_a_missing_one_is_not_named(site, rast):
     for content in [b"", ssl.PEM_cert_to_DER_cert(text)]:
         file.write_bytes(content)
         assert "is not PEM" in rast.start("connect", cacert=str(file)).result()["text"]
+    for bundle in [text + "  " + text.replace("\n", "\n  "), text.rstrip() + text, text.replace("\n", "\r")]:
+        file.write_bytes(bundle.encode())
+        assert "is indented or joined" in rast.start("connect", cacert=str(file)).result()["text"]
     for option in ["token_file", "cacert", "cert"]:
         message = rast.start("connect", **{option: str(site.folder / "s3cret.pem")}).result()["text"]
         assert "does not exist" in message and "s3cret" not in message, message
@@ -389,7 +403,7 @@ ALL = [
     wrong_transaction_fields_send_nothing, transactions_accept_every_field,
     endpoints_are_completed_or_refused, token_files_are_read_as_editors_save_them, connections_are_reused,
     a_lost_response_does_not_repeat_a_write, errors_say_whether_a_write_may_be_applied,
-    watch_events_name_their_author,
+    watch_events_name_their_author, expire_renews_the_ttl_and_keeps_the_value,
     a_watch_resumes_after_its_last_complete_event, locks_exclude_the_command_and_report_their_loss,
     a_registration_returns_but_overwrites_nobody, a_repeat_of_a_write_with_a_large_response_is_not_applied,
     a_prefix_that_ends_within_a_name_deletes_only_on_request, credential_files_are_pem_and_a_missing_one_is_not_named,

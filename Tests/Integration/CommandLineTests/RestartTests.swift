@@ -55,18 +55,17 @@ extension CLI {
             try withProgramShell { shell, cluster in
                 try shell.run("put e/a 1; put f/b 2; put g/a 3; \(Self.server)")
                 let restart = "--upper --restart --settle 0s"
-                try shell.start("rast exec e/ f/ g/ \(restart) -- sh server", until: "ready")
+                try shell.start("rast exec f/ e/ g/ \(restart) -- sh server", until: "ready")
                 try shell.start(
                     "rast exec f/ \(restart) --no-fail-if-empty -- sh -c 'echo [$B]; exec sleep 99'",
                     until: "[2]")
                 try shell.start("rast watch e/ -- cat", until: "e/a")
                 try shell.run(
                     #"""
-                    rast delete g/a; await grep 'all keys with the prefix "g/"' output-0
-                    put g/c 3; await grep 12 starts
+                    rast delete g/a; await grep 12 starts
                     rast delete --prefix f/; await grep 'all keys with the prefix "f/"' output-0
                     await grep -F '[]' output-1
-                    put f/b 2; await eval '[ $(grep -c "receiving updates" output-0) = 2 ]'
+                    put f/b 2; await eval '[ $(grep -c "receiving updates" output-0) = 1 ]'
                     put e/A 4; await grep 'both become' output-0
                     """#)
                 cluster.kill(1)
@@ -76,8 +75,8 @@ extension CLI {
                     #"""
                     await grep 'different cluster' output-0; await grep 'no matching keys' output-2
                     put e/a other; await grep '"other"' output-2; test $(grep -cF '{}' output-2) = 0
-                    put f/b 2; put g/c 3; put e/a 1
-                    await eval '[ $(grep -c "receiving updates" output-0) = 3 ]'
+                    put f/b 2; put e/a 1
+                    await eval '[ $(grep -c "receiving updates" output-0) = 2 ]'
                     put e/a 5; await grep 52 starts; cat starts
                     """#)
                 #expect(starts == "32\n12\n52\n")

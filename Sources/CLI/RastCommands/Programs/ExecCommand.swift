@@ -14,8 +14,8 @@ struct ExecCommand: ParsableCommand {
         discussion: """
             Each key under PREFIX becomes an environment variable, with the prefix removed from its name. \
             Keys override inherited variables, and values are never interpreted by a shell. Invalid \
-            variables and protected names such as PATH or LD_PRELOAD are skipped with a warning. If a prefix \
-            sets no variable, the command is not started. Signals are forwarded to the command.
+            variables and protected names such as PATH or LD_PRELOAD are skipped with a warning. If the \
+            first prefix sets no variable, the command is not started. Signals are forwarded to it.
 
             With --restart, the command is restarted when its values change, and keeps running during \
             cluster outages. Add --one-at-a-time for a rolling restart that stops if an instance fails.
@@ -117,10 +117,10 @@ struct ExecCommand: ParsableCommand {
                 (keys, variables) = kept
                 isFallback = true
             }
-            if !allowsEmpty, let index = variables.emptyPrefix {
-                let lacking = keys.ranges[index].isEmpty ? "keys" : "usable variables"
+            if !allowsEmpty, variables.isBaseEmpty {
+                let lacking = keys.ranges[0].isEmpty ? "keys" : "usable variables"
                 throw CommandError(
-                    description: EmptyPrefixOption.problem(of: prefixes[index], lacking: lacking),
+                    description: EmptyPrefixOption.problem(of: prefixes[0], lacking: lacking),
                     exitStatus: 1)
             }
             if !isFallback { try turns?.begin(mayLackLeader: file != nil || read.consistency == .local) }

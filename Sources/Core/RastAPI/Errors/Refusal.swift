@@ -162,17 +162,15 @@ public struct Refusal: Error, Equatable, Sendable {
         )
     }
 
-    /// Refuses a prefix such as `tenants/1`, which would also affect `tenants/10/`.
+    /// Refuses a prefix with a `PrefixFlaw`, such as `tenants/1`, which would also affect `tenants/10/`.
     ///
-    /// Only the text is checked, and not the store, so that a script fails on its first run. Callers have
-    /// their own rule for an empty prefix. `option` is how this request allows a partial prefix.
+    /// Callers have their own rule for an empty prefix. `option` is how this request allows a partial prefix.
     public static func requireSeparator(endingPrefix prefix: [UInt8], or option: String) throws(Refusal) {
-        if prefix.isEmpty || Notation.endsInSeparator(prefix) { return }
+        guard let flaw = PrefixFlaw(of: prefix) else { return }
         let text = (prefix.count > 128 ? "…" : "") + String(decoding: prefix.suffix(128), as: UTF8.self)
         throw Refusal(
             400, .partialPrefix,
-            "The prefix \"\(text)\" also matches longer names. End it with a separator, as in \"\(text)/\", "
-                + "or add \(option). Nothing was changed.")
+            flaw.explanation(of: "\"\(text)\"", consent: option) + " Nothing was changed.")
     }
 
     /// A range delete or a transaction would change too many keys.

@@ -162,8 +162,9 @@ extension ResponseWriter {
     public func appendStoreFull(bytes: UInt64, bytesMax: UInt64, to out: inout [UInt8]) -> Int {
         let detail = """
             This write does not fit into the store, which uses \(readable(bytes: bytes)) of its limit of \
-            \(readable(bytes: bytesMax)); nothing was applied. `rast usage` shows the largest folders. \
-            Delete keys, revoke leases, or raise --max-store-bytes on nodes that have more memory.
+            \(readable(bytes: bytesMax)); nothing was applied. Keys with their own TTL may fill only 7/8 of \
+            the limit. `rast usage` shows the largest folders, and `rast quota set` limits one. Delete keys, \
+            revoke leases, or raise --max-store-bytes on nodes that have more memory.
             """
         return appendProblem(Refusal(507, .storeFull, detail), to: &out) {
             $0.field("memoryBytes", bytes)

@@ -7,6 +7,8 @@ internal import RastKeyValue
 enum GrowingKeys {
     /// Only the key of a put, if the write is one.
     case ownKey
+    /// The key of a put that sets a TTL, or may keep one.
+    case ownKeyWithTTL
     case of(Transaction)
     /// Only a trial finds them.
     case unknown
@@ -63,7 +65,7 @@ struct QuotaLedger: Sendable {
         guard hasQuotas, bytes > 0 else { return [] }
         var charges: [Charge] = []
         switch keys {
-        case .ownKey: quotas.forEach(covering: key) { charges.append(($0, bytes)) }
+        case .ownKey, .ownKeyWithTTL: quotas.forEach(covering: key) { charges.append(($0, bytes)) }
         // This never fits. An estimate would make the writes to all quotas need trials until it is applied.
         case .unknown: charges = quotas.all.map { ($0, $0.bytes + 1) }
         case .of(let transaction):

@@ -105,8 +105,8 @@ extension OperatorEvent {
         case .storeFull(let bytes, let bytesMax):
             """
             the store is full: it uses \(readable(bytes: bytes)) of its limit of \
-            \(readable(bytes: bytesMax)). Writes that add to it are refused with 507; reads and deletes \
-            continue
+            \(readable(bytes: bytesMax)), of which keys with their own TTL may fill 7/8. Writes that do not \
+            fit are refused with 507; reads and deletes continue
             """
         default: "the store is no longer full: all writes are accepted"
         }

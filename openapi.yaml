@@ -2440,7 +2440,8 @@ components:
       description: >-
         The write had no effect. Reads continue. `disk_full`: the disk is full, and deletes continue from its reserve.
         `store_full`: the store has reached its memory limit (`--max-store-bytes`). It uses `memoryBytes` of
-        `maxBytes`, and still accepts writes that do not enlarge it. `GET /usage` shows the largest folders.
+        `maxBytes`, and still accepts writes that do not enlarge it. Keys with their own TTL may fill only 7/8 of
+        `maxBytes`. `GET /usage` shows the largest folders.
         `quota_exceeded`: the same for the quota that `detail` names.
       content:
         application/problem+json:

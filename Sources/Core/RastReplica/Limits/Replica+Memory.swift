@@ -89,7 +89,7 @@ extension Replica {
         if idempotencyKey?.largeBytesMax ?? 0 > 0 { storeLimit.lastLargeReply = index }
         let large = storeLimit.proposedLargeBytes(in: store)
         let taken = storeLimit.countedBytes(of: store, addedReplyBytes: large) + proposedGrowthBytes
-        let fits = growth.bytes == 0 || taken + growth.bytes <= storeLimit.bytesMax || isHarmless
+        let fits = growth.bytes == 0 || isHarmless || storeLimit.hasRoom(for: keys, upTo: taken + growth.bytes)
         let replyFits =
             idempotencyKey.map {
                 storeLimit.admits(
@@ -114,9 +114,12 @@ extension Replica {
             gauges.quotaRefusal = (use, now)
             return .quotaExceeded(use)
         }
-        guard fits || storeLimit.admits(after, insteadOf: before, digitBytes: growth.digitBytes) else {
+        let digits = growth.digitBytes
+        let hasTTL = !fits && keys.enlargeKeysWithTTL(key, from: before, to: after, digitBytes: digits)
+        let reserve = hasTTL ? storeLimit.reserveBytes : 0
+        guard fits || storeLimit.admits(after, insteadOf: before, digitBytes: digits, leaving: reserve) else {
             let bytesMax = storeLimit.bytesMax
-            if storeLimit.warnings.refuse(growth.bytes, beside: storeBytesTaken, of: bytesMax) {
+            if storeLimit.warnings.refuse(growth.bytes + reserve, beside: storeBytesTaken, of: bytesMax) {
                 let bytes = storeLimit.countedBytes(of: store)
                 effects.append(.report(.storeFull(bytes: bytes, bytesMax: bytesMax)))
             }

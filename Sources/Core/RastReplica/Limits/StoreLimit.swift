@@ -88,11 +88,13 @@ struct StoreLimit: Sendable {
     }
 
     /// Whether a write may change the keys and leases in this way. `digitBytes` is from its ``StoreGrowth``.
-    mutating func admits(_ after: borrowing Store, insteadOf before: borrowing Store, digitBytes: Int) -> Bool
-    {
+    /// The write must leave `reserve` bytes of the limit free.
+    mutating func admits(
+        _ after: borrowing Store, insteadOf before: borrowing Store, digitBytes: Int, leaving reserve: Int
+    ) -> Bool {
         leastDataBytes = min(leastDataBytes, before.dataMemoryBytes)
         let added = after.dataMemoryBytes - before.dataMemoryBytes
-        if added <= 0 || countedBytes(of: before) + added <= bytesMax { return true }
+        if added <= 0 || countedBytes(of: before) + added <= bytesMax - reserve { return true }
         return added <= digitBytes && after.count <= before.count
             && after.dataMemoryBytes - Self.digitBytesMax <= max(bytesMax, leastDataBytes)
     }

@@ -14,7 +14,8 @@ extension Replica {
         let growth = StoreGrowth(
             keyCount: key.count, contentTypeCount: contentType.count, valueCount: value.count,
             lifetime: lifetime, idempotencyKey: idempotencyKey)
-        let place = place(growth, replacing: key, idempotencyKey, for: ticket, until: deadline) {
+        let keys = GrowingKeys(lifetime)
+        let place = place(growth, replacing: key, keys: keys, idempotencyKey, for: ticket, until: deadline) {
             Command.appendPut(
                 key: key, value: value, contentType: contentType, precondition: precondition,
                 lifetime: lifetime, idempotencyKey: idempotencyKey, at: $0, to: &$1)
@@ -226,7 +227,7 @@ extension Replica {
         }
         // Most writes fit. This test of plain fields saves them a call that copies the whole replica.
         let taken = store.memoryBytes + max(waiting.growthBytes, proposalBytes)
-        if growth.answerBytes > 0 || taken + growth.bytes > storeLimit.bytesMax
+        if growth.answerBytes > 0 || taken + growth.bytes > storeLimit.bytesMaxWithTTL
             || storeLimit.quotas.mayLimitWrites(in: raft.term),
             let failure = checkMemory(for: growth, replacing: key, keys, idempotencyKey, encode)
         {

@@ -80,5 +80,6 @@ extension Checkers {
             process.leaderProgress.hasBegun
         else { return }
         oracle.model.storeLimits[entry] = (storeBytesMax, replyBytes)
+        oracle.model.ttlShare.admissions[entry] = (storeBytesMax, process.replica.store.records)
     }
 }

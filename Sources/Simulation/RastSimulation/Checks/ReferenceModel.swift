@@ -43,6 +43,7 @@ struct ReferenceModel {
     private(set) var revocations: [String: Revision] = [:]
     /// The limits of the store and of its replies under which entries were admitted.
     var storeLimits: [EntryID: (store: Int, replies: Int)] = [:]
+    var ttlShare = TTLShareCheck()
     /// The first contradiction within the committed log.
     private(set) var problem: String?
     /// The keys of the list workload, since each of these revisions.
@@ -119,6 +120,7 @@ struct ReferenceModel {
         revisionTimes[store.revision] = store.clusterTime
         revisionFormats[store.revision] = store.format
         problem = problem ?? QuotaCheck.problem(with: entry, from: before, to: store)
+        problem = problem ?? ttlShare.problem(with: entry, from: before, to: store)
         if VersionModel.isImport(command) { return followImport() }
         var found: [KeyChange] = []
         var (count, created) = (0, 0)

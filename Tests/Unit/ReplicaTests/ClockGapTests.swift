@@ -44,6 +44,26 @@ struct ClockGapTests {
         }
     }
 
+    @Test(
+        "an idle leader records the cluster time every 5 s, or less often if the first expiry is far away",
+        arguments: [([], 0), ([400], 26), ([3_200], 4), ([259_200], 2), ([259_200, 400], 26)]
+            as [([UInt64], UInt64)])
+    func idleStamps(ttlSeconds: [UInt64], entries: UInt64) {
+        var member = Member(1, of: [1])
+        member.elect()
+        member.advance(2_000)
+        for seconds in ttlSeconds {
+            let key = Array("\(seconds)".utf8)
+            member.replica.put(
+                key: key.span, value: key.span, contentType: key.span, precondition: .none,
+                lifetime: .ttl(milliseconds: seconds * 1_000), for: Ticket(1), until: member.later(1_000))
+        }
+        member.endIteration()
+        let before = member.replica.raft.log.lastIndex
+        for _ in 0..<1_330 { member.jump(80) }
+        #expect(member.replica.raft.log.lastIndex - before == entries)
+    }
+
     @Test("after a suspension, neither earlier heartbeats nor waiting ones make a state fresh")
     func suspension() {
         var network = TestNetwork(3)

@@ -66,9 +66,16 @@ extension Replica {
 
     /// The maximum number of leases in one expiry entry.
     private static let expiredMax = 2_000
-    /// The maximum time between cluster time stamps in the log while keys can expire, in milliseconds. A new
-    /// leader continues from the last one.
-    private static let stampInterval: UInt64 = 5_000
+
+    /// The cluster time at which an idle leader writes its next stamp, if the first key expires at `expiry`.
+    ///
+    /// After a crash, the next leader continues from the last stamp, so keys expire late by the time since
+    /// then. That is at most 5 s, or 1 % of the time that the first of them had left, up to a minute.
+    private func nextStamp(before expiry: ClusterTime) -> UInt64 {
+        let last = store.clusterTime.milliseconds
+        let left = expiry.milliseconds - min(last, expiry.milliseconds)
+        return last + min(max(left / 100, 5_000), 60_000)
+    }
 
     /// Proposes an entry that ends expired leases and keys. Only one is in progress at a time.
     mutating func proposeExpiry() {
@@ -82,7 +89,7 @@ extension Replica {
         let nextExpiry = store.nextExpiry
         let isKeyDue = nextExpiry.map { $0 <= time } ?? false
         guard isLeaseDue || isKeyDue else {
-            if nextExpiry != nil, time.milliseconds >= store.clusterTime.milliseconds + Self.stampInterval,
+            if let nextExpiry, time.milliseconds >= nextStamp(before: nextExpiry),
                 applied == raft.log.lastIndex, let place = proposeEntry()
             {
                 append(at: place) { Command.appendNone(at: $0, to: &$1) }

@@ -128,6 +128,7 @@ struct ServeCommand: ParsableCommand {
         let configuration = try checked()
         let form = try checkedLogFormat()
         try configuration.checkListenName()
+        try configuration.checkVersionBudget()
         if check {
             for warning in try checkCredentials(of: configuration) { printError("warning: \(warning)") }
             return

@@ -85,9 +85,7 @@ extension Node {
                 isSecure: configuration.advertise.isSecure)
         }
         configuration.process.ioThreads = configuration.ioThreadCount
-        configuration.fitMemory(
-            threads: threads + configuration.ioThreadCount + min(1, configuration.ioThreadCount)
-                + (configuration.security.isActive ? securityThreads : 0), log)
+        configuration.fitMemory(threads: threadCount(for: configuration), log)
         fitDescriptorLimit(&configuration, mayRaise: embedding == nil, log)
         let source: ConnectionSource
         do throws(SystemError) {
@@ -239,6 +237,11 @@ extension Node {
     private static let threads = 10
     /// Further ones for handshakes, credentials and the audit log.
     private static let securityThreads = 4
+
+    static func threadCount(for configuration: NodeConfiguration) -> Int {
+        threads + configuration.ioThreadCount + min(1, configuration.ioThreadCount)
+            + (configuration.security.isActive ? securityThreads : 0)
+    }
 
     /// Raises the soft limit of descriptors, which is often far below the hard one. If that is too low, fewer
     /// connections are served: it would be worse if a log file could not be opened.

@@ -181,22 +181,22 @@ extension Journal {
             space.failure = nil
             return
         }
-        guard !spare.isInFlight, spare.prepared < settings.segmentBytes, mayGrowSpare else { return }
+        // On a full disk, the spare has the only space for deletes, and its growth shows that space is free.
+        let fullBytes = isFull ? settings.segmentBytes : segmentBytes
+        guard !spare.isInFlight, spare.prepared < fullBytes, mayGrowSpare else { return }
         if space.isReserved {
             space.reserveForLog -= settings.prepareBytes
-            let size = min(spare.prepared + settings.prepareBytes, settings.segmentBytes)
+            let size = min(spare.prepared + settings.prepareBytes, fullBytes)
             return prepareSpare(upTo: size, into: &operations)
         }
         // The spare is late if its prepared share is less than the filled share of the active segment.
-        let isLate =
-            Double(spare.prepared) * Double(active.bytes)
-            < Double(active.end) * Double(settings.segmentBytes)
+        let isLate = Double(spare.prepared) * Double(active.bytes) < Double(active.end) * Double(fullBytes)
         // Between large batches, only as much is allocated as they need. Small ones may follow. But only
         // a success shows that a full disk has space again.
         guard isLate || batches.inFlight == 0 && (!hasLargeBatches || space.failure != nil) else { return }
         let step = hasLargeBatches ? UInt64(batches.recentBytes) * Self.batchesPerAllocation : 0
         let bytes = max(step - step % UInt64(pageBytes), settings.prepareBytes)
-        prepareSpare(upTo: min(spare.prepared + bytes, settings.segmentBytes), into: &operations)
+        prepareSpare(upTo: min(spare.prepared + bytes, fullBytes), into: &operations)
     }
 
     /// Whether zeros would cost more than they save in the syncs of such batches (architecture.md).

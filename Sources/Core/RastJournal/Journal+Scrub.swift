@@ -16,7 +16,7 @@ extension Journal {
         queue.operations.first.map { $0.id > operation } ?? true
     }
 
-    var isCleanupComplete: Bool { cleanup.steps.isEmpty && !cleanup.isInFlight }
+    public var isCleanupComplete: Bool { cleanup.steps.isEmpty && !cleanup.isInFlight }
 
     /// A number that changes when existing bytes of the file are written again; nil if it is not in use.
     func version(of file: File, _ scrubbed: ScrubbedSnapshot?) -> UInt64? {

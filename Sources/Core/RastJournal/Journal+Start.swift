@@ -126,7 +126,7 @@ extension Journal {
         files.segments.append(
             SegmentSummary(
                 number: number, base: base.index, bytes: end, fileBytes: size,
-                reusableBytes: size <= settings.segmentBytes ? size : nil))
+                reusableBytes: size <= reusableSizeMax ? size : nil))
         files.spare = nil
         batches.recordedDurable = max(batches.recordedDurable, durable)
     }

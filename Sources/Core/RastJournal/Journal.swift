@@ -69,6 +69,8 @@ public struct Journal: Sendable {
         var active: ActiveSegment?
         var spare: Spare?
         var pool = SparePool()
+        /// See ``Journal/limitSegments(to:)``.
+        var segmentBytesMax = UInt64.max
     }
 
     struct ActiveSegment: Sendable {
@@ -209,7 +211,7 @@ extension Journal {
 }
 
 public struct JournalSettings: Hashable, Sendable {
-    /// The size of a segment that is prepared ahead of use.
+    /// The size of a segment that is prepared ahead of use, unless the owner limits it.
     public var segmentBytes: UInt64 = 64 << 20
     /// The size of the segment that a start opens. It is small, so that the node is ready soon.
     public var firstSegmentBytes: UInt64 = 4 << 20

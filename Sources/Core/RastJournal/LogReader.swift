@@ -1,4 +1,4 @@
-// Reads a log file in parts of 1 MiB, so that recovery never holds a whole segment in memory.
+// Reads a log file in parts, so that recovery never holds a large segment in memory.
 internal import RastWire
 
 /// A log file with a buffer for the part that was read last.
@@ -8,7 +8,7 @@ struct LogReader<Source: Storage> {
     /// The size of the file.
     let end: UInt64
     /// The minimum number of bytes that are read at a time.
-    private let readBytes = 1 << 20
+    var readBytes = 1 << 20
     private(set) var bytes: [UInt8] = []
     /// The offset of `bytes` in the file.
     private var base: UInt64 = 0

@@ -83,6 +83,8 @@ extension LogRecovery {
         }
         if let end = directory.end, end.segment == number { durable = max(durable, end.batch) }
         var reader = LogReader(storage, .segment(number), end: bytes)
+        // The unused end of the last segment is searched twice. A small segment then stays in the buffer.
+        if limit == nil, bytes <= JournalSettings().firstSegmentBytes { reader.readBytes = Int(bytes) }
         let next = directory.segments.dropFirst(position + 1).first
         // Without the next header, the last valid batch of this segment is not known.
         let isFollowed = next?.number == number + 1 && next?.head != nil

@@ -22,7 +22,8 @@ public struct Shutdown {
         case endingWaits(until: UInt64, read: SlotToken?)
         /// No request is taken any more. Those in flight may finish until this moment.
         case draining(until: UInt64)
-        /// Deleted files are written again from memory, which is about to be lost.
+        /// Deleted files are written again from memory, which is about to be lost. A small store also takes a
+        /// snapshot if that shortens the next start.
         case securingFiles(until: UInt64)
         /// The journal writes its last batch.
         case closingJournal(until: UInt64)
@@ -225,6 +226,7 @@ public struct Shutdown {
         let until = isSaving ? now + ShutdownTimes.drain : until
         stage = .securingFiles(until: until)
         if service.isSecuringFiles, now < until { return }
+        if now + ShutdownTimes.afterSnapshot < until, service.shortenLog() { return }
         stage = .closingJournal(until: now < until ? max(until, now + ShutdownTimes.journal) : until)
         service.stopJournal()
     }

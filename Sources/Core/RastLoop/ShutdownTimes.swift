@@ -10,6 +10,8 @@ enum ShutdownTimes {
     static let drain = Interval.milliseconds(5_000)
     /// Streams end at least this long before that limit, so that their last events arrive.
     static let streams = Interval.milliseconds(2_500)
+    /// A snapshot that only shortens the next start is given up this long before that limit.
+    static let afterSnapshot = Interval.milliseconds(3_000)
     /// The journal gets at least this time to close.
     static let journal = Interval.milliseconds(1_000)
     /// The connection that was accepted last gets this time to send its request.

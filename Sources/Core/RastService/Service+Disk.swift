@@ -83,12 +83,14 @@ extension Service {
         case .snapshotChunk(let bytes, let id, let offset, let peer):
             replica.loadedChunk(bytes, of: id, offset: offset, for: peer)
         case .snapshotTaken(let id, let sum, let bytes):
+            noteSnapshotEnded()
             pins.endSnapshot()
             replica.snapshotTaken(id, sum: sum, bytes: bytes)
         case .snapshotFailed(let id, let reason):
             log(
                 .error,
                 "the snapshot at \(id) could not be written (\(reason)); the log grows until one can be")
+            noteSnapshotEnded()
             pins.endSnapshot()
             replica.snapshotFailed(id)
         case .opened(let opened, let reason):

@@ -27,6 +27,7 @@ extension Service {
     /// Has the replica decide. The simulator checks ``effects`` before they are carried out.
     public mutating func decide() {
         reportDiskSpace()
+        reviewLogSize()
         scrub()
         erasePurgedValues()
         continueQueue()
@@ -53,9 +54,6 @@ extension Service {
         publish()
     }
 
-    /// A full disk keeps no part of the log for peers.
-    private var logTailBytes: UInt64 { journal.isFull ? 0 : settings.logTailBytes }
-
     private mutating func carryOut(_ effect: consuming Effect) {
         switch consume effect {
         case .replied(let ticket, let reply, let revision):
@@ -81,6 +79,7 @@ extension Service {
             guard !extents.isEmpty else { return replica.notLoaded(for: peer) }
             tasks.append(.readEntries(extents, after: after, for: peer))
         case .takeSnapshot(let metadata, let store):
+            noteSnapshotBegan()
             pins.beginSnapshot(of: store)
             tasks.append(.writeSnapshot(metadata, store, headroom: journal.headroom))
         case .snapshotted(let ticket, let snapshot):
@@ -90,7 +89,7 @@ extension Service {
                 .snapshotStored(index: snapshot.id.index.rawValue, bytes: snapshot.bytes),
                 to: SlotToken(rawValue: ticket.rawValue))
         case .compact(let id):
-            journal.compact(to: id, keepingBytes: logTailBytes, into: &operations)
+            journal.compact(to: id, keepingBytes: logTailBytes(behind: id.index), into: &operations)
         case .loadChunk(let id, let offset, let count, let peer):
             tasks.append(.readChunk(id, offset: offset, count: count, for: peer))
         case .receiveChunk(let bytes, let offset, let isLast):
@@ -100,7 +99,7 @@ extension Service {
         case .openSnapshot: tasks.append(.openSnapshot)
         case .installSnapshot(let id, let discardsLog, let write):
             journal.install(
-                id, discardsLog: discardsLog, write: write, keepingBytes: logTailBytes,
+                id, discardsLog: discardsLog, write: write, keepingBytes: logTailBytes(behind: id.index),
                 into: &operations)
         case .release(let store): tasks.append(.release(store))
         case .rejoined(let hardState):

@@ -51,6 +51,7 @@ public struct Service: ~Copyable {
     /// The last time at which this node had no leader, and too many of its peers were stopped for a quorum.
     var quorumStoppedAt = Instant(nanoseconds: 0)
     var diskSpace: DiskSpaceRecord
+    var logSize = LogSizeRecord()
     var forwards = PendingForwards()
     var receivedForwards = ReceivedForwards()
     /// As an existential, it also keeps the compiler's ownership checks from counting all fields at each use.
@@ -179,6 +180,11 @@ public struct ServiceSettings: Sendable {
     public var frontendCount = 1
     /// The part of the log that stays for peers that are a little behind, though a snapshot covers it.
     public var logTailBytes: UInt64 = 0
+    /// Whether that size, and the journal's segment size, are only upper limits (decision 26).
+    public var scalesLogTail = false
+    public var scalesSegments = false
+    /// The least log for an early snapshot; nil for none. See ``EarlySnapshots``.
+    public var earlySnapshotBytes: Int?
     /// The least disk space that is kept free for the next snapshot.
     public var diskReserveBytes: UInt64 = 0
     /// The most bytes of entries that are read for a peer at a time.

@@ -49,7 +49,7 @@ extension Failures {
         func fileSizeLimit() throws {
             try withCluster(of: 1, isStarted: false) { cluster in
                 let script = "ulimit -f 20000; exec \"$@\""
-                try cluster.start(1, under: "bash", ["-c", script, "bash"])
+                try cluster.start(1, under: "bash", ["-c", script, "bash"], ["--segment-size", "64MiB"])
                 try cluster.ready()
                 let isRefused = Clock.poll(seconds: 60) { put(cluster, "large", 1 << 20) == 507 }
                 try #require(isRefused)

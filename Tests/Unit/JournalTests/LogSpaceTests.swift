@@ -43,6 +43,34 @@ struct LogSpaceTests {
         #expect((256 << 10...320 << 10).contains(try segmentBytes(member)))
     }
 
+    @Test("new segments follow the limit, and reuse keeps no files of a former size")
+    func segmentSizes() throws {
+        var settings = smallSettings()
+        settings.segmentBytes = 128 << 10
+        var member = try Member.started(settings: settings)
+        member.store(format: .newest)
+        for (limit, size) in [(0, 16), (500, 128), (20, 16), (40, 32)] as [(UInt64, UInt64)] {
+            member.journal.limitSegments(to: limit << 10)
+            // A large file that waits for reuse is written once more.
+            for round in 0..<6 {
+                for _ in 0..<32 {
+                    member.append(1)
+                    member.flush()
+                    for _ in 0..<3 {
+                        member.endIteration()
+                        member.drain()
+                    }
+                }
+                member.commit = UInt64(member.log.count)
+                if round < 5, limit > 0 { member.compact(to: member.commit) }
+            }
+            let sizes = try member.disk.logFiles().compactMap {
+                if case .segment = $0.file { $0.bytes >> 10 } else { nil }
+            }
+            #expect(sizes.allSatisfy { (size / 2...size).contains($0) }, "\(sizes) for \(size) KiB")
+        }
+    }
+
     @Test("on a full disk, the log takes the part of the reserve that the next snapshot does not need")
     func reserve() throws {
         func writes(spare: UInt64) throws -> Int {

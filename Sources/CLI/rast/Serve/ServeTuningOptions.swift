@@ -12,11 +12,14 @@ struct ServeTuningOptions: ParsableArguments {
     var heartbeat = Self.text(NodeConfiguration.Defaults.heartbeat)
     @Option(help: .time("A node starts an election after 1 to 2 times this long without a leader."))
     var electionTimeout = Self.text(NodeConfiguration.Defaults.electionTimeout)
-    @Option(help: .bytes("The size of each log file."))
-    var segmentSize = ByteCount(NodeConfiguration.Defaults.segmentBytes)
     @Option(
         help: .bytes(
-            "Take a snapshot after this much new log on disk. The default grows with the snapshot. "
+            "The size of each log file. The default is lower for a small store. "
+                + "(default: \(NodeConfiguration.Defaults.segmentBytes >> 20)MiB)"))
+    var segmentSize: ByteCount?
+    @Option(
+        help: .bytes(
+            "Take a snapshot after this much new log on disk. The default follows the size of the store. "
                 + "(default: \(NodeConfiguration.Defaults.snapshotBytes >> 20)MiB)"))
     var snapshotBytes: ByteCount?
     @Option(
@@ -24,8 +27,11 @@ struct ServeTuningOptions: ParsableArguments {
             "Take a snapshot after this many new entries. The default grows with the snapshot. "
                 + "(default: \(NodeConfiguration.Defaults.snapshotEntries))"))
     var snapshotEntries: Int?
-    @Option(help: .bytes("How much log to retain after a snapshot, for followers that are slightly behind."))
-    var logTail = ByteCount(NodeConfiguration.Defaults.logTailBytes)
+    @Option(
+        help: .bytes(
+            "How much log to retain after a snapshot, for followers that are slightly behind. The default is "
+                + "lower for a small store. (default: \(NodeConfiguration.Defaults.logTailBytes >> 20)MiB)"))
+    var logTail: ByteCount?
     @Option(
         help: .bytes(
             """
@@ -69,10 +75,10 @@ struct ServeTuningOptions: ParsableArguments {
         }
         configuration.headTime = try time(headTime, for: "--head-time")
         configuration.idleTime = try time(idleTime, for: "--idle-time")
-        configuration.segmentBytes = segmentSize.bytes
+        configuration.segmentBytes = segmentSize?.bytes
         configuration.snapshotBytes = snapshotBytes?.bytes
         configuration.snapshotEntries = snapshotEntries
-        configuration.logTailBytes = logTail.bytes
+        configuration.logTailBytes = logTail?.bytes
         configuration.diskReserveBytes = diskReserve.bytes
         configuration.scrubInterval = try checkedScrubInterval()
         configuration.store.historyEvents = historyEvents

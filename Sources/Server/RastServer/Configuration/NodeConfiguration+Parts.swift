@@ -68,7 +68,11 @@ extension NodeConfiguration {
     var serviceSettings: ServiceSettings {
         var settings = ServiceSettings()
         settings.frontendCount = 1 + ioThreadCount
-        settings.logTailBytes = UInt64(logTailBytes)
+        settings.logTailBytes = UInt64(logTailBytes ?? Defaults.logTailBytes)
+        (settings.scalesLogTail, settings.scalesSegments) = (logTailBytes == nil, segmentBytes == nil)
+        if snapshotBytes == nil, snapshotEntries == nil {
+            settings.earlySnapshotBytes = EarlySnapshots.defaultLogBytes
+        }
         settings.diskReserveBytes = UInt64(diskReserveBytes)
         settings.version = version
         settings.dataPath = data

@@ -37,13 +37,14 @@ public struct NodeConfiguration: Sendable {
     public var heartbeat = Defaults.heartbeat
     public var electionTimeout = Defaults.electionTimeout
     public var valueBytesMax = Defaults.valueBytesMax
-    public var segmentBytes = Defaults.segmentBytes
+    /// The size of a log file; nil: the default, or less for a short log.
+    public var segmentBytes: Int?
     /// A snapshot is taken after this many bytes or entries of the log; nil: the default, or more for a
     /// large snapshot.
     public var snapshotBytes: Int?
     public var snapshotEntries: Int?
-    /// The part of the log that stays though a snapshot covers it.
-    public var logTailBytes = Defaults.logTailBytes
+    /// The part of the log that stays though a snapshot covers it; nil: the default, or less for a short log.
+    public var logTailBytes: Int?
     /// The disk space that is kept free for the next snapshot. After a large snapshot it is more (rule 13).
     public var diskReserveBytes = Defaults.diskReserveBytes
     /// The time between two checks of all files; nil for none (rule 33).

@@ -224,7 +224,9 @@ extension Node {
     private static func journalSettings(_ configuration: NodeConfiguration) -> JournalSettings {
         var settings = JournalSettings()
         // Everything in segments is written in whole pages.
-        settings.segmentBytes = UInt64(configuration.segmentBytes - configuration.segmentBytes % pageBytes)
+        if let bytes = configuration.segmentBytes {
+            settings.segmentBytes = UInt64(bytes - bytes % pageBytes)
+        }
         settings.firstSegmentBytes = min(settings.firstSegmentBytes, settings.segmentBytes)
         // Enough for the log between two snapshots, with padding and the unused ends of segments.
         settings.reusableBytesMax = max(

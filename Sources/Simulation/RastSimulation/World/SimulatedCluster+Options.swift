@@ -33,6 +33,11 @@ extension SimulatedCluster {
     var serviceSettings: ServiceSettings {
         var settings = ServiceSettings()
         if !plan.isOperated { (settings.logTailBytes, settings.loadBytesMax) = (16 << 10, 32 << 10) }
+        // As without the flags, the log follows the size of the store.
+        if !plan.isOperated, plan.seed % 5 == 3 {
+            settings.earlySnapshotBytes = 64 << (10 + plan.seed / 5 % 3)
+            (settings.scalesSegments, settings.scalesLogTail, settings.logTailBytes) = (true, true, 128 << 10)
+        }
         return settings
     }
 

@@ -9,7 +9,7 @@ extension Command {
     /// ```
     /// - Parameters:
     ///   - lease: the requested id, 1 to 2^63−1; nil for any.
-    ///   - orNext: whether the next free id will do if `lease` is in use. It needs format 9.
+    ///   - orNext: whether the next free id will do if `lease` is in use.
     ///   - ttlMilliseconds: how long the lease lives without a keepalive.
     ///   - idempotencyKey: the idempotency key of this write.
     ///   - at: the leader's cluster time.

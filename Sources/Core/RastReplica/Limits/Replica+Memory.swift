@@ -89,7 +89,8 @@ extension Replica {
         if idempotencyKey?.largeBytesMax ?? 0 > 0 { storeLimit.lastLargeReply = index }
         let large = storeLimit.proposedLargeBytes(in: store)
         let taken = storeLimit.countedBytes(of: store, addedReplyBytes: large) + proposedGrowthBytes
-        let fits = growth.bytes == 0 || isHarmless || storeLimit.hasRoom(for: keys, upTo: taken + growth.bytes)
+        let fits =
+            growth.bytes == 0 || isHarmless || storeLimit.hasRoom(for: keys, upTo: taken + growth.bytes)
         let replyFits =
             idempotencyKey.map {
                 storeLimit.admits(

@@ -43,7 +43,7 @@ struct IdempotencyCheck {
             return "stores a reply of \(after.lastStoredReplyBytes) bytes"
         }
         // No client asks for the 16 MiB that any response may have.
-        if case .answerTooLarge = reply, after.format >= 10 { return "refuses \(once.key) for its response" }
+        if case .answerTooLarge = reply { return "refuses \(once.key) for its response" }
         if let problem = problem(withLargeReplyTo: once, reply, from: before, to: after) { return problem }
         // A key without a token is in the log as the client has sent it.
         let isSlotKey = once.key.hasPrefix("rast-slot:")

@@ -52,8 +52,6 @@ struct ReferenceModel {
     private var changes: [[KeyChange]] = [[], []]
     /// The cluster time of each revision.
     private(set) var revisionTimes: [Revision: ClusterTime] = [:]
-    /// The format in which each revision was written.
-    private(set) var revisionFormats: [Revision: UInt64] = [:]
     /// The revisions that imports have passed over.
     private var skippedRevisions: Set<Int> = []
     private var idempotency = IdempotencyCheck()
@@ -118,7 +116,6 @@ struct ReferenceModel {
         }
         guard store.revision > before.revision else { return }
         revisionTimes[store.revision] = store.clusterTime
-        revisionFormats[store.revision] = store.format
         problem = problem ?? QuotaCheck.problem(with: entry, from: before, to: store)
         problem = problem ?? ttlShare.problem(with: entry, from: before, to: store)
         if VersionModel.isImport(command) { return followImport() }

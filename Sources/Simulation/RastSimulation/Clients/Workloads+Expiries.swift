@@ -126,8 +126,7 @@ extension Workloads {
         case .putKeepingExpiry: due = (Array(client.changingValue.utf8), old?.expiry)
         case .count(let ttl, _):
             let count = old.flatMap { Int64(String(decoding: $0.value, as: UTF8.self)) } ?? 0
-            let isNewFormat = oracle.model.revisionFormats[revision] ?? 0 >= 10
-            let getsTTL = old == nil || isNewFormat && old?.expiry == KeyExpiry.none
+            let getsTTL = old?.expiry ?? .none == KeyExpiry.none
             due = (Array("\(count + 1)".utf8), getsTTL ? expiry(after: ttl) : old?.expiry)
         case .expire(let ttl, _): due = (old?.value, expiry(after: ttl))
         case .take(let amount):

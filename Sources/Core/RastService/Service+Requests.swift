@@ -129,7 +129,7 @@ extension Service {
     /// A write is applied.
     @inline(__always)
     mutating func replied(_ result: Reply, revision: Revision, to ticket: SlotToken) {
-        if case .transacted(let transaction) = result, transaction.answerBytes >= ServiceResult.largeBytes {
+        if result.answerBytes >= ServiceResult.largeBytes {
             return reply(pinning: .written(result, revision: revision), to: ticket)
         }
         reply(.written(result, revision: revision), to: ticket)

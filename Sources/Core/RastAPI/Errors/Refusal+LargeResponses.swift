@@ -9,7 +9,7 @@ extension Refusal {
             """
             The response would have \(readable(bytes: bytes)), but the cluster can keep only \
             \(readable(bytes: bytesMax)) for a retry. Nothing was changed. Ask for fewer keys at a time, or \
-            give the nodes more memory.
+            raise the nodes' memory and --max-store-bytes.
             """)
     }
 

@@ -127,8 +127,10 @@ extension Replica {
             return storeFullFailure
         }
         let reply = after.lastStoredReplyBytes
-        let added = reply + max(0, after.largeReplyBytes - before.largeReplyBytes)
-        if let idempotencyKey, reply > 0, !storeLimit.admits(reply: added, for: idempotencyKey, in: before) {
+        let addedLarge = max(0, after.largeReplyBytes - before.largeReplyBytes)
+        if let idempotencyKey, reply > 0,
+            !storeLimit.admits(reply: reply, for: idempotencyKey, in: before, plus: addedLarge)
+        {
             return .idempotencyFull
         }
         storeLimit.quotas.record(charges, at: index)

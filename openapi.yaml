@@ -910,6 +910,7 @@ paths:
         1,001st quota gets `422` `too_many_keys`.
       parameters: &quotaParameters
         - { name: prefix, in: query, required: true, schema: { type: string, minLength: 1, maxLength: 1024 }, example: data/ }
+        - { name: partial, in: query, description: 'Allows a new quota whose prefix ends in `*`, which is not a wildcard.', schema: { type: boolean, default: false } }
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
       requestBody:

@@ -51,9 +51,14 @@ function typedGrants() {
     return [{ prefix, exact: kind === 'key' || undefined, read: rights.includes('r'), write: rights.includes('w') }];
   });
 }
-/** The node refuses an empty prefix unless the request confirms it. */
-const typedConsent = () =>
-  !$('token-admin').checked && typedRows().some(({ kind }) => kind === 'all') ? { all: true } : {};
+/** The node refuses an empty prefix, and the folder `/`, unless the request confirms them. */
+function typedConsent() {
+  const rows = $('token-admin').checked ? [] : typedRows();
+  return {
+    ...(rows.some(({ kind }) => kind === 'all') ? { all: true } : {}),
+    ...(rows.some(({ name }) => /^\/+$/.test(name)) ? { partial: true } : {}),
+  };
+}
 
 /** Enables the fields that apply. The browser requires a name only in an enabled field. */
 function showGrantFields() {

@@ -81,7 +81,7 @@ async function planMove({ verb, from, isFolder }, to) {
   const transaction = {
     if: [...[source, ...targets].map(each => ({ ...each, revision: { le: revision } })),
       ...entries.map(({ key }) => ({ key, exists: true }))],
-    then: [...puts.map(put => ({ put })), ...(verb === 'move' ? [{ delete: source }] : [])],
+    then: [...puts.map(put => ({ put })), ...(verb === 'move' ? [{ delete: isFolder ? { ...source, partial: true } : source }] : [])],
   };
   if (toBytes(JSON.stringify(transaction)).length > batchBytesMax) throw Error(tooLarge);
   return { transaction, keys: puts.map(({ key }) => key), overwritten: present.map(({ key }) => key) };

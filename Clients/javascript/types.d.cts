@@ -54,7 +54,7 @@ export interface DeleteOptions extends CallOptions {
 }
 
 export interface DeletePrefixOptions extends CallOptions {
-  /** Allows a prefix that does not end in a separator, such as `tenants/1`, which also matches `tenants/10/`. */
+  /** Allows a prefix that is not a name with a separator. `tenants/1` also matches `tenants/10/`. */
   partial?: boolean;
 }
 

@@ -27,7 +27,9 @@ struct PartialPrefixOption: ParsableArguments {
 ///
 /// A prefix without keys usually means a typing error, the wrong cluster, or a volume that is not mounted.
 struct EmptyPrefixOption: ParsableArguments {
-    @Flag(inversion: .prefixedNo, help: "Whether a prefix without keys is an error. (default: it is)")
+    @Flag(
+        inversion: .prefixedNo,
+        help: "Whether it is an error if the first prefix has no keys. (default: it is)")
     var failIfEmpty: Bool?
 
     var acceptsEmpty: Bool { failIfEmpty == false }

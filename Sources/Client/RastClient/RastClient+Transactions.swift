@@ -130,7 +130,7 @@ public struct RastTransactionResult: Hashable, Sendable {
 extension RastClient {
     /// Evaluates the conditions and runs one branch, atomically and at one revision.
     ///
-    /// With `partial`, ``RastOperation/deleteAll(prefix:)`` accepts a prefix that ends within a name.
+    /// With `partial`, ``RastOperation/deleteAll(prefix:)`` accepts any prefix that is not empty.
     ///
     /// ```swift
     /// try await client.transaction(

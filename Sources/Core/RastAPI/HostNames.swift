@@ -9,8 +9,9 @@ public struct HostNames: Sendable {
     /// A name without a port matches any port.
     private let names: [[UInt8]]
 
-    /// Reserved by RFC 6761, RFC 6762, RFC 8375 and ICANN. Kubernetes uses `.cluster.local`.
-    private static let reservedSuffixes = [".localhost", ".local", ".home.arpa", ".internal"]
+    /// Reserved by RFC 6761, RFC 8375 and ICANN, or used by Kubernetes. Any device on a network can claim
+    /// other names under `.local` with multicast DNS.
+    private static let reservedSuffixes = [".localhost", ".cluster.local", ".home.arpa", ".internal"]
         .map { Array($0.utf8) }
 
     /// Accepts these names too.

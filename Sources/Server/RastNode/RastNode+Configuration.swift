@@ -66,7 +66,7 @@ extension RastNode {
         public var peerSecretFile: String?
         /// `--insecure`: with `true`, clients on other machines are served even without tokens.
         public var isInsecure = false
-        /// `--allow-host`: the DNS names at which clients reach the node, such as `["kv.example.com"]`.
+        /// `--allow-host`: additional DNS names of the node, such as `["kv.example.com"]`.
         public var allowedHosts: [String] = []
         /// `--insecure-peers`: with `true`, peers on other machines need neither certificate nor secret.
         public var allowsInsecurePeers = false

@@ -58,7 +58,8 @@ extension CLI {
             let cases: [(String, Int32, String)] = [
                 ("--prefix a/ b/", 1, "--force"), ("a/x a/y", 1, "--force"), ("a/x a/", 2, "same key"),
                 ("--prefix a/ a/b/", 2, "overlap"), ("--prefix a/b/ a/", 2, "overlap"),
-                ("--prefix a/ ''", 2, "empty"), ("--prefix a/ c", 2, #""c/""#), ("a c", 1, "add --prefix"),
+                ("--prefix a/ ''", 2, "empty"), ("--prefix a/ c", 2, #""c" ends within a name"#),
+                ("a c", 1, "add --prefix"),
                 ("marked/ c/", 2, "add --prefix"), ("--prefix a c", 2, "ends within a name"),
                 ("--prefix no/ c/", 1, "no keys found"), ("--prefix leased/ c/", 1, "leased/x"),
                 ("ttl/x c", 1, "TTL"), ("--prefix a/ ttl/ --force", 1, "ttl/x"),

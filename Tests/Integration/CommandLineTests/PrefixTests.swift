@@ -45,7 +45,9 @@ extension CLI {
             #expect(try shell.run("rast export app --format env --yes") == "B=1\n")
             #expect(try shell.run("rast exec app --yes -- printenv B") == "1\n")
             try shell.run("rast copy --prefix app / --yes; rast get /B")
-            try shell.run("rast delete /", 1, "rast delete --prefix / --yes")
+            try shell.run("rast move --prefix / moved/ --yes; rast move --prefix moved/ / --yes")
+            try shell.run("rast quota set 'tenants/*' 1MiB --yes", 0, "tenants/*")
+            try shell.run("rast delete /", 1, "a variable may be unset")
             #expect(try shell.run("rast delete --prefix / --yes 2>/dev/null") == "1\n")
         }
 

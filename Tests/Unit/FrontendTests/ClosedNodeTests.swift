@@ -146,7 +146,7 @@ struct ClosedNodeTests {
             ("localhost:8001", 200), ("rast", 200), ("10.0.0.1:8001", 200), ("[::ffff:10.0.0.1]:1", 200),
             ("Own.example:8001", 200), ("page.example:8001", 403), ("127.0.0.1.page.example", 403),
             ("own.example.page.example", 403), ("host.docker.internal:8001", 200), ("kv.LOCALHOST", 200),
-            ("rast.default.svc.cluster.local.:8001", 200), ("nas.home.arpa", 200), ("a.notlocal", 403),
+            ("rast.default.svc.cluster.local.:8001", 200), ("nas.home.arpa", 200), ("page.local", 403),
             ("a.internal.example", 403), ("port.example:1", 200), ("port.example:2", 403),
         ], [false, true])
     func hosts(example: (host: String, status: Int), isInsecure: Bool) throws {

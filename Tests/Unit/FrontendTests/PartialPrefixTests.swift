@@ -40,6 +40,14 @@ struct PartialPrefixTests {
         for prefix in ["t/1", "t/*", "/"] { #expect(try ask(prefix, adding: option).status == 200) }
     }
 
+    @Test("a quota that ends in a star needs the same consent, but its removal does not")
+    func quota() throws {
+        let body = #"{"bytes":1024}"#
+        #expect(try node.ask("PUT /quotas?prefix=t/*", body).text.contains("not a wildcard"))
+        #expect(try node.ask("PUT /quotas?prefix=t/*&partial=yes", body).status == 200)
+        #expect(try node.ask("DELETE /quotas?prefix=t/*").text.contains(#""deleted":1"#))
+    }
+
     @Test(
         "every ASCII character except letters, digits and the star is a separator",
         arguments: [

@@ -91,7 +91,7 @@ class Operations:
     async def delete_prefix(self, prefix: str, *, partial: bool = False, timeout: float | None = None) -> int:
         """Atomically deletes all keys with a prefix, at most 10,000, and returns their number.
 
-        The prefix must end in a separator such as `/`, unless `partial` is true.
+        The prefix must be a name followed by a separator such as `/`, unless `partial` is true.
         """
         check_not_empty("prefix", prefix)
         check_type("partial", partial, bool)

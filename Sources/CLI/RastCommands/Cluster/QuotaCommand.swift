@@ -55,6 +55,7 @@ private struct SetQuota: ParsableCommand {
         }
         var request = try ClientRequest(.put, quota: prefix)
         try partial.check(Array(prefix.utf8))
+        if PrefixFlaw(of: Array(prefix.utf8)) == .endsInStar { request.add("partial", "yes") }
         request.attach(json: JSONWriter.object { $0.field("bytes", bytes) })
         var client = try options.client()
         _ = try client.expectSuccess(request)

@@ -158,11 +158,12 @@ struct CopyArguments: ParsableArguments {
         let (old, new) = (CommandLineWords.unmarked(from), CommandLineWords.unmarked(to))
         let file = prefix ? "rast-\(verb).jsonl" : "rast-\(verb).value"
         let read = command(prefix ? "export" : "get", source) + " > \(file)"
+        let consent = partial.yes ? ["--yes"] : []
         let write =
             prefix
-            ? command("import", Array(file.utf8), ["--select=\(old)", "--prefix=\(new)"])
+            ? command("import", Array(file.utf8), ["--select=\(old)", "--prefix=\(new)"] + consent)
             : command("put", destination, ["--file", file])
-        let delete = verb == .move ? [command("delete", source, prefix ? ["--prefix"] : [])] : []
+        let delete = verb == .move ? [command("delete", source, prefix ? ["--prefix"] + consent : [])] : []
         let steps = ([read, write] + delete + ["rm \(file)"]).joined(separator: " &&\n  ")
         let leased = verb == .move ? "delete leased keys without copying them" : "skip leased keys"
         return """

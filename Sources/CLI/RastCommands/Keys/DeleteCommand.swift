@@ -72,6 +72,11 @@ struct DeleteCommand: ParsableCommand {
     private func refuseFolder(_ name: [UInt8], _ client: ClusterClient) throws {
         let folder = PrefixFlaw(of: name) == .endsWithinName ? name + "/".utf8 : name
         guard name.last == UInt8(ascii: "/") || FolderHint(at: folder, client) != nil else { return }
+        // A command to paste would bypass the guard against an unset variable.
+        if let flaw = PrefixFlaw(of: folder), flaw == .onlySeparators {
+            throw failed(
+                "nothing was deleted. " + flaw.explanation(of: quoted(name), consent: "--prefix --yes"))
+        }
         let command = KeySelection.prefix(folder).command("delete", options.words)
         throw failed("nothing was deleted, because \(quoted(name)) is a folder. Use: \(command)")
     }

@@ -19,7 +19,7 @@ struct GrantOptions: ParsableArguments {
     var lock: [String] = []
     @Option(help: .time("When the token expires: 12h, 90d, 2027-01-01, 2027-01-01T00:00:00Z or never."))
     var expires: String?
-    @Flag(help: "Allow a grant whose prefix ends within a name, such as pay, which also covers payroll/.")
+    @Flag(help: "Allow a grant whose prefix is not a name with a separator: pay also covers payroll/.")
     var yes = false
     @Flag(help: "Allow a grant with an empty prefix, such as :r, which covers all keys.")
     var all = false

@@ -49,7 +49,12 @@ package struct CopyPlan {
         let guarded = fits ? targets.map(Subject.key) : [.folder(destination)]
         conditions += guarded.map { $0.unwritten(since: revision) }
         var operations = copies.map { EntryChange(kind: .add, entry: $0).operation }
-        if isMove { operations.append(jsonObject(["delete": whole.object()])) }
+        // The command has asked for the consent already.
+        let isPartial = isFolder && PrefixFlaw(of: source) != nil
+        if isMove {
+            operations.append(
+                jsonObject(["delete": whole.object(partial: isPartial ? Array("true".utf8) : nil)]))
+        }
 
         keys = zip(entries, targets).map { (from: $0.key, to: $1) }
         overwritten = present.map(\.key)
@@ -100,11 +105,13 @@ package struct CopyPlan {
             object(revision: jsonObject(["le": Array("\(revision)".utf8)]))
         }
 
-        func object(exists: [UInt8]? = nil, revision: [UInt8]? = nil) -> [UInt8] {
+        func object(exists: [UInt8]? = nil, revision: [UInt8]? = nil, partial: [UInt8]? = nil) -> [UInt8] {
             func exact(_ bytes: [UInt8]) -> [UInt8] { jsonObject(["base64": base64String(bytes)]) }
             switch self {
             case .folder(let prefix):
-                return jsonObject(["prefix": exact(prefix), "exists": exists, "revision": revision])
+                return jsonObject([
+                    "prefix": exact(prefix), "exists": exists, "revision": revision, "partial": partial,
+                ])
             case .key(let key):
                 if isUTF8(key.span) {
                     return jsonObject(["key": textString(key), "exists": exists, "revision": revision])

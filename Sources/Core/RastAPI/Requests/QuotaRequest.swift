@@ -8,6 +8,14 @@ public struct QuotaRequest: Sendable {
     /// Nil for a removal.
     public let bytes: Int?
 
+    /// A star in a new quota is probably meant as a wildcard, and the quota would then limit nothing.
+    public init(_ listing: ListRequest?, body: [UInt8]?) throws(Refusal) {
+        try self.init(prefix: listing?.prefix ?? [], body: body)
+        if bytes != nil, listing?.allowsPartialPrefix != true, PrefixFlaw(of: prefix) == .endsInStar {
+            try Refusal.requireSeparator(endingPrefix: prefix, or: "partial=yes")
+        }
+    }
+
     /// `body` is `{"bytes":1048576}`, or nil for a removal.
     public init(prefix: [UInt8], body: [UInt8]?) throws(Refusal) {
         guard Quota.isValid(prefix: prefix) else {

@@ -73,7 +73,8 @@ private enum QueryParameter: UInt8, CaseIterable {
         case .prefix, .start, .end: action == .list || action == .deleteRange
         case .limit, .cursor: action == .list || action == .leases
         case .keys, .delimiter, .reverse, .count, .expiring, .earliest, .busy, .diff: action == .list
-        case .all, .partial: action == .deleteRange
+        case .all: action == .deleteRange
+        case .partial: action == .deleteRange || action == .changeQuota
         case .lockID: action == .terraform
         case .creator: action == .leases || action == .read || action == .list
         }

@@ -8,7 +8,7 @@ internal import RastWire
 extension RestAPI {
     private static func quotaRequest(_ call: borrowing CallContext) throws(Refusal) -> QuotaRequest {
         let body = call.message.head.method == .put ? call.body.copied : nil
-        return try QuotaRequest(prefix: call.request.listing?.prefix ?? [], body: body)
+        return try QuotaRequest(call.request.listing, body: body)
     }
 
     static func changeQuota(_ call: borrowing CallContext) throws(Refusal) {

@@ -3,7 +3,7 @@ internal import RastJSON
 
 /// The unusually wide grants that a request to create or update a token asks for. It is not stored.
 public struct GrantConsent: Equatable, Sendable {
-    /// `"partial":true`: a prefix may end within a name, as `pay` does, which also covers `payroll/`.
+    /// `"partial":true`: a prefix need not be a name with a separator. `pay` also covers `payroll/`.
     public var isForPartial = false
     /// `"all":true`: a prefix may be empty, and cover all keys.
     public var isForAll = false

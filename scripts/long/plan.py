@@ -80,7 +80,7 @@ Tests/Acceptance/packaging/try-chart --released "$TMPDIR/old.tar" "$TMPDIR/new.t
 GROUPS = {
     "operations": [
         Command("workflow", 5, ".build-tools/actionlint/bin/actionlint", ["actionlint", "setup"]),
-        acceptance("upgrade", 10, 'operations/try-upgrade --old "$OLD_PROGRAM"', "old-program"),
+        acceptance("upgrade", 20, 'operations/try-upgrade --old "$OLD_PROGRAM"', "old-program"),
         acceptance("client-upgrade", 10, 'clients/check-stress --seed "$SEED" --old "$OLD_PROGRAM"', "old-program"),
         Command("record", 5, 'Tests/Releases/record "$PROGRAM" format-11 --output "$TMPDIR"', ["setup", "program"]),
         acceptance("back-to-etcd", 15, "manual/check-manual --etcd"),

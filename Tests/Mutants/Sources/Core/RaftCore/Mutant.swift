@@ -239,6 +239,8 @@ public enum Mutant: String, CaseIterable, Sendable {
     case scrubEndsSegmentEarly
     /// The store's limit ignores writes that are proposed, but not applied (rule 34).
     case limitIgnoresProposals
+    /// Keys with their own TTL may fill the whole store (rule 34).
+    case sessionsFillStore
     /// A read with `max-staleness` is answered however old the state is (rule 31).
     case staleReadServed
     /// A serializable read does not wait for the writes that this node has forwarded.

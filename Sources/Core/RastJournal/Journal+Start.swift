@@ -126,7 +126,7 @@ extension Journal {
         files.segments.append(
             SegmentSummary(
                 number: number, base: base.index, bytes: end, fileBytes: size,
-                reusableBytes: size <= reusableSizeMax ? size : nil))
+                reusableBytes: reusableSizes.contains(size) ? size : nil))
         files.spare = nil
         batches.recordedDurable = max(batches.recordedDurable, durable)
     }

@@ -133,7 +133,9 @@ extension Failures {
                 let value = String(repeating: "v", count: 1 << 20)
                 for key in 0..<150 { try #require(put(cluster, 1, "a\(key)", value)?.status == 201) }
                 if hasSnapshot {
-                    let request = HTTPCall(method: "POST", url: cluster.url(1, "/cluster/snapshot"))
+                    // The snapshot has 150 MiB, and its thread has a low priority on a busy machine.
+                    let request = HTTPCall(
+                        method: "POST", url: cluster.url(1, "/cluster/snapshot"), milliseconds: 120_000)
                     try #require(cluster.sendUntilDecided(request).status == 200)
                 }
                 cluster.kill(1)

@@ -88,8 +88,8 @@ private func comparable(_ json: Any?) -> String {
         if object["ttl"] != nil { object["ttl"] = "running" }
         // History that begins with the upgrade has the time of the upgrade.
         if object["cause"] as? String == "start" { object["time"] = nil }
-        // Messages may be reworded.
-        object["detail"] = nil
+        // Messages may be reworded, and memory estimates may change.
+        (object["detail"], object["usedBytes"]) = (nil, nil)
         let members = object.keys.sorted().map { "\($0):\(comparable(object[$0]))" }
         return "{" + members.joined(separator: ",") + "}"
     default:

@@ -30,7 +30,7 @@ struct ChangeSearchTests {
 
     @Test(
         "a period has the changes of the whole list, whether it is given by revisions or times",
-        arguments: [9, 10])
+        arguments: [10, 11])
     func periods(format: Int) throws {
         let (model, times) = history(format: format, events: 1, budget: 40_000)
         var (random, effort) = (SplitMix64(seed: 1), 0)
@@ -55,7 +55,7 @@ struct ChangeSearchTests {
 
     @Test(
         "a comparison is right about each key that it shows, and names each difference that it leaves out",
-        arguments: [9, 10], [(1, 0), (1, 6_000), (1, 1 << 20), (300, 6_000), (10_000, 0)])
+        arguments: [10, 11], [(1, 0), (1, 6_000), (1, 1 << 20), (300, 6_000), (10_000, 0)])
     func comparisons(format: Int, limits: (events: Int, budget: Int)) throws {
         let (model, times) = history(format: format, events: limits.events, budget: limits.budget)
         var (random, shownCount) = (SplitMix64(seed: 2), 0)

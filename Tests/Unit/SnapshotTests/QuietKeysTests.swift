@@ -13,7 +13,7 @@ struct QuietKeysTests {
     }
 
     @Test(
-        "a watcher skips no event of its range", .needsOptimisation, arguments: [4, 5, 10],
+        "a watcher skips no event of its range", .needsOptimisation, arguments: [4, 5, 10, 11],
         [0, 3_000, 1 << 20])
     func neverWrong(format: Int, budget: Int) throws {
         var random = SplitMix64(seed: UInt64(format + budget))

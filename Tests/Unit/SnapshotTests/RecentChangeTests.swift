@@ -45,7 +45,7 @@ struct RecentChangeTests {
 
     @Test(
         "they equal those of a scan, also in a copy from a snapshot", .needsOptimisation,
-        arguments: [0, 40_000, 1 << 20], [9, 10])
+        arguments: [0, 40_000, 1 << 20], [10, 11])
     func model(budget: Int, format: Int) throws {
         var random = SplitMix64(seed: UInt64(budget))
         var model = Modelled(events: 1, budget: budget, format: format)

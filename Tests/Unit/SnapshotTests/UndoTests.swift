@@ -16,7 +16,7 @@ struct UndoTests {
 
     @Test(
         "an undo changes only the keys of its revisions, and refuses only after a later write of one",
-        arguments: [1, 7, 10_000], [6, 10])
+        arguments: [1, 7, 10_000], [6, 10, 11])
     func randomWriters(events: Int, format: Int) throws {
         var model = Modelled(events: events, budget: 1 << 20, format: format)
         var random = SplitMix64(seed: UInt64(format))
@@ -79,7 +79,7 @@ struct UndoTests {
         #expect(model.store.count == 2)
     }
 
-    @Test("a key with a TTL is treated the same within the events and beyond them", arguments: [7, 10])
+    @Test("a key with a TTL is treated the same within the events and beyond them", arguments: [7, 10, 11])
     func expiringKeys(format: Int) {
         var comparedCount = 0
         // All sequences of four changes: a put, a put with a TTL, or a delete.
@@ -122,7 +122,7 @@ struct UndoTests {
 
     @Test(
         "a later delete is a conflict, although its event has lost the previous record",
-        arguments: [6, 7, 10])
+        arguments: [6, 7, 10, 11])
     func deleteWithoutPrevious(format: Int) throws {
         var model = Modelled(events: 100, budget: 1 << 20, format: format)
         let limits = Store.HistoryLimits(historyEvents: 100, historyBytes: 1_000)

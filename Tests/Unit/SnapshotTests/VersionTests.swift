@@ -8,7 +8,7 @@ import Testing
 struct VersionTests {
     @Test(
         "a past state is exact or refused, also in a copy from a snapshot", .needsOptimisation,
-        arguments: 0..<12 as Range<UInt64>, [4, 5, 6, 8, 10]
+        arguments: 0..<12 as Range<UInt64>, [4, 5, 6, 8, 10, 11]
     )
     func model(seed: UInt64, format: Int) throws {
         var random = SplitMix64(seed: seed)
@@ -54,7 +54,7 @@ struct VersionTests {
                 let found = Modelled.keys(of: then, in: range)
                 #expect(found.mapValues(\.value) == expected?.mapValues(\.value), "step \(step), \(point)")
                 for (key, record) in found where record != expected?[key] {
-                    #expect(format == 10, "only a repeated value has the revision that introduced it")
+                    #expect(format >= 10, "only a repeated value has the revision that introduced it")
                     #expect(record.revision < revision && model.states[record.revision]?[key] == record)
                 }
                 let stated = model.states[then.revision]?.filter { range.contains($0.key.span) }
@@ -63,7 +63,10 @@ struct VersionTests {
                 if revision < model.store.oldestReadable { fromVersions += 1 }
             }
             #expect(!model.isOverBudget)
-            checkEarliestStates(of: range, in: model.store)
+            // A node answers this query only in a format that it serves.
+            var served = model
+            if format < 10 { served.activate(format: 10 + step % 2) }
+            checkEarliestStates(of: range, in: served.store)
             if step % 25 == 24 { try model.reload() }
         }
         #expect(fromVersions > (budget > 6_000 ? 100 : 0))
@@ -91,7 +94,7 @@ struct VersionTests {
         for key in Set(before.keys).union(then.keys).union(after.keys) {
             if !range.contains(key.span) || result.skippedKeys.contains(key) {
                 #expect(after[key] == before[key])
-            } else if let old = then[key], old.expiry != .none, model.store.format == 10,
+            } else if let old = then[key], old.expiry != .none, model.store.format >= 10,
                 let new = before[key], new.createdRevision > past, new.expiry == .none
             {
                 #expect(after[key] == nil, "a new permanent key is not deleted")
@@ -108,7 +111,7 @@ struct VersionTests {
 
     @Test(
         "expiring keys and a few large, busy ones displace no versions", .needsOptimisation,
-        arguments: [4, 5, 6, 10])
+        arguments: [4, 5, 6, 10, 11])
     func neighbours(format: Int) {
         var model = Modelled(events: 10, budget: 200_000, format: format)
         for number in 1...12 { model.put("config", "\(number)") }
@@ -122,7 +125,7 @@ struct VersionTests {
 
     @Test(
         "beyond the events, only formats before 10 refuse to delete a key that once had a TTL",
-        arguments: [4, 5, 6, 10]
+        arguments: [4, 5, 6, 10, 11]
     )
     func endedKey(format: Int) throws {
         var model = Modelled(events: 1, budget: 1 << 20, format: format)

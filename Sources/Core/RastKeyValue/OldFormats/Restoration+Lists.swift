@@ -9,16 +9,9 @@ extension Restoration {
     /// Adds the next sizes, which follow the revision `after`. Returns false if the row is invalid here.
     public mutating func add(sizes: [RevisionSizes.Size], after: Revision) -> Bool {
         guard store.versions.summary != nil, store.rules.evictsIncrementally, after <= store.revision,
-            var all = store.versions.lists?.sizes
+            sizes.allSatisfy({ [last = store.revision] in $0.revision <= last })
         else { return false }
-        if all.last == .empty { all.floor = after }
-        guard all.last == after else { return false }
-        for size in sizes {
-            guard size.revision > all.last, size.revision <= store.revision else { return false }
-            all.append(size)
-        }
-        store.versions.lists?.sizes = all
-        return true
+        return store.versions.lists?.sizes.restore(sizes, after: after) ?? false
     }
 
     /// The versions that were added last have left the newer half of the budget.

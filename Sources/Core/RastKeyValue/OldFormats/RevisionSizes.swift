@@ -29,6 +29,17 @@ public struct RevisionSizes: Sendable {
         if chunks[0].isEmpty { chunks.removeFirst() }
     }
 
+    /// Adds a row of a snapshot. Returns false if it does not continue the previous one.
+    mutating func restore(_ sizes: [Size], after: Revision) -> Bool {
+        if last == .empty { floor = after }
+        guard last == after else { return false }
+        for size in sizes {
+            guard size.revision > last else { return false }
+            append(size)
+        }
+        return true
+    }
+
     /// The sizes without some keys of each revision.
     func subtracting(_ keyCounts: [Revision: Int]) -> RevisionSizes {
         var rest = RevisionSizes()

@@ -47,12 +47,12 @@ extension RevertPlan {
     /// that it has not skipped.
     mutating func restore(_ keys: [UndoneKey], in store: Store, isSkipped: ([UInt8]) -> Bool) -> [UndoneKey] {
         var written: [UndoneKey] = []
-        for undone in keys {
-            if store.isLock(undone.first.before) || store.isLock(undone.last.after) || isSkipped(undone.key) {
-                skip(undone.first.name)
+        for item in keys {
+            if store.isLock(item.first.before) || store.isLock(item.last.after) || isSkipped(item.key) {
+                skip(item.first.name)
             } else {
-                give(store.record(undone.key.span), undone.first.before)
-                written.append(undone)
+                give(store.record(item.key.span), item.first.before)
+                written.append(item)
             }
         }
         return written

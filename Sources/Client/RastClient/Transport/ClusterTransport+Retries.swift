@@ -168,7 +168,7 @@ private struct CallRun {
         switch result {
         case .failed(let failure, _), .declined(let failure, _, _):
             if failure.cause == .rejected { addresses = await attempt.node.addresses(until: deadline).count }
-        case .answered, .redirected: break
+        case .answered, .alreadyApplied, .redirected: break
         }
         let transport = self.transport
         timed.remove(attempt.id)

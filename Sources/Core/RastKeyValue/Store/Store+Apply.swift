@@ -17,7 +17,7 @@ extension Store {
     public mutating func apply(_ command: Span<UInt8>, index: UInt64, isAwaited: Bool = true) -> Reply {
         precondition(index > appliedIndex, "entries are applied once, and in order")
         appliedIndex = index
-        versions.lists?.beginEntry()
+        if !rules.keepsSortedRuns { versions.lists?.beginEntry() }
         defer { effort += versions.endEntry(beside: tree) }
         let command = command.extracting(WriteOrigin.read(command)?.command ?? command.indices)
         var range = command.indices

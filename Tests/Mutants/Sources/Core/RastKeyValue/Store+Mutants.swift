@@ -55,7 +55,7 @@ extension Store {
             return apply(half, command, entry.at, hasResults: true, limits: .logged)
         }
         return apply(idempotencyKey, entry.at) {
-            $0.apply(half, command, entry.at, hasResults: true, limits: .stored(by: $0.rules))
+            $0.apply(half, command, entry.at, hasResults: true, limits: $0.limits(for: idempotencyKey))
         }
     }
 }

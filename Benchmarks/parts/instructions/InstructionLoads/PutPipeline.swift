@@ -32,13 +32,21 @@ struct PutPipeline {
     private var parsers: [RequestParser] = []
     private var parsed: [Request] = []
     private var keyBytes = 0
-    private var block = EntryBlock(first: LogIndex(1))
+    private var block = EntryBlock(first: LogIndex(2))
     /// The size of the last block plus a quarter, as capacity for the next one.
     private var expectedBytes = 1 << 10
     private var peer = SendBuffer()
-    private var store = Store()
+    private var store = Self.foundedStore()
     private var replies: [(reply: Reply, revision: Revision)] = []
     private var output: [UInt8] = []
+
+    /// A store whose first entry has activated the newest format, as in a new cluster.
+    private static func foundedStore() -> Store {
+        var store = Store()
+        let activation = Array("{\"at\":0,\"members\":{\"format\":\(FormatVersion.newest)}}".utf8)
+        _ = store.apply(activation.span, index: 1)
+        return store
+    }
 
     /// Runs the PUTs of one iteration. All responses must have this status.
     mutating func run(_ requests: [[UInt8]], expecting status: String) throws {

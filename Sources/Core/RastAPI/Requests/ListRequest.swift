@@ -116,7 +116,7 @@ struct ListParameters: Sendable, Equatable {
     var isForAll = false
     /// Without any bound, `all` counts only with its value.
     var isAllSpelledOut = false
-    /// For a range delete: whether its prefix may end within a name.
+    /// For a range delete or a quota: whether its prefix may have a `PrefixFlaw`.
     var allowsPartialPrefix = false
     /// Whether prefix, start or end is given, but empty.
     var hasEmptyBound = false

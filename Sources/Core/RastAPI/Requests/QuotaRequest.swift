@@ -11,7 +11,9 @@ public struct QuotaRequest: Sendable {
     /// A star in a new quota is probably meant as a wildcard, and the quota would then limit nothing.
     public init(_ listing: ListRequest?, body: [UInt8]?) throws(Refusal) {
         try self.init(prefix: listing?.prefix ?? [], body: body)
-        if bytes != nil, listing?.allowsPartialPrefix != true, PrefixFlaw(of: prefix) == .endsInStar {
+        if bytes != nil, listing?.parameters.allowsPartialPrefix != true,
+            PrefixFlaw(of: prefix) == .endsInStar
+        {
             try Refusal.requireSeparator(endingPrefix: prefix, or: "partial=yes")
         }
     }

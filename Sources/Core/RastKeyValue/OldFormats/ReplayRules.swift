@@ -70,6 +70,9 @@ public struct ReplayRules: Hashable, Sendable {
 
     /// Results that are too large to store are kept in ``LargeReplies``, or else their write is refused.
     public var keepsLargeReplies: Bool { format >= 11 }
+
+    /// An undo or a revert restores a permanent value, even if its key has since been given a TTL.
+    public var takesBackTTLs: Bool { format >= 11 }
 }
 
 extension ReplayRules {

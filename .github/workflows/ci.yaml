@@ -40,8 +40,8 @@ jobs:
       fail-fast: false
       matrix:
         # The groups of `scripts/test --long --list`.
-        group: [operations, limits, apply, clients, etcd, kubernetes, nemesis, seeds, mutants, fuzz, packaging, swift,
-          sanitize-nodes, sanitize-address, sanitize-thread, swift-test]
+        group: [operations, limits, memory, apply, clients, etcd, kubernetes, nemesis, seeds, mutants, fuzz, packaging,
+          swift, sanitize-nodes, sanitize-address, sanitize-thread, swift-test]
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:

@@ -60,6 +60,13 @@ def acceptance(name: str, minutes: int, command: str, *needs: str) -> Command:
     return Command(name, minutes, f'Tests/Acceptance/{command} --rast "$PROGRAM"', [*needs, "setup", "program"])
 
 
+def memory(name: str, minutes: int, options: str) -> Command:
+    # Only a block device can be slowed, and the /tmp of a container is not on one.
+    return Command(
+        name, minutes, f'TMPDIR=$PWD/.build-long Tests/Acceptance/operations/check-memory --rast "$PROGRAM" {options}',
+        ["root", "setup", "program"])
+
+
 def http_clients(name: str, minutes: int, options: str) -> Command:
     # Debian 12 ships Node.js 18, which has no EventSource.
     return Command(
@@ -94,7 +101,11 @@ GROUPS = {
         Command("exactly-once", 20, 'Benchmarks/exactly-once sustained --rast "$PROGRAM"',
                 ["root", "setup", "program"]),
         acceptance("deletes", 30, "operations/check-deletes", "root"),
+        memory("memory-256", 45, "--memory 256"),
+        memory("memory-512", 60, "--memory 512"),
+        memory("memory-figures", 15, "--memory 512 --figures"),
     ],
+    "memory": [memory(f"memory-4096-{size}", 75, f"--memory 4096 --values {size}") for size in (8, 100, 10**4, 10**6)],
     "apply": [acceptance("apply", 100, 'operations/try-apply --old "$OLD_PROGRAM"', "root", "package", "nftables",
                          "old-program")],
     "clients": [

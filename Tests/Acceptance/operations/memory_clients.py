@@ -8,6 +8,7 @@ import socket
 import subprocess
 import time
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 
 from lib.cluster import ENVIRONMENT, NETWORK_ERRORS
 from memory_nodes import PATIENCE_SECONDS, LimitedCluster
@@ -77,27 +78,34 @@ class SlowClients:
     """
 
     HEAVY_SHARE, HEAVY_MAX, REPLACEMENTS_PER_SECOND = 4, 400, 20
+    CONCURRENT_HANDSHAKES = 8
 
     def __init__(self, cluster: LimitedCluster, node: int) -> None:
         self.cluster, self.node = cluster, node
         self.watches: list[tuple[socket.socket, str]] = []
         self.heavy: collections.deque[tuple[socket.socket, str]] = collections.deque()
 
+    def open_watches(self, token: str) -> None:
+        """Returns when the node rejects a connection."""
+        while True:
+            link = connect(self.cluster, self.node, 60)
+            link.sendall(head("GET /watch?prefix=nothing/", token))
+            with http.client.HTTPResponse(link) as response:
+                response.begin()
+                if response.status != 200:
+                    with link:
+                        if b"too_many_connections" in (content := response.read()):
+                            return
+                    raise SystemExit(f"watch {len(self.watches)} fails with {response.status}: {content[:300]!r}")
+            self.watches.append((link, token))
+
     def take_all_connections(self) -> int:
         """Opens watches until the node rejects each token. Returns their number."""
-        for token in self.cluster.client_tokens:
-            while True:
-                link = connect(self.cluster, self.node, 60)
-                link.sendall(head("GET /watch?prefix=nothing/", token))
-                with http.client.HTTPResponse(link) as response:
-                    response.begin()
-                    if response.status == 200:
-                        self.watches.append((link, token))
-                        continue
-                    link.close()
-                    if b"too_many_connections" not in (content := response.read()):
-                        raise SystemExit(f"watch {len(self.watches)} fails with {response.status}: {content[:300]!r}")
-                    break
+        with ThreadPoolExecutor(self.CONCURRENT_HANDSHAKES) as pool:
+            for token in self.cluster.client_tokens:
+                list(pool.map(self.open_watches, [token] * self.CONCURRENT_HANDSHAKES))
+                # A rejected connection counts until it is closed, so concurrent clients stop early.
+                self.open_watches(token)
         return len(self.watches)
 
     def heavy_request(self, token: str) -> bytes:
@@ -115,7 +123,7 @@ class SlowClients:
         link = old
         with contextlib.suppress(OSError):
             link = connect(self.cluster, self.node, 10)
-            link.settimeout(0.02)
+            link.settimeout(0.01)
             link.sendall(self.heavy_request(token))
         self.heavy.append((link, token))
 

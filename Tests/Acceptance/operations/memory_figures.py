@@ -10,6 +10,7 @@ from parts.load import Keys
 
 RECORD_VALUE_BYTES, SESSION_VALUE_BYTES = 100, 300
 AMPLE_FACTOR = 16
+LOAD_KEYS_MAX = 10_000_000
 
 
 def count_sessions(cluster: LimitedCluster) -> int:
@@ -48,7 +49,7 @@ def print_figures(rast: pathlib.Path, memory: int, seconds: float) -> None:
         store.fill()
         print(f"  {store.key_count():,} records with 24-byte keys and 100-byte values", flush=True)
         # Concurrent writes may have left gaps among the last batches.
-        keys = Keys(next(store.missing_batches()) * store.batch_numbers, RECORD_VALUE_BYTES)
+        keys = Keys(min(next(store.missing_batches()) * store.batch_numbers, LOAD_KEYS_MAX), RECORD_VALUE_BYTES)
         full = measure_writes(cluster, keys, seconds)
     with limited_cluster(rast, AMPLE_FACTOR * memory, uses_tls=False) as cluster:
         keys.fill(cluster.ports[cluster.leader()])

@@ -1074,9 +1074,9 @@ paths:
       description: |
         Returns all keys at one revision, as a gzip file of JSON lines. The file has a header, one line per key in byte
         order, and a last line with counts and checksums. The consistency is that of a linearizable list, or that of
-        this node's state with `consistency=local`. If a backup fails after its `200`, the last chunk is missing.
-        `rast backup` verifies the file during the download, and `rast restore` creates a cluster from it. A node sends
-        at most four backups at a time.
+        this node's state with `consistency=local`. A backup that is cut off after its `200` can be valid gzip, but
+        lacks the last line, which starts with `{"end":`. `rast backup` verifies the file during the download, and
+        `rast restore` creates a cluster from it. A node sends at most four backups at a time.
       parameters: &backupParameters
         - $ref: '#/components/parameters/Consistency'
         - $ref: '#/components/parameters/MinRevision'

@@ -130,6 +130,7 @@ GROUPS = {
     ],
     "etcd": [
         acceptance("etcdctl", 15, "etcd/try-etcdctl", "proxies"),
+        acceptance("cut-backups", 10, "manual/check-backups --proxies", "proxies", "etcd"),
         acceptance("grpc-clients", 30, "etcd/try-grpc-clients", "conda", "etcd"),
         acceptance("etcd-random", 20, 'etcd/try-etcd-random --seed "$SEED"', "etcd"),
         acceptance("etcd-import", 15, "etcd/try-etcd-import", "etcd"),

@@ -43,8 +43,8 @@ extension Replica {
             || isRunning && (leading.leaseClock?.isLoading == true || leading.leaseClock?.isBehind == true)
     }
 
-    /// The merge of versions that another thread can begin now. A relocation would change its input.
-    public mutating func takeMerge() -> PendingMerge? { upkeep.isRelocating ? nil : store.takeMerge() }
+    /// The work on the versions that another thread can begin now. A relocation would change its input.
+    public mutating func takeMerge() -> MergeWork? { upkeep.isRelocating ? nil : store.takeMerge() }
 
     /// Whether a snapshot holds a second copy of the store, or soon will.
     public var hasSecondStore: Bool {

@@ -65,6 +65,9 @@ struct ConversionTests {
         #expect(oldRows(of: old.model.store).contains("sizes"))
         #expect(oldRows(of: new.model.store) == [])
         expectSameAnswers(old.model.store, new.model.store)
+        // Beside a full archive, both formats seal their buffers at the same entries.
+        old.lowerBudget(to: budget / 3)
+        new.lowerBudget(to: budget / 3)
         old.run(steps: 600)
         new.run(steps: 600)
         try new.model.reload()

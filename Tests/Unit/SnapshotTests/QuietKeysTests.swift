@@ -86,6 +86,21 @@ struct QuietKeysTests {
         #expect(effort == 0)
     }
 
+    @Test("buffered versions from before the cursor neither prevent the proof nor add to its work")
+    func oldBufferedVersions() {
+        var model = Modelled(events: 1, budget: 1 << 30)
+        let keys = (0..<500).map { "app/\($0)" }
+        for round in 0..<11 { model.put(keys, "\(round)") }
+        let before = model.store.revision
+        for value in ["1", "2", "3"] { model.put("other", value) }
+        var effort = 0
+        let found = model.store.skipQuietRevisions(
+            of: Modelled.folder("app/"), after: .end(of: before), effort: &effort)
+        #expect(found?.revision == model.store.revision)
+        #expect(effort < 2_000)
+        #expect(skipped("app/", after: Revision(before.rawValue - 1), in: model) == nil)
+    }
+
     @Test("no key is quiet across an import, also in a copy from a snapshot", arguments: [0, 1])
     func acrossImport(keyCount: Int) throws {
         var model = Modelled(events: 1, budget: 1 << 20)

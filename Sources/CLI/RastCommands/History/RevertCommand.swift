@@ -92,12 +92,20 @@ struct RevertCommand: ParsableCommand {
             throw failed("no versions found for \(key.text).")
         }
         guard response.isSuccess else { throw refused(response) }
-        guard let target = RevertTarget(JSONValue(response.body)?.list("versions") ?? []) else {
+        let history = JSONValue(response.body)
+        guard let target = RevertTarget(history?.list("versions") ?? []) else {
             throw failed("\(response.endpoint): its response is not a history.")
         }
         printError("the last change of \(key.text) is \(origin(of: target.lastChange)).")
         guard let previous = target.previous, let revision = previous["revision"]?.number else {
-            throw failed("nothing was changed, because the history of \(key.text) has no other value.")
+            guard let earliest = history?["earliest"]?["revert"], earliest["cause"]?.string != "start",
+                let revision = earliest["revision"]?.number, let detail = earliest["detail"]?.bytes
+            else {
+                throw failed("nothing was changed, because the history of \(key.text) has no other value.")
+            }
+            throw failed(
+                "nothing was changed, because no other value of \(key.text) is retained. Its history before "
+                    + "revision \(revision) is incomplete. \(printable(detail))")
         }
         guard previous["ttl"] == nil, previous["lease"] == nil else {
             throw failed("nothing was changed, because the previous value of \(key.text) had a TTL or lease.")

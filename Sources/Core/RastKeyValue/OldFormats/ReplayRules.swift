@@ -68,6 +68,16 @@ public struct ReplayRules: Hashable, Sendable {
     /// The store has no ``VersionLists``: their gaps and sizes are part of the archive and of the records.
     var hasConvertedLists: Bool { format >= 11 }
 
+    /// A buffer of versions is sealed in proportion to the archive, and not always at a quarter of the
+    /// budget.
+    public var sealsByArchiveSize: Bool { format >= 11 }
+
+    /// The share of a folder's own keys is divided at their punctuation, as in `jobs.1` and `config.db.host`.
+    public var dividesSharesAtPunctuation: Bool { format >= 11 }
+
+    /// Buffered versions do not count towards the size of the largest folder that can be reverted.
+    var revertsIgnoreBufferSize: Bool { format >= 11 }
+
     /// Results that are too large to store are kept in ``LargeReplies``, or else their write is refused.
     public var keepsLargeReplies: Bool { format >= 11 }
 

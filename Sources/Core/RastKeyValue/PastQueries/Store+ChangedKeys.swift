@@ -1,7 +1,8 @@
 // Finds the keys of a range that have changed, with their versions (rule 40).
 
 extension Store {
-    /// The keys and the lists of versions in a range: the most that a search of its past reads. O(log n).
+    /// The keys and the versions in a range: the most that a search of its past reads. Other ranges do not
+    /// count, and it is fast enough for the event loop.
     public func keyAndListCount(in range: KeyRange) -> Int {
         range.isOneKey ? 2 : tree.count(in: range) + versions.listCountMax(in: range)
     }

@@ -108,9 +108,31 @@ extension Store {
     private func compareEvents(
         in range: KeyRange, from old: Revision, to new: Revision, limit: Int
     ) -> [ComparedKey] {
+        var size = limit
+        while true {
+            if let keys = compareEvents(in: range, from: old, to: new, limit: limit, amongFirst: size) {
+                return keys
+            }
+            size *= 8
+        }
+    }
+
+    /// Compares at least the first `size` written keys. Nil if the result needs later keys.
+    private func compareEvents(
+        in range: KeyRange, from old: Revision, to new: Revision, limit: Int, amongFirst size: Int
+    ) -> [ComparedKey]? {
         var (names, earlier, later) = (Tree(), Tree(), Tree())
+        var (last, narrowedAt) = (Record?.none, size)
         history.forEach(after: .end(of: min(old, new)), in: range) { event in
             guard event.revision <= max(old, new) else { return false }
+            if names.count - narrowedAt >= size {
+                narrowedAt = names.count
+                names.forEach(in: .all, limit: size) {
+                    last = $0
+                    return true
+                }
+            }
+            if last?.precedes(event.record) == true { return true }
             if names.put(event.record) == nil, let previous = event.previous { earlier.put(previous) }
             if event.kind == .put {
                 later.put(event.record)
@@ -121,28 +143,45 @@ extension Store {
         }
         if new < old { swap(&earlier, &later) }
         var keys: [ComparedKey] = []
-        names.forEach(in: .all) { name in
+        names.forEach(in: KeyRange(end: last.map { $0.key + [0] })) { name in
             func state(in tree: Tree) -> PastState {
                 name.withKey { tree.record($0) }.map(PastState.record) ?? .absent
             }
             if let key = compare(name, state(in: earlier), state(in: later)) { keys.append(key) }
             return keys.count < limit
         }
-        return keys
+        return keys.count == limit || last == nil ? keys : nil
     }
 
+    /// Compares growing parts of the range until one fills the page. A page thus costs in proportion to the
+    /// keys that it covers, and not to the rest of the range.
     private func compareVersions(
         in range: KeyRange, from old: PastPoint, to new: PastPoint, limit: Int, bytesMax: Int
     ) throws(OperationFailure) -> Differences {
+        let versionCount = range.isOneKey ? 0 : versions.listCountMax(in: range)
+        var size = limit + 1
+        while true {
+            let last = versionCount / 4 > size ? versions.runs.key(in: range, afterAbout: size) : nil
+            let page = try compareVersions(
+                in: range, before: last.map { $0 + [0] } ?? range.end, from: old, to: new, limit: limit,
+                bytesMax: bytesMax)
+            if page.lastKey != nil || last == nil { return page }
+            size *= 4
+        }
+    }
+
+    private func compareVersions(
+        in range: KeyRange, before end: [UInt8]?, from old: PastPoint, to new: PastPoint, limit: Int,
+        bytesMax: Int
+    ) throws(OperationFailure) -> Differences {
         func isEarlier(_ moment: WriteMoment) -> Bool { old.includes(moment) && new.includes(moment) }
-        // The view covers only this page, so that all pages together read each list once.
         var written: [Record] = []
-        tree.forEach(in: range) { record in
+        tree.forEach(in: KeyRange(start: range.start, end: end)) { record in
             if !isEarlier(record.moment) { written.append(record) }
             return written.count <= limit
         }
         let lastKey = written.count > limit ? written[limit - 1].key : nil
-        let view = versions.view(of: KeyRange(start: range.start, end: lastKey.map { $0 + [0] } ?? range.end))
+        let view = versions.view(of: KeyRange(start: range.start, end: lastKey.map { $0 + [0] } ?? end))
         guard let start = versionsStart(in: view), isEarlier(start) else { throw .compacted }
 
         var keys: [ComparedKey] = []
@@ -160,7 +199,10 @@ extension Store {
         for record in written.prefix(limit) {
             add(record, record.withKey { view.list(of: $0) }, current: record)
         }
-        view.forEachMarkedList { list in
+        func isLaterMark(_ version: KeptVersion) -> Bool {
+            version.end != .replaced && !isEarlier(version.moment)
+        }
+        view.forEachList(having: isLaterMark) { list in
             if let last = list.entries.last, !isEarlier(last.moment), last.withKey({ tree.record($0) }) == nil
             {
                 add(last, list, current: nil)

@@ -87,7 +87,8 @@ extension Store {
     private func readableChanges(
         in range: KeyRange, since point: PastPoint, _ budget: inout ScanBudget
     ) throws(OperationFailure) -> (changed: [ChangedKey], last: Revision) {
-        try budget.spend(versions.runs.bufferedCount)
+        try budget.spend(versions.runs.searchEffort)
+        try budget.spend(versions.listCountMax(in: range))
         let view = versions.view(of: range)
         let (changed, last) = try keptChanges(in: view, since: point, &budget)
         for key in changed {

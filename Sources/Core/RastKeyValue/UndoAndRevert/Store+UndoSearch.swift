@@ -15,36 +15,27 @@ extension Store {
         at revisions: [Revision], check: (Record) throws(UndoRefusal) -> Void
     ) throws(UndoRefusal) -> [[KeyChange]] {
         var found = [[KeyChange]](repeating: [], count: revisions.count)
-        try forEachChange(at: revisions, in: .all) { place, change throws(UndoRefusal) in
+        func add(_ place: Int, _ change: KeyChange) throws(UndoRefusal) {
             try check(change.name)
             found[place].append(change)
         }
-        return found
-    }
-
-    /// Calls `body` with each known change of these ascending revisions, and the index of its revision.
-    ///
-    /// A search for keys may take the store range by range. All versions come with the first range, and all
-    /// events with the last one.
-    func forEachChange(
-        at revisions: [Revision], in range: KeyRange, _ body: (Int, KeyChange) throws(UndoRefusal) -> Void
-    ) throws(UndoRefusal) {
         let older = revisions.prefix { $0 <= oldestReadable }
-        if !older.isEmpty { try forEachKeptChange(at: Array(older), in: range, body) }
-        guard range.end == nil else { return }
+        if !older.isEmpty { try forEachKeptChange(at: Array(older), add) }
         for index in older.count..<revisions.count {
             var refusal: UndoRefusal?
             history.forEach(after: .end(of: Revision(revisions[index].rawValue - 1))) { event in
                 guard event.revision == revisions[index] else { return false }
-                do throws(UndoRefusal) { try body(index, KeyChange(event)) } catch { refusal = error }
+                do throws(UndoRefusal) { try add(index, KeyChange(event)) } catch { refusal = error }
                 return refusal == nil
             }
             if let refusal { throw refusal }
         }
+        return found
     }
 
+    /// Calls `body` with each kept change of these ascending revisions, and the index of its revision.
     private func forEachKeptChange(
-        at revisions: [Revision], in range: KeyRange, _ body: (Int, KeyChange) throws(UndoRefusal) -> Void
+        at revisions: [Revision], _ body: (Int, KeyChange) throws(UndoRefusal) -> Void
     ) throws(UndoRefusal) {
         let (first, last) = (revisions[0], revisions[revisions.count - 1])
         guard versionsCover(first) else { throw .beforeVersions(first) }
@@ -60,21 +51,21 @@ extension Store {
             let before = record.version == 1 ? .absent : known ?? .unknown
             try body(place, KeyChange(name: record, before: before, after: PastState(record)))
         }
-        let view = range.start.isEmpty ? versions.view(of: .all) : nil
+        let view = versions.view(of: .all)
         func isWanted(_ version: KeptVersion) -> Bool {
             version.moment.revision >= first
                 && (version.moment.revision <= last || (first...last).contains(version.record.revision))
         }
-        try view?.forEachList(having: isWanted) { list throws(UndoRefusal) in
+        try view.forEachList(having: isWanted) { list throws(UndoRefusal) in
             for (index, entry) in list.entries.enumerated() {
                 guard let place = place(of: entry) else { continue }
                 try add(entry, after: index > 0 ? list.entries[index - 1] : nil, at: place)
             }
             return true
         }
-        try tree.forEach(in: range) { record throws(UndoRefusal) in
+        try tree.forEach(in: .all) { record throws(UndoRefusal) in
             if let place = place(of: record) {
-                try add(record, after: record.withKey { view?.list(of: $0) }?.entries.last, at: place)
+                try add(record, after: record.withKey { view.list(of: $0) }.entries.last, at: place)
             }
             return true
         }

@@ -4,6 +4,12 @@
 @inline(__always)
 func isFolderSeparator(_ byte: UInt8) -> Bool { byte == UInt8(ascii: "/") || byte == UInt8(ascii: ":") }
 
+/// Whether a byte is ASCII, but neither a letter nor a digit. That includes the separators of folders.
+@inline(__always)
+private func isPunctuation(_ byte: UInt8) -> Bool {
+    (byte | 0x20) &- UInt8(ascii: "a") >= 26 && byte &- UInt8(ascii: "0") >= 10 && byte < 0x80
+}
+
 /// The sizes and the folders of a sorted sequence of items, such as versions.
 ///
 /// The *share* of the root is the budget. A folder that exceeds its share divides it equally among its
@@ -18,6 +24,11 @@ func isFolderSeparator(_ byte: UInt8) -> Bool { byte == UInt8(ascii: "/") || byt
 /// parts, such as `config/`, each keep at least the minimum share, and together up to half of what the small
 /// parts leave.
 ///
+/// If a folder's own keys exceed their share, it is divided in the same way at all other punctuation. So a
+/// queue named `jobs.1` to `jobs.99999` does not displace `config.db.host`. Such names do not count as
+/// folders from the start, because 5,000 host names at the top level would then reduce the share of
+/// `config/`.
+///
 /// This division is frozen, like all of ``VersionMerge``: a better heuristic needs a new format.
 struct FolderShares {
     /// Items that exceed their share.
@@ -27,9 +38,13 @@ struct FolderShares {
         var excess = 0
     }
 
-    /// For each item, the number of separators in its key, and in the prefix that it shares with the
-    /// previous key.
-    private var depths: [(own: UInt8, shared: UInt8)] = []
+    /// The number of separators in an item's key, and in the prefix that it shares with the previous key.
+    private typealias Depth = (own: UInt8, shared: UInt8)
+
+    private var depths: [Depth] = []
+    /// The depths if all punctuation counts as separators; empty if own keys are not divided.
+    private var punctuationDepths: [Depth] = []
+    private let dividesAtPunctuation: Bool
     /// For each item, the length of that prefix.
     private var sharedCounts: [UInt16] = []
     /// The total size of the items before each item, followed by the total size of all items.
@@ -38,7 +53,10 @@ struct FolderShares {
     /// Deeper folders get no shares of their own, because each level needs another pass over its items.
     private static let depthMax: UInt8 = 32
 
+    init(dividingAtPunctuation: Bool = false) { dividesAtPunctuation = dividingAtPunctuation }
+
     mutating func reserveCapacity(_ count: Int) {
+        if dividesAtPunctuation { punctuationDepths.reserveCapacity(count) }
         depths.reserveCapacity(count)
         sharedCounts.reserveCapacity(count)
         sums.reserveCapacity(count + 1)
@@ -48,15 +66,18 @@ struct FolderShares {
     @inline(__always)
     mutating func append(_ key: KeyBytes, after previous: KeyBytes?, bytes: Int) {
         let sharedCount = unsafe previous.map { unsafe key.commonPrefix($0, limit: .max) } ?? 0
-        var (own, shared) = (0, 0)
+        var (own, shared, ownMarks, sharedMarks) = (0, 0, 0, 0)
         for index in unsafe 0..<key.count {
-            guard unsafe isFolderSeparator(key.start.load(fromByteOffset: index, as: UInt8.self)) else {
-                continue
-            }
-            own &+= 1
-            if index < sharedCount { shared = own }
+            let byte = unsafe key.start.load(fromByteOffset: index, as: UInt8.self)
+            guard isPunctuation(byte) else { continue }
+            ownMarks &+= 1
+            if isFolderSeparator(byte) { own &+= 1 }
+            if index < sharedCount { (shared, sharedMarks) = (own, ownMarks) }
         }
         depths.append((UInt8(clamping: own), UInt8(clamping: shared)))
+        if dividesAtPunctuation {
+            punctuationDepths.append((UInt8(clamping: ownMarks), UInt8(clamping: sharedMarks)))
+        }
         sharedCounts.append(UInt16(clamping: sharedCount))
         sums.append(sums[sums.count - 1] &+ bytes)
     }
@@ -80,10 +101,58 @@ struct FolderShares {
                 let poolShare = otherSizes.reduce(share) { $0 - min($1, level) }
                 if let pool = exceededShare(of: similar, within: poolShare) { shares.append(pool) }
             }
-            if ownBytes > level { shares.append(Share(indexes: ownKeys, excess: ownBytes - level)) }
+            if ownBytes > level {
+                let divided = exceededShares(ofOwnKeys: ownKeys, within: level, dividingFrom: shareMin)
+                shares += divided ?? [Share(indexes: ownKeys, excess: ownBytes - level)]
+            }
             folders += separate.filter { bytes(of: $0) > level }.map { ($0, depth + 1, level) }
         }
         return shares
+    }
+
+    /// Divides the share of a folder's own keys at their punctuation. Nil if they remain a single part.
+    private func exceededShares(
+        ofOwnKeys runs: [Range<Int>], within share: Int, dividingFrom shareMin: Int
+    ) -> [Share]? {
+        guard dividesAtPunctuation, let first = runs.first?.lowerBound, let end = runs.last?.upperBound else {
+            return nil
+        }
+        // Punctuation within the common prefix of all these keys divides nothing.
+        let base = punctuationDepths[first + 1..<end].reduce(punctuationDepths[first].own) {
+            min($0, $1.shared)
+        }
+        guard runs.joined().contains(where: { punctuationDepths[$0].own > base }) else { return nil }
+        let items = Array(runs.joined())
+        var names = FolderShares()
+        names.reserveCapacity(items.count)
+        var start = first
+        for item in items {
+            // Two keys share the shortest prefix that is shared by any neighbours between them.
+            var (shared, sharedCount) = (UInt8.max, UInt16.max)
+            for index in start...item {
+                shared = min(shared, punctuationDepths[index].shared)
+                sharedCount = min(sharedCount, sharedCounts[index])
+            }
+            names.depths.append((punctuationDepths[item].own - base, max(shared, base) - base))
+            names.sharedCounts.append(sharedCount)
+            names.sums.append(names.sums[names.sums.count - 1] + bytes(of: item..<item + 1))
+            start = item + 1
+        }
+        return names.exceededShares(of: share, dividingFrom: shareMin).map { exceeded in
+            Share(
+                indexes: Self.runs(of: exceeded.indexes.joined().lazy.map { items[$0] }),
+                excess: exceeded.excess)
+        }
+    }
+
+    /// Joins consecutive indexes.
+    private static func runs(of indexes: some Sequence<Int>) -> [Range<Int>] {
+        var runs: [Range<Int>] = []
+        for index in indexes {
+            let first = runs.last?.upperBound == index ? runs.removeLast().lowerBound : index
+            runs.append(first..<index + 1)
+        }
+        return runs
     }
 
     /// The share of a pool, if it is exceeded. Members that are within an equal share lose nothing.

@@ -85,6 +85,11 @@ struct KeyGaps: Sendable {
     private(set) var bytes = 0
     /// Whether gaps were inserted since ``fit(into:sparing:)``.
     private var hasChanged = false
+    /// For each group of consecutive gaps, the index of the gap with the highest last key. A search skips the
+    /// groups that end before its range.
+    private var furthest: [Int] = []
+
+    private static let groupCount = 128
 
     /// The memory limit per cause. With the default budget, it is enough for about 15,000 gaps.
     static func bytesMax(beside budget: Int) -> Int { min(max(budget / 32, 64 << 10), 2 << 20) }
@@ -95,20 +100,36 @@ struct KeyGaps: Sendable {
             key.lastIndex(where: isFolderSeparator).map { Array(key[...$0]) } ?? []
         }
         let slashFolder = range.enclosingFolder(by: slashFolder(of:))
-        for gap in all {
-            if let end = range.end, gap.first.withKey({ compareBytes($0, end.span) >= 0 }) { return }
-            guard gap.last.withKey({ compareBytes($0, range.start.span) >= 0 }) else { continue }
-            let folder = gap.isConverted ? slashFolder : folder
-            if gap.spansFolders || gap.first.withKey({ commonPrefixCount($0, folder.span) }) == folder.count {
-                body(gap)
+        func reachesRange(_ index: Int) -> Bool {
+            all[index].last.withKey { compareBytes($0, range.start.span) >= 0 }
+        }
+        for (group, index) in furthest.enumerated() where reachesRange(index) {
+            for index in group * Self.groupCount..<min((group + 1) * Self.groupCount, all.count) {
+                let gap = all[index]
+                if let end = range.end, gap.first.withKey({ compareBytes($0, end.span) >= 0 }) { return }
+                guard reachesRange(index) else { continue }
+                let folder = gap.isConverted ? slashFolder : folder
+                if gap.spansFolders
+                    || gap.first.withKey({ commonPrefixCount($0, folder.span) }) == folder.count
+                {
+                    body(gap)
+                }
             }
         }
+    }
+
+    /// Adds the gap at an index to its group. All earlier gaps must have been added.
+    private mutating func addToGroup(_ index: Int) {
+        let group = index / Self.groupCount
+        if group == furthest.count { furthest.append(index) }
+        if all[furthest[group]].last.precedes(all[index].last) { furthest[group] = index }
     }
 
     /// Appends a gap from a snapshot. Returns false if the gap is out of order.
     mutating func restore(_ gap: KeyGap) -> Bool {
         if let last = all.last, gap.first.precedes(last.first) { return false }
         all.append(gap)
+        addToGroup(all.count - 1)
         bytes += gap.bytes
         return true
     }
@@ -132,6 +153,8 @@ struct KeyGaps: Sendable {
     /// Inserts converted gaps. They precede other gaps with the same first key.
     mutating func insert(converted: [KeyGap]) {
         if !converted.isEmpty { all = (converted + all).sorted { $0.first.precedes($1.first) } }
+        furthest = []
+        for index in all.indices { addToGroup(index) }
     }
 
     /// Joins gaps until they fit the limit, or until each share has only one gap left.

@@ -5,7 +5,7 @@ internal import Synchronization
 ///
 /// The result does not depend on which thread computes it, or when. The store therefore needs no message from
 /// that thread, and copies of the store can share this object.
-public final class PendingMerge: Sendable {
+final class PendingMerge: Sendable {
     private enum Phase {
         case due(VersionMerge)
         case complete(VersionMerge.Result)
@@ -21,7 +21,7 @@ public final class PendingMerge: Sendable {
     }
 
     /// Frees the versions that the previous merge has dropped, and computes this one unless that is done.
-    public func run() {
+    func run() {
         garbage.withLock { $0 = nil }
         _ = result()
     }

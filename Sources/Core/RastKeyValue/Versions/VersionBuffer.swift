@@ -2,6 +2,10 @@
 
 /// An append-only sequence of versions. It is stored in chunks, so the first write after the store was copied
 /// duplicates only the last chunk.
+///
+/// Sixteen chunks form a *block*. Another thread computes the order by key of each full block, so a reader
+/// finds the versions of a range with one binary search per block, and scans only the newest versions. The
+/// merge begins with these orders, which saves it the same comparisons.
 public struct VersionBuffer: Sendable {
     private struct Chunk {
         var versions: [KeptVersion] = []
@@ -11,14 +15,31 @@ public struct VersionBuffer: Sendable {
     private var fullChunks: [Chunk] = []
     private var lastChunk = Chunk()
     public private(set) var bytes = 0
+    /// For the blocks that ``takeUnsortedBlocks(isSealed:)`` has returned. Not a part of the replicated
+    /// state.
+    private var orders: [BlockOrder] = []
 
     static let chunkVersions = 256
+    static let blockVersions = 16 * chunkVersions
 
     public var count: Int { fullChunks.count * Self.chunkVersions + lastChunk.versions.count }
     var chunkCount: Int { fullChunks.count + 1 }
 
-    public subscript(index: Int) -> KeptVersion {
-        self[chunk: index / Self.chunkVersions].versions[index % Self.chunkVersions]
+    public subscript(index: Int) -> KeptVersion { withChunk(at: index) { $0.versions[$1] } }
+
+    func tag(at position: Int) -> VersionTag { withChunk(at: position) { $0.tags[$1] } }
+
+    func compareKey(at position: Int, with key: Span<UInt8>) -> Int {
+        withChunk(at: position) { $0.versions[$1].record.withKey { compareBytes($0, key) } }
+    }
+
+    func prefetch(_ position: Int) { withChunk(at: position) { $0.versions.prefetch($1) } }
+
+    /// Calls `body` with the chunk of a position and the index in it, without retaining the chunk.
+    @inline(__always)
+    private func withChunk<R>(at position: Int, _ body: (borrowing Chunk, Int) -> R) -> R {
+        let (number, index) = position.quotientAndRemainder(dividingBy: Self.chunkVersions)
+        return number < fullChunks.count ? body(fullChunks[number], index) : body(lastChunk, index)
     }
 
     private subscript(chunk number: Int) -> Chunk {
@@ -50,11 +71,18 @@ public struct VersionBuffer: Sendable {
         return change
     }
 
-    func append(to versions: inout [KeptVersion]) {
-        for number in 0..<chunkCount {
-            let chunk = self[chunk: number].versions
-            for index in chunk.indices { chunk.prefetch(index) }
-            versions += chunk
+    /// Appends the first `taken` versions in an order that keeps the writes of each key in sequence.
+    func append(first taken: Int, to versions: inout [KeptVersion]) {
+        for start in stride(from: 0, to: taken, by: Self.blockVersions) {
+            let positions = start..<min(start + Self.blockVersions, taken)
+            for position in positions { prefetch(position) }
+            if let offsets = sortedOffsets(ofBlock: start / Self.blockVersions),
+                offsets.count == positions.count
+            {
+                for offset in offsets { versions.append(self[start + Int(offset)]) }
+            } else {
+                for position in positions { versions.append(self[position]) }
+            }
         }
     }
 
@@ -62,20 +90,25 @@ public struct VersionBuffer: Sendable {
         (0..<chunkCount).contains { self[chunk: $0].versions.contains(where: isWanted) }
     }
 
-    /// Calls `body` with the versions of a range, and their tags.
-    func forEach(in range: KeyRange, _ body: (KeptVersion, VersionTag) -> Void) {
+    /// Calls `body` with those versions at some positions that are in a range, and with their tags.
+    @inline(__always)
+    func scan(_ positions: Range<Int>, for range: KeyRange, _ body: (KeptVersion, VersionTag) -> Void) {
         let (start, end, hasEnd) = (range.start, range.end ?? [], range.end != nil)
         let (low, high) = (start.span, end.span)
-        for number in 0..<chunkCount {
+        var next = positions.lowerBound
+        while next < positions.upperBound {
+            let (number, first) = next.quotientAndRemainder(dividingBy: Self.chunkVersions)
             let chunk = self[chunk: number]
             let versions = chunk.versions.span
-            for index in versions.indices {
+            let indexes = first..<min(versions.count, first + positions.upperBound - next)
+            for index in indexes {
                 chunk.versions.prefetch(index + 16)
                 let isInRange = versions[index].record.withKey { key in
                     compareBytes(key, low) >= 0 && (!hasEnd || compareBytes(key, high) < 0)
                 }
                 if isInRange { body(versions[index], chunk.tags[index]) }
             }
+            next += indexes.count
         }
     }
 
@@ -97,6 +130,32 @@ public struct VersionBuffer: Sendable {
         var chunk = self[chunk: number]
         bytes += chunk.versions.replace(at: chunk.versions.indices, replacement)
         self[chunk: number] = chunk
+    }
+}
+
+// MARK: - Blocks
+
+extension VersionBuffer {
+    /// Whether a block has become full since ``takeUnsortedBlocks(isSealed:)``.
+    @inline(__always)
+    var hasNewBlock: Bool { fullChunks.count * Self.chunkVersions >= (orders.count + 1) * Self.blockVersions }
+
+    /// The blocks that no longer grow. Each is returned only once.
+    mutating func takeUnsortedBlocks(isSealed: Bool) -> [UnsortedBlock] {
+        let blockChunks = Self.blockVersions / Self.chunkVersions
+        var blocks: [UnsortedBlock] = []
+        while hasNewBlock || isSealed && orders.count * Self.blockVersions < count {
+            let numbers = orders.count * blockChunks..<min((orders.count + 1) * blockChunks, chunkCount)
+            let order = BlockOrder()
+            blocks.append(UnsortedBlock(chunks: numbers.map { self[chunk: $0].versions }, order: order))
+            orders.append(order)
+        }
+        return blocks
+    }
+
+    /// See ``BlockOrder/offsets``; nil if the block is not sorted yet.
+    func sortedOffsets(ofBlock number: Int) -> [UInt16]? {
+        number < orders.count ? orders[number].offsets : nil
     }
 }
 

@@ -21,21 +21,24 @@ struct VersionMerge: Sendable {
     private let buffers: [VersionBuffer]
     private let omittedCount: Int
     private let budget: Int
+    private let rules: ReplayRules
 
     /// `buffers` must be in order, oldest first. Their last `omittedCount` versions are not merged.
     init(
-        _ archive: VersionArchive, _ buffers: [VersionBuffer], withoutLast omittedCount: Int = 0, budget: Int
+        _ archive: VersionArchive, _ buffers: [VersionBuffer], withoutLast omittedCount: Int = 0, budget: Int,
+        rules: ReplayRules
     ) {
-        (self.archive, self.buffers, self.omittedCount, self.budget) = (
-            archive, buffers, omittedCount, budget
-        )
+        (self.archive, self.buffers, self.omittedCount) = (archive, buffers, omittedCount)
+        (self.budget, self.rules) = (budget, rules)
     }
 
     func result() -> Result {
         var recent: [KeptVersion] = []
-        recent.reserveCapacity(buffers.reduce(0) { $0 + $1.count })
-        for buffer in buffers { buffer.append(to: &recent) }
-        recent.removeLast(omittedCount)
+        let recentCount = buffers.reduce(0) { $0 + $1.count } - omittedCount
+        recent.reserveCapacity(recentCount)
+        for buffer in buffers {
+            buffer.append(first: min(buffer.count, recentCount - recent.count), to: &recent)
+        }
         recent.sortByKey()
         var (versions, outline) = lists(with: recent)
         let count = versions.count
@@ -62,7 +65,8 @@ struct VersionMerge: Sendable {
     private func lists(with recent: [KeptVersion]) -> ([KeptVersion], FolderShares) {
         let older = archive.versions
         defer { withExtendedLifetime((older, recent)) {} }
-        var (all, outline) = ([KeptVersion](), FolderShares())
+        var all: [KeptVersion] = []
+        var outline = FolderShares(dividingAtPunctuation: rules.dividesSharesAtPunctuation)
         all.reserveCapacity(older.count + recent.count)
         outline.reserveCapacity(older.count + recent.count)
         var (i, j) = (0, 0)

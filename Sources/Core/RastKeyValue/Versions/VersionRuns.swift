@@ -5,20 +5,25 @@
 /// Keeping the versions sorted and within the budget at all times would make each write search and evict in
 /// memory that is no longer in the CPU cache. This type does that work in batches instead, on another thread.
 ///
-/// A write appends the record that it replaces to the **open** buffer. When the open buffer has reached a
-/// quarter of the budget at the end of an entry, it is **sealed**. A ``VersionMerge`` then computes a new
-/// **archive** from the sealed buffer and the current archive; only a merge drops versions. The result takes
-/// effect when the next buffer is sealed. The merge can therefore take as long as a buffer takes to fill, and
-/// all members switch at the same entry, however fast they are. A node whose result is not ready by then
-/// waits for it, or computes it.
+/// A write appends the record that it replaces to the **open** buffer. When the open buffer is full at the
+/// end of an entry, it is **sealed**. A ``VersionMerge`` then computes a new **archive** from the sealed
+/// buffer and the current archive; only a merge drops versions. The result takes effect when the next buffer
+/// is sealed. The merge can therefore take as long as a buffer takes to fill, and all members switch at the
+/// same entry, however fast they are. A node whose result is not ready by then waits for it, or computes it.
+///
+/// The open buffer is full at a third of the running merge's input, but at least at 1 MiB, and at most at a
+/// quarter of the budget. The memory thus follows what is kept, and an unused budget costs nothing. The time
+/// of a merge also follows its input, so its cost per write is never higher than with a full budget, and a
+/// long merge gets a long time to finish.
 ///
 /// The latest change is always in a buffer, so it can be undone whatever the share of its folder is. A change
 /// that exceeds the budget is merged immediately, and so is everything when the budget is lowered.
 ///
 /// The entries at which buffers are sealed are frozen for each released format, as the merge itself is.
 ///
-/// **Example.** The budget is 64 MiB, and a version of a 100-byte value takes 224 bytes. Every 75,000
-/// overwrites seal a buffer. The archive holds 300,000 versions, and the buffers up to 150,000 more.
+/// **Example.** The budget is 64 MiB, and a version of a 100-byte value takes 224 bytes. If only a few keys
+/// are written, every 4,700 overwrites seal a buffer. A full archive holds 300,000 versions, and every 75,000
+/// overwrites then seal a buffer.
 public struct VersionRuns: Sendable {
     /// The raw values are the names of the rows in snapshots.
     public enum Part: String, CaseIterable, Sendable {
@@ -29,6 +34,9 @@ public struct VersionRuns: Sendable {
     public private(set) var sealed = VersionBuffer()
     public private(set) var open = VersionBuffer()
     private var budget = Versions.defaultBytesMax
+    var rules = ReplayRules.first {
+        didSet { pending = nil }
+    }
     /// The revision of the last import; 0 without one.
     private(set) var lastImport = Revision(0)
     /// The bytes that the entry being applied has added.
@@ -36,6 +44,8 @@ public struct VersionRuns: Sendable {
 
     // The following properties are not part of the replicated state.
     var displacedCount = 0
+    /// The number of versions that have left the buffers.
+    private(set) var mergedCount = 0
     /// Created by ``takeMerge()``, and discarded if the merge's input changes.
     private var pending: PendingMerge?
     /// The input of the previous merge. The thread that runs the next merge frees it.
@@ -43,6 +53,8 @@ public struct VersionRuns: Sendable {
 
     /// A tiny budget must not cause a merge for each write.
     private static let sealedBytesMin = 2 << 10
+    /// The size of a full buffer beside a small archive, unless that is more than a sixteenth of the budget.
+    private static let smallBufferBytes = 1 << 20
 
     var bytes: Int { archive.bytes + sealed.bytes + open.bytes }
     var bufferedCount: Int { sealed.count + open.count }
@@ -52,12 +64,35 @@ public struct VersionRuns: Sendable {
         return archive.bytes > 0 || sealed.contains(where: isListed) || open.contains(where: isListed)
     }
 
-    /// Calls `body` with the buffered versions of a range and their tags, in the order of their writes. For a
-    /// single key, it visits only the ``DecisiveVersions``.
-    func forEachBuffered(in range: KeyRange, _ body: (KeptVersion, VersionTag) -> Void) {
-        guard range.isOneKey else {
-            sealed.forEach(in: range, body)
-            return open.forEach(in: range, body)
+    /// The ``Store/effort`` of searching the buffers for a range, besides that for the range's own versions.
+    var searchEffort: Int { bufferedCount / 128 + open.count % VersionBuffer.blockVersions / 4 }
+
+    /// The number of buffered versions of a range that were replaced after a revision. It is too high if a
+    /// buffer has more than `scansMax` versions in unsorted blocks.
+    func bufferedCount(in range: KeyRange, after revision: Revision? = nil, scansMax: Int = .max) -> Int {
+        if range == .all, revision == nil { return bufferedCount }
+        return [sealed, open].reduce(0) { $0 + $1.count(in: range, after: revision, scansMax: scansMax) }
+    }
+
+    /// A key up to which a range has at least `size` versions, and at most about five times as many besides
+    /// those of that key. Nil if the whole range has no more than that.
+    func key(in range: KeyRange, afterAbout size: Int) -> [UInt8]? {
+        let archived = archive.indexes(in: range).dropFirst(size - 1).first.map {
+            archive.versions[$0].record
+        }
+        let buffered = [sealed, open].map { $0.version(in: range, afterAbout: size) }
+        return (buffered + [archived]).compactMap(\.self).min { $0.precedes($1) }?.key
+    }
+
+    /// Calls `body` with the buffered versions of a range that were replaced after a revision, and with their
+    /// tags, in the order of their writes. For the whole past of a single key, it visits only the
+    /// ``DecisiveVersions``.
+    func forEachBuffered(
+        in range: KeyRange, after revision: Revision?, _ body: (KeptVersion, VersionTag) -> Void
+    ) {
+        guard range.isOneKey, revision == nil else {
+            sealed.forEach(in: range, after: revision, body)
+            return open.forEach(in: range, after: revision, body)
         }
         let (key, sealedCount) = (range.start, sealed.count)
         let hash = VersionTag.hash(of: key.span)
@@ -95,18 +130,32 @@ public struct VersionRuns: Sendable {
     @inline(__always)
     mutating func endEntry() -> Int {
         let added = exchange(&entryBytes, with: 0)
-        guard added > 0, open.bytes >= Versions.bufferBytes(beside: budget) / 2 else { return 0 }
+        guard added > 0, open.bytes >= fullBufferBytes(besideGaps: 0) else { return 0 }
         return seal(after: added)
+    }
+
+    /// The size at which the open buffer is sealed. A gap takes much longer to merge than a version.
+    @inline(__always)
+    private func fullBufferBytes(besideGaps gapBytes: Int) -> Int {
+        let bytesMax = Versions.bufferBytes(beside: budget) / 2
+        guard rules.sealsByArchiveSize else { return bytesMax }
+        let proportional = (archive.bytes &+ sealed.bytes) / 3 &+ 2 &* gapBytes
+        return min(bytesMax, max(proportional, min(Self.smallBufferBytes, budget / 16)))
     }
 
     @inline(never)
     private mutating func seal(after addedBytes: Int) -> Int {
         // Each merge reads all gaps. With a small budget they can be larger than a buffer, so merge less
         // often then.
-        guard open.bytes >= max(Self.sealedBytesMin, archive.gapBytes / 4) else { return 0 }
+        let gapBytes = archive.gapBytes
+        guard open.bytes >= max(fullBufferBytes(besideGaps: gapBytes), Self.sealedBytesMin, gapBytes / 4)
+        else {
+            return 0
+        }
         guard addedBytes <= budget else { return mergeAll() }
-        let merge = VersionMerge(archive, [sealed], budget: budget)
+        let merge = VersionMerge(archive, [sealed], budget: budget, rules: rules)
         if sealed.count > 0 { adopt(pending.take()?.result() ?? merge.result()) }
+        mergedCount += sealed.count
         sealed = exchange(&open, with: VersionBuffer())
         retired = merge
         return 0
@@ -116,7 +165,10 @@ public struct VersionRuns: Sendable {
     mutating func mergeAll() -> Int {
         let effort = count / 8
         let latest = (open.count > 0 ? open : sealed).lastChange(bytesMax: budget)
-        adopt(VersionMerge(archive, [sealed, open], withoutLast: latest.count, budget: budget).result())
+        let merge = VersionMerge(
+            archive, [sealed, open], withoutLast: latest.count, budget: budget, rules: rules)
+        adopt(merge.result())
+        mergedCount += bufferedCount - latest.count
         (sealed, open, pending, retired) = (VersionBuffer(), latest, nil, nil)
         return effort
     }
@@ -127,10 +179,19 @@ public struct VersionRuns: Sendable {
     }
 
     @inline(__always)
-    mutating func takeMerge() -> PendingMerge? {
-        guard pending == nil, sealed.bytes > 0 else { return nil }
-        pending = PendingMerge(VersionMerge(archive, [sealed], budget: budget), freeing: retired.take())
-        return pending
+    mutating func takeMerge() -> MergeWork? {
+        let isDue = pending == nil && sealed.bytes > 0
+        return isDue || open.hasNewBlock ? takeWork(beginningMerge: isDue) : nil
+    }
+
+    @inline(never)
+    private mutating func takeWork(beginningMerge: Bool) -> MergeWork {
+        // The merge's copy of the sealed buffer must have the orders of its blocks.
+        let blocks = sealed.takeUnsortedBlocks(isSealed: true) + open.takeUnsortedBlocks(isSealed: false)
+        guard beginningMerge else { return MergeWork(blocks: blocks, merge: nil) }
+        let merge = VersionMerge(archive, [sealed], budget: budget, rules: rules)
+        pending = PendingMerge(merge, freeing: retired.take())
+        return MergeWork(blocks: blocks, merge: pending)
     }
 
     mutating func setBudget(_ new: Int) {

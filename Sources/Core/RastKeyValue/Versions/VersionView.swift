@@ -1,6 +1,6 @@
 // Presents the versions of a range as one list per key, and as gaps (rule 40).
 
-/// A read-only view of the versions of a range. Creating a view scans the buffers, so a request should reuse
+/// A read-only view of the versions of a range. Creating a view reads all of them, so a request should reuse
 /// it.
 public struct VersionView {
     let range: KeyRange
@@ -15,19 +15,21 @@ public struct VersionView {
     private var traces: [KeptVersion] = []
     /// The ``Store/effort`` of its creation.
     let effort: Int
+    private let countsBuffered: Bool
 
-    fileprivate init(of range: KeyRange, in versions: Versions) {
+    fileprivate init(of range: KeyRange, after revision: Revision?, in versions: Versions) {
         let runs = versions.runs
         (self.range, old, archive) = (range, versions.lists, runs.archive)
         archived = archive.indexes(in: range)
-        effort = runs.bufferedCount / (range.isOneKey ? 4_096 : 64)
+        effort = runs.searchEffort + archived.count / 16
+        countsBuffered = !versions.rules.revertsIgnoreBufferSize
         // Expiring records affect a list only if their key was once permanent. Tracking these few keys lets
         // the view skip all other expiring records.
         var gotExpiry = Tree()
         for index in archived where archive.versions[index].end == .expiring {
             gotExpiry.put(archive.versions[index].record)
         }
-        runs.forEachBuffered(in: range) { version, tag in
+        runs.forEachBuffered(in: range, after: revision) { version, tag in
             if version.end == .expiring { gotExpiry.put(version.record) }
             if version.hadExpiry || version.endsPast { traces.append(version) }
             if version.hadExpiry, version.record.withKey({ gotExpiry.record($0) }) == nil { return }
@@ -36,8 +38,11 @@ public struct VersionView {
         recent.buildIndex()
     }
 
-    /// An estimate of the number of records that a search of all lists reads.
-    var scanCount: Int { 8 * (old?.count(in: range) ?? 0) + 2 * (archived.count + recent.versions.count) }
+    /// The number of records that a search of all lists is charged with, which decides whether a revert is
+    /// refused. See ``ReplayRules/revertsIgnoreBufferSize``: most buffered versions may be repeats.
+    var scanCount: Int {
+        8 * (old?.count(in: range) ?? 0) + 2 * (archived.count + (countsBuffered ? recent.versions.count : 0))
+    }
 
     /// - Precondition: the key is in the range.
     public func list(of key: Span<UInt8>) -> VersionList {
@@ -139,14 +144,20 @@ extension VersionView {
         var isFound = old?.hasGap(in: range, after: revision, effort: &effort) ?? false
         for gaps in archive.gaps {
             gaps.forEach(in: range) { isFound = isFound || $0.moment.revision > revision }
-            effort += gaps.all.count / 16
+            effort += gaps.all.count / 64
         }
         return isFound || traces.last?.moment.revision ?? .empty > revision
     }
 }
 
 extension Versions {
-    public func view(of range: KeyRange) -> VersionView { VersionView(of: range, in: self) }
+    public func view(of range: KeyRange) -> VersionView { VersionView(of: range, after: nil, in: self) }
+
+    /// A view without the buffered versions that were replaced by a revision. Its lists show the changes
+    /// after that revision, but may omit earlier ones.
+    func view(of range: KeyRange, after revision: Revision) -> VersionView {
+        VersionView(of: range, after: revision, in: self)
+    }
 
     /// The versions of one key. For many keys, use one ``view(of:)``.
     public func list(of key: [UInt8]) -> VersionList { view(of: KeyRange(key: key)).list(of: key.span) }

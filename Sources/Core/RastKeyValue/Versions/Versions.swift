@@ -54,7 +54,10 @@ public struct Versions: Sendable {
     }
     /// See ``Store/rules``.
     public internal(set) var rules: ReplayRules {
-        didSet { lists?.rules = rules }
+        didSet {
+            lists?.rules = rules
+            runs.rules = rules
+        }
     }
     /// The times that a leader's clock went back over, in milliseconds since 1970, in order. A period from 0
     /// on has the times of format 4.
@@ -70,6 +73,7 @@ public struct Versions: Sendable {
         self.rules = rules
         lists = rules.hasConvertedLists ? nil : VersionLists()
         lists?.rules = rules
+        runs.rules = rules
     }
 
     /// The sum of the ``VersionCharge`` of all versions, which members compare. It is close to their memory.
@@ -78,7 +82,8 @@ public struct Versions: Sendable {
     /// How often the budget has taken versions from this copy. Not a part of the state.
     public var displacedCount: Int { runs.displacedCount + (lists?.displacedCount ?? 0) }
 
-    /// The memory for the buffers beside an archive with this budget.
+    /// The most memory for the buffers beside an archive with this budget. A small archive has smaller
+    /// buffers.
     public static func bufferBytes(beside budget: Int) -> Int { budget / 2 }
 
     /// The revision of the last import; 0 without one.
@@ -87,9 +92,11 @@ public struct Versions: Sendable {
     /// Whether any key has versions.
     var hasLists: Bool { runs.hasLists || lists?.count(in: .all) ?? 0 > 0 }
 
-    /// At least the number of keys with versions in a range. O(log n).
+    /// At least the number of keys with versions in a range. Versions of other keys count only while the
+    /// sorting of the buffers is behind. It takes up to about 0.2 ms.
     func listCountMax(in range: KeyRange) -> Int {
-        runs.archive.indexes(in: range).count + runs.bufferedCount
+        let buffered = runs.bufferedCount(in: range, scansMax: 2 * VersionBuffer.blockVersions)
+        return runs.archive.indexes(in: range).count + buffered
     }
 }
 
@@ -161,7 +168,7 @@ extension Versions {
 }
 
 extension Store {
-    /// The merge of versions that another thread can begin now. It is returned only once.
+    /// The work on the versions that another thread can begin now. It is returned only once.
     @inline(__always)
-    public mutating func takeMerge() -> PendingMerge? { versions.runs.takeMerge() }
+    public mutating func takeMerge() -> MergeWork? { versions.runs.takeMerge() }
 }

@@ -28,7 +28,7 @@ public enum ServiceTask: Sendable {
     /// Reads the received snapshot back. Answered by `.opened`.
     case openSnapshot
     /// Needs no answer, and may be left undone: the store then computes the merge when it needs the result.
-    case mergeVersions(PendingMerge)
+    case mergeVersions(MergeWork)
     /// Frees a store, which may take long.
     indirect case release(Store)
     /// A read is answered by `.scrubbed`. The other events are for the operator.

@@ -9,13 +9,18 @@ internal import RastWire
 struct UndoQueue: ~Copyable {
     fileprivate var current: (write: QueuedWrite, check: UndoCheck)?
     fileprivate var waiting = FairQueue<(write: QueuedWrite, check: UndoCheck)>()
-    fileprivate var throttle = Throttle(onePartIn: 4, credit: 10_000_000)
+    fileprivate var throttle = Throttle(onePartIn: 4, credit: 2_000_000)
 
     /// Work is counted, not timed, so that simulations repeat.
     fileprivate static let nanosecondsPerEffort: UInt64 = 1_000
 
     var count: Int { waiting.count + (current == nil ? 0 : 1) }
     var isEmpty: Bool { count == 0 }
+
+    /// When the next step may begin, if a check waits for that.
+    func wakeAt(after now: Instant) -> Instant? {
+        isEmpty || throttle.resumesAt <= now.nanoseconds ? nil : Instant(nanoseconds: throttle.resumesAt)
+    }
 
     mutating func remove(where isRemoved: (QueuedWrite) -> Bool) -> [QueuedWrite] {
         let removed = waiting.remove { isRemoved($0.write) }.map(\.write)

@@ -14,6 +14,9 @@ struct MergeCheck {
     private var input: [Size] = []
     private let archived: [Size]
 
+    /// Fewer parts than this are never pooled if one of them keeps a sixteenth of the budget.
+    private static let pooledPartsMin = 64
+
     init(from before: Store, to store: Store) {
         (self.before, self.store, budget) = (before, store, store.versions.summary?.bytesMax ?? 0)
         archived = store.versions.runs.archive.versions.map { ($0.record.key, $0.bytes) }
@@ -22,7 +25,8 @@ struct MergeCheck {
             return true
         }
         let versions = (0..<before.versions.runs.count).map { before.versions.runs[$0].version }
-        input = versions.map { ($0.record.key, $0.bytes) } + replaced.map { ($0.key, $0.storedBytes) }
+        let added = replaced.map { KeptVersion($0, .replaced, at: $0.moment) }
+        input = (versions + added).map { ($0.record.key, $0.bytes) }
     }
 
     var problem: String? {
@@ -46,35 +50,71 @@ struct MergeCheck {
         return found
     }
 
-    /// Each folder around the key must have had more than its siblings keep.
+    /// Each folder around the key must have had more than its siblings keep. Among the keys of its own
+    /// folder, the same holds for each part of its name.
     private func problem(withLossOf key: [UInt8]) -> String? {
         guard input.reduce(0, { $0 + $1.bytes }) > budget else {
             return "merge: \(Self.text(key)) loses versions, although all fit the budget"
         }
+        var isPooled = false
+        var folder = key[..<0]
         for end in 0...key.count where end == 0 || Self.isSeparator(key[end - 1]) {
-            let (had, kept) = (
-                Self.parts(of: key[..<end], in: input), Self.parts(of: key[..<end], in: archived)
-            )
-            let ownBytes = Self.part(of: key, in: key[..<end]).flatMap { had[$0] } ?? 0
-            guard let most = kept.values.max(), most > max(ownBytes, budget / 16) else { continue }
-            return "merge: \(Self.text(key)) loses versions, although a larger folder keeps \(most) bytes"
+            folder = key[..<end]
+            let comparison = Comparison(of: key, in: folder, input, archived, dividedBy: Self.isSeparator)
+            if let problem = problem(with: comparison, of: key) { return problem }
+            isPooled = isPooled || comparison.partCount >= Self.pooledPartsMin
+        }
+        guard store.rules.dividesSharesAtPunctuation else { return nil }
+        func isOwn(_ size: Size) -> Bool {
+            size.key.starts(with: folder) && !size.key[folder.count...].contains(where: Self.isSeparator)
+        }
+        let (had, kept) = (input.filter(isOwn), archived.filter(isOwn))
+        for end in folder.count...key.count where end == folder.count || Self.isPunctuation(key[end - 1]) {
+            let comparison = Comparison(of: key, in: key[..<end], had, kept, dividedBy: Self.isPunctuation)
+            isPooled = isPooled || comparison.partCount >= Self.pooledPartsMin
+            if !isPooled, let problem = problem(with: comparison, of: key) { return problem }
         }
         return nil
     }
 
-    private static func parts(of folder: ArraySlice<UInt8>, in sizes: [Size]) -> [ArraySlice<UInt8>: Int] {
-        sizes.reduce(into: [:]) { sums, size in
-            if let part = part(of: size.key, in: folder) { sums[part, default: 0] += size.bytes }
+    private func problem(with comparison: Comparison, of key: [UInt8]) -> String? {
+        let most = comparison.mostKeptBytes
+        guard most > max(comparison.ownBytes, budget / 16) else { return nil }
+        return "merge: \(Self.text(key)) loses versions, although a larger folder keeps \(most) bytes"
+    }
+
+    /// What the key's part of a folder had before the merge, and what the largest part keeps.
+    private struct Comparison {
+        let partCount: Int
+        let ownBytes: Int
+        let mostKeptBytes: Int
+
+        init(
+            of key: [UInt8], in folder: ArraySlice<UInt8>, _ had: [Size], _ kept: [Size],
+            dividedBy isSeparator: (UInt8) -> Bool
+        ) {
+            /// The key's subfolder, or the folder itself for a key in no subfolder.
+            func part(of key: [UInt8]) -> ArraySlice<UInt8> {
+                key[folder.count...].firstIndex(where: isSeparator).map { key[...$0] } ?? folder
+            }
+            func parts(_ sizes: [Size]) -> [ArraySlice<UInt8>: Int] {
+                sizes.reduce(into: [:]) { sums, size in
+                    if size.key.starts(with: folder) { sums[part(of: size.key), default: 0] += size.bytes }
+                }
+            }
+            let before = parts(had)
+            (partCount, ownBytes) = (before.count, before[part(of: key)] ?? 0)
+            mostKeptBytes = parts(kept).values.max() ?? 0
         }
     }
 
-    /// The key's subfolder; the folder itself for a key in no subfolder; nil for a key outside.
-    private static func part(of key: [UInt8], in folder: ArraySlice<UInt8>) -> ArraySlice<UInt8>? {
-        guard key.starts(with: folder) else { return nil }
-        return key[folder.count...].firstIndex(where: isSeparator).map { key[...$0] } ?? folder
+    private static func isSeparator(_ byte: UInt8) -> Bool { "/:".utf8.contains(byte) }
+
+    private static func isPunctuation(_ byte: UInt8) -> Bool {
+        let character = Character(Unicode.Scalar(byte))
+        return character.isASCII && !character.isLetter && !character.isNumber
     }
 
-    private static func isSeparator(_ byte: UInt8) -> Bool { "/:".utf8.contains(byte) }
     private static func text(_ key: [UInt8]) -> String { String(decoding: key, as: UTF8.self) }
 }
 

@@ -1,4 +1,5 @@
-// Checks that no sequence of writes takes the versions far beyond their budget (rule 40).
+// Checks that no sequence of writes takes the versions far beyond their budget, or beyond what is kept
+// (rule 40).
 internal import RastKeyValue
 
 /// Follows the committed log, so it covers leaders, followers and replays alike.
@@ -15,8 +16,22 @@ struct VersionsMemoryCheck {
         largestGrowth = max(largestGrowth, growth)
         bufferBytesMin = max(bufferBytesMin, store.versions.runs.archive.gapBytes / 4)
         let bytesMax = budget + max(budget / 2, 2 * bufferBytesMin) + 2 * min(largestGrowth, budget)
-        guard bytes > bytesMax else { return nil }
+        guard bytes > bytesMax else { return Self.bufferProblem(from: before, to: store, budget: budget) }
         return "memory: the versions take \(bytes) bytes, with a budget of \(budget)"
+    }
+
+    /// A buffer that is still growing must be small, or in proportion to the older versions and gaps.
+    private static func bufferProblem(from before: Store, to store: Store, budget: Int) -> String? {
+        let (runs, oldCount) = (store.versions.runs, before.versions.runs.open.count)
+        guard store.rules.sealsByArchiveSize, oldCount > 0, runs.open.count > oldCount,
+            runs.open[0].moment.revision <= before.revision
+        else { return nil }
+        let olderBytes = runs.archive.bytes + runs.sealed.bytes
+        let smallBytes = max(2 << 10, min(1 << 20, budget / 16))
+        guard runs.open.bytes > max(smallBytes, olderBytes / 2 + 2 * runs.archive.gapBytes) else {
+            return nil
+        }
+        return "memory: a buffer takes \(runs.open.bytes) bytes beside \(olderBytes) bytes of older versions"
     }
 
     /// The entry's own versions, which a merge at its end may hide in the total.

@@ -98,7 +98,7 @@ struct MachineHost: NodeHost {
     }
 
     /// A merge is complete immediately, within a second, or not before the store needs it.
-    private func schedule(_ merge: PendingMerge) {
+    private func schedule(_ merge: MergeWork) {
         let draw = mix(world.now, node.id.rawValue)
         switch draw % 3 {
         case 0: merge.run()

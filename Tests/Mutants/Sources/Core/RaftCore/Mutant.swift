@@ -361,6 +361,14 @@ public enum Mutant: String, CaseIterable, Sendable {
     case latestChangeMerged
     /// A merge keeps versions beyond the budget (rule 40).
     case mergeIgnoresBudget
+    /// A buffer of versions grows to a quarter of the budget, however little is kept (rule 40).
+    case bufferFollowsBudget
+    /// A merge drops the oldest versions of a folder's own keys, whatever their names (rule 40).
+    case mergeIgnoresPunctuation
+    /// A reader omits the buffered versions that another thread has sorted (rule 40).
+    case sortedBlockSkipped
+    /// A diff ends if the first part of its range does not fill the page (rule 40).
+    case diffEndsWithFirstPart
     /// A diff does not name the ranges in which removed keys have lost all their versions (rule 40).
     case diffHidesGaps
     /// A diff from before the events omits the keys that have been deleted (rule 40).

@@ -21,6 +21,10 @@ public enum StoreMutants {
     nonisolated(unsafe) public static var mergeIgnoresFolders = false
     nonisolated(unsafe) public static var latestChangeMerged = false
     nonisolated(unsafe) public static var mergeIgnoresBudget = false
+    nonisolated(unsafe) public static var bufferFollowsBudget = false
+    nonisolated(unsafe) public static var mergeIgnoresPunctuation = false
+    nonisolated(unsafe) public static var sortedBlockSkipped = false
+    nonisolated(unsafe) public static var diffEndsWithFirstPart = false
     nonisolated(unsafe) public static var diffHidesGaps = false
     nonisolated(unsafe) public static var diffOmitsDeletedKeys = false
     nonisolated(unsafe) public static var searchIgnoresAuthor = false

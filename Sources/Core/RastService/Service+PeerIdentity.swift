@@ -14,17 +14,23 @@ extension Service {
         ofSender certificate: (any VerifiedCertificate)?, _ call: PeerCall, _ body: ByteSlice
     ) -> Refusal? {
         var announced: String?
+        var applicant: (id: NodeID?, urls: MemberURLs)?
         if call == .join || call == .announce {
             let bytes = Array(body.bytes[body.range])
             let join = try? JoinRequest(bytes.span)
             if let join, let refusal = addresses.refusal(ofNewMemberAt: join.urls) { return refusal }
-            announced = join?.urls.peer ?? (try? NodeReport(bytes.span))?.urls.peer
+            let report = join == nil ? try? NodeReport(bytes.span) : nil
+            announced = join?.urls.peer ?? report?.urls.peer
+            if let join { applicant = (join.node, join.urls) }
+            if let report, report.presence?.intent == .join { applicant = (report.node, report.urls) }
         }
         guard settings.checksPeerHosts, let certificate else { return nil }
         // A node that joins or moves is not known at its address yet, so it proves that address.
         if let host = announced.flatMap(addresses.parse)?.host {
-            if certificate.matches(host: host) { return nil }
-            return .forbidden("The certificate is not for \(host), which the node advertises.")
+            guard certificate.matches(host: host) else {
+                return .forbidden("The certificate is not for \(host), which the node advertises.")
+            }
+            return applicant.flatMap { self.refusal(ofNewMember: $0.id, at: $0.urls, certificate) }
         }
         let sender = Self.sender(of: body)
         let hosts = peers.filter { sender == nil || $0.id == sender }.map(\.host)
@@ -40,6 +46,30 @@ extension Service {
             The certificate is for \(certificate.hosts.joined(separator: ", ")), which is not the host of \
             \(claimed) in --peers.
             """)
+        tasks.append(
+            .log(LogMessage(.warning, "refused a peer: \(refusal.detail)", limitedAs: .refusedPeers)))
+        return refusal
+    }
+
+    /// A CA may also certify other services and removed hosts. So in a cluster with tokens, its certificate
+    /// admits only a node that an operator has named (rule 30).
+    ///
+    /// The node is told to wait, because it may be started before `rast members add` or `rast apply` runs.
+    private mutating func refusal(
+        ofNewMember id: NodeID?, at urls: MemberURLs, _ certificate: any VerifiedCertificate
+    ) -> Refusal? {
+        guard replica.admitsOnlyNamedNodes, !replica.refusesAsRemoved(id) else { return nil }
+        let own = [urls.peer, urls.client].compactMap { addresses.parse($0)?.url }
+        for named in replica.namedNodes {
+            guard let address = addresses.parse(named.url), certificate.matches(host: address.host) else {
+                continue
+            }
+            if named.id == id || own.contains(address.url) { return nil }
+        }
+        let refusal = Refusal.notReady(
+            "the cluster has tokens, so a certificate alone does not admit the node at \(urls.peer). Add "
+                + "it with `rast members add` or `rast apply`, or name it in --peers or --peer-allow-name on "
+                + "the existing members")
         tasks.append(
             .log(LogMessage(.warning, "refused a peer: \(refusal.detail)", limitedAs: .refusedPeers)))
         return refusal

@@ -156,7 +156,7 @@ class Faults(Stage):
         join = ("timeout 10 rast serve --id 9 --join https://kv2:8001 --advertise https://kv1:8001 --listen '*:8001' "
                 "--certs /etc/rast --data $(mktemp -d) 2>&1 || true")
         self.hosts.run(1, join)
-        self.run("rast members remove 9")
+        self.expect_members("kv2 kv3 kv4")
         self.set_option("peer-allow-name", "kv2,kv3,kv4")
         self.run("rast apply prod")
         self.hosts.run(1, join)

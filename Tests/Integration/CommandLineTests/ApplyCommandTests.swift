@@ -55,6 +55,23 @@ extension CLI {
                 ])
         }
 
+        @Test("a read replica that is started first joins when the change is applied")
+        func replica() throws {
+            let hosts = try Ports.free(2).map { "127.0.0.1:\($0)" }
+            let output = try shell.run(
+                #"""
+                set -e; exec 2>errors; trap 'kill -9 $(jobs -p)' EXIT; export RAST_CONTEXT=prod
+                rast init prod \#(hosts[0]) --install-to . >steps
+                eval "$(grep '^(cd' steps)"
+                rast apply prod --yes >log
+                rast init prod --update --replica \#(hosts[1]) >steps
+                eval "$(grep '^(cd' steps)"
+                rast apply prod --yes >log
+                rast members -o json | jq -c '[.members[].id]'
+                """#)
+            #expect(output == "[1,2]\n")
+        }
+
         @Test("the context follows a root token that was rotated in a copy of the directory")
         func rotationInCopy() throws {
             let output = try shell.run(

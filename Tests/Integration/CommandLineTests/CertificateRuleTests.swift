@@ -51,6 +51,37 @@ extension CLI {
                 "\(join) \(peer("n2")) --peer-allow-name n1 --peer-allow-name n2", until: "listening at")
         }
 
+        @Test("with tokens, a certificate admits only a node that an operator has named")
+        func newMembers() throws {
+            let urls = try Ports.free(4).map { "https://127.0.0.1:\($0)" }
+            func node(_ number: Int, _ options: String) -> String {
+                let place = urls[number].dropFirst("https://".count)
+                return "rast serve --data d\(number) --listen \(place) \(peer("n1")) \(options)"
+            }
+            let foreign = try ca.issue(
+                .node(hosts: ["127.0.0.2"]), name: "web", validity: Certificate.validity(days: 9))
+            try write("web", foreign.certificatePEM + foreign.keyPEM)
+            let peers = "--peers 1=\(urls[0]) --auto-join"
+            try shell.start(node(0, peers), until: LogMessage.becameLeader)
+            shell.profile = "export RAST_ENDPOINTS=\(urls[0].replacing("https", with: "http"))"
+            try shell.run("rast token create root --admin 2>/dev/null >token")
+            shell.profile += " RAST_TOKEN=$(cat token)"
+            let refusal = "a certificate alone does not admit"
+            try shell.start(node(1, "--join \(urls[0])"), until: refusal)
+            try shell.start(node(2, "--id 3 \(peers) --advertise-peer \(urls[2])"), until: refusal)
+            try shell.run("rast members add 9 --url \(urls[3])")
+            // Another host cannot take the id that is reserved for this one.
+            try shell.start(
+                "rast serve --data other --listen 127.0.0.2:\(ports[1]) \(peer("web")) --id 9 "
+                    + "--join \(urls[0])", until: refusal)
+            try shell.start(node(3, "--join \(urls[0])"), until: LogMessage.joinedCluster)
+            let members = "rast members -o json | jq -c '[.members[].id]'"
+            #expect(try shell.run(members) == "[1,9]\n")
+            try shell.run("rast members add 2 --url \(urls[1])")
+            try shell.run("until grep -q '\(LogMessage.joinedCluster)' output-1; do sleep 0.1; done")
+            #expect(try shell.run(members) == "[1,2,9]\n")
+        }
+
         @Test("the metric and the warning follow the CA in use, not an old one", arguments: [true, false])
         func expiry(isForPeers: Bool) throws {
             let old = try CertificateAuthority(name: "old", validity: Certificate.validity(days: 1))

@@ -88,10 +88,8 @@ spec:
             - --peer-tls-cert=/tls/tls.crt
             - --peer-tls-key=/tls/tls.key
             - --peer-tls-ca=/tls/ca.crt
-            {{- if or .Values.tls.existingSecret .Values.tls.certManager.issuerRef }}
-            # This CA may also issue certificates to other services, which must not become members.
+            # Admits new pods, but not the other services that the CA may certify.
             - --peer-allow-name=*.{{ $name }}-peers.$(NAMESPACE).svc
-            {{- end }}
             - --tokens=/tokens/tokens.json
             # Clients outside, for example with `kubectl port-forward`, cannot resolve the leader's name.
             - --redirect=no

@@ -17,6 +17,8 @@ struct ClusterProbe {
         /// Carries the credentials that the node has accepted, which it may reject a moment later.
         var endpoint: Endpoint
         let isReady: Bool
+        /// The node has no data, and waits until the cluster admits it.
+        var waitsToJoin = false
         var mayBeMember = false
         var status: NodeStatus?
         var version: String?
@@ -104,7 +106,9 @@ struct ClusterProbe {
         askStatus(of: reported)
         var observed = ObservedCluster()
         observed.responding = directory.layout.nodes.filter { node in
-            answers[node.url]?.status.map { $0.id == node.id && $0.url == node.url } ?? false
+            // A read replica has no status until it is added.
+            if !node.isVoter, answers[node.url]?.waitsToJoin == true { return true }
+            return answers[node.url]?.status.map { $0.id == node.id && $0.url == node.url } ?? false
         }.map(\.id)
         observed.removed = statuses.filter { $0.role == "removed" }.map { Int(clamping: $0.id) }
         observed.cutLinks = cutLinks
@@ -208,7 +212,9 @@ struct ClusterProbe {
         for _ in 0..<credentials.authorityCount {
             let unanswered = urls.sorted().filter { answers[$0] == nil }
             for (url, response) in get("/readyz", from: unanswered, as: nil) {
-                answers[url] = Answer(endpoint: response.endpoint, isReady: response.isSuccess)
+                let waitsToJoin = String(decoding: response.body, as: UTF8.self).contains("waiting to join")
+                answers[url] = Answer(
+                    endpoint: response.endpoint, isReady: response.isSuccess, waitsToJoin: waitsToJoin)
                 if response.isSuccess { errors[url] = nil }
             }
             for url in unanswered where answers[url] == nil { credentials.useNextAuthority(for: url) }

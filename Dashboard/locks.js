@@ -58,7 +58,7 @@ function waiterText({ key, value, encoding, contentType, lease }) {
   const client = holderOf(contentType, value);
   const hasValue = value && encoding === 'utf-8' && (!client || client.hasOwnValue);
   const parts = [...(client ? [client.text] : []), ...(hasValue ? [valuePreview(key, value, value.length)] : [])];
-  return [...parts.flatMap(part => [part, ' · ']), `lease ${lease}`];
+  return [...parts.flatMap(part => [part, ' · ']), lease ? `lease ${lease}` : 'no longer asking'];
 }
 
 /**

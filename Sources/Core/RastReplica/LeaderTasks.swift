@@ -21,6 +21,7 @@ struct LeaderTasks: Sendable {
     /// Deadlines of leases, once the leader has applied its first entry.
     var leaseClock: LeaseClock?
     var leaseEnds = ProposedLeaseEnds()
+    var placeClock = PlaceClock()
     /// The last entry with limits of the history that it has proposed.
     var limitsEntry = LogIndex.zero
     /// The last clock that it has proposed since the members have changed. They may have a new format.

@@ -240,6 +240,9 @@ extension Service {
             let result = ServiceResult.leases(replica.store, LeaseTimes { $0 == lease ? remaining : nil })
             let isLarge = replica.store.lease(lease)?.keyCount ?? 0 >= ServiceResult.largeEntries
             if isLarge { reply(pinning: result, to: ticket) } else { reply(result, to: ticket) }
+        case .keepPlace(let key, let arrival):
+            replica.keepPlace(key, since: arrival)
+            reply(.record(replica.store.record(key.span), revision: revision, staleness: nil), to: ticket)
         case .leases, .keepAlives:
             reply(.leases(replica.store, LeaseTimes(replica.remainingTimes)), to: ticket)
         }
@@ -298,14 +301,14 @@ extension ReadQuery {
         switch self {
         case .watch, .resumedWatch, .currentState: true
         case .tokens, .record, .records, .change, .events, .store, .backup, .leases, .lease, .keepAlive,
-            .keepAlives:
+            .keepAlives, .keepPlace:
             false
         }
     }
 
     fileprivate var needsLeaseTimes: Bool {
         switch self {
-        case .leases, .lease, .keepAlive, .keepAlives: true
+        case .leases, .lease, .keepAlive, .keepAlives, .keepPlace: true
         case .tokens, .record, .records, .change, .events, .store, .backup, .watch, .resumedWatch,
             .currentState:
             false

@@ -376,6 +376,12 @@ def locks_exclude_the_command_and_report_their_loss(site, rast):
     rast.start("lock", key, timeout=0).fails("lock_timeout")
     rast.delete(key)
     assert second.next()["fence"] > held["fence"]
+    for write in [
+        rast.start("put", key, "x"), rast.start("put", key, "x", ttl="1h"), rast.start("expire", key, "1h"),
+        rast.start("transaction", {"then": [{"put": {"key": key, "value": "x"}}]}),
+    ]:
+        assert "ttl=keep" in write.fails("lock_held")
+    rast.delete(key)
     rast.put(key, "another holder")
     equal(second.next(), "lost")
     equal(second.is_held(), False)

@@ -57,13 +57,63 @@ extension CLI {
             #expect(try shell.run("rast list").isEmpty)
         }
 
-        @Test("rast expire leaves a key with its lease")
+        @Test("no request or command takes a held lock off its lease", arguments: ["lock", "election"])
+        func heldLock(kind: String) throws {
+            let shell = try session()
+            shell.profile += "\nK=\(kind)/a; post() { curl -sS --fail-with-body $RAST_ENDPOINTS/\"$@\"; }"
+            let encoded = Data("\(kind)/a".utf8).base64EncodedString()
+            try shell.run(
+                """
+                for id in 7 8; do post leases -d '{"id":"'$id'","ttl":"1h"}'; done
+                post "$K?lease=7" -d 1; rast put other 2
+                until rast status | grep -qi 'format.* 11'; do sleep 0.1; done
+                """)
+            let requests = [
+                "kv/$K -X PUT -d x", "\"kv/$K?ttl=1h\" -X PUT -d x", "\"kv/$K?lease=8\" -X PUT -d x",
+                "\"kv/$K?previous\" -X PUT -d x", "kv/$K -X PUT -H 'Idempotency-Key: k' -d x",
+                "\"kv/$K?ttl=1h\" -X PUT -H 'If-Match: \"2\"' -d 1", "\"kv/$K?ttl=1h\" -X POST",
+                "\"kv/$K?ttl=none\" -X POST", "\"kv/$K?lease=8\" -X POST",
+                #"txn -d '{"then":[{"delete":{"key":"other"}},{"put":{"key":"'$K'","value":"x"}}]}'"#,
+                #"txn -d '{"then":[{"expire":{"key":"'$K'","ttl":"1h"}}]}'"#,
+                #"v3/kv/put -d '{"key":"\#(encoded)","value":"eA=="}'"#,
+                #"v3/kv/put -d '{"key":"\#(encoded)","lease":8,"ignore_value":true}'"#,
+                #"v3/kv/txn -d '{"success":[{"request_put":{"key":"\#(encoded)"}}]}'"#,
+            ]
+            for request in requests { try shell.run("post \(request)", 22, "ttl=keep") }
+            let commands = [
+                "rast put $K x --ttl 1h", "rast put $K x --ttl none", "rast put $K x --lease 8",
+                "rast expire $K 1h", "rast expire $K none",
+                #"echo '{"then":[{"put":{"key":"'$K'","value":"x"}}]}' | rast txn -"#,
+            ]
+            for command in commands { try shell.run(command, 1, "ttl=keep") }
+            try shell.run("echo a=x | rast import - --prefix \(kind)/", 1)
+            try shell.run("rast get other && rast get $K -o json | jq -e '.revision == 2'")
+            try shell.run(
+                """
+                post "kv/$K?add=1&ttl=1h" -X POST; post "kv/$K?ttl=keep" -X PUT -d 3
+                post "kv/$K?lease=7" -X PUT -d 4; rast put $K 5 --keep-ttl
+                post v3/kv/put -d '{"key":"\(encoded)","value":"Ng==","ignore_lease":true}'
+                rast get $K -o json | jq -e '.lease == "7" and .value == "6" and .version == 6'
+                """)
+        }
+
+        @Test("any other key can leave its lease")
         func leasedKey() throws {
             let shell = try session()
             try shell.run(
                 #"curl -s $RAST_ENDPOINTS/leases -d '{"id":"7","ttl":"1h"}'; rast put k 1 --lease 7"#)
-            for ttl in ["1h", "none"] { try shell.run("rast expire k \(ttl)", 1, "belongs to lease 7") }
-            try shell.run(#"holds '.lease == "7" and .revision == 2'"#)
+            try shell.run("rast expire k 1h; holds '.lease == null and .ttl > 3000'")
+        }
+
+        @Test("rast lock names the waiter for which a free lock is reserved")
+        func reservedLock() throws {
+            let shell = try session()
+            try shell.run(
+                """
+                curl -s $RAST_ENDPOINTS/leases -d '{"id":"7","ttl":"1h"}'
+                rast put lock-queue/m/7 41 --lease 7 --content-type 'text/plain; host=web'
+                rast lock m --wait 1s -- true
+                """, 1, "which is reserved for process 41 on web", "reserved for an earlier waiter")
         }
 
         @Test("a token that may only write creates keys, and keeps or changes their TTL")

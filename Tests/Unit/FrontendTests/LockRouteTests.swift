@@ -265,6 +265,80 @@ struct LockRouteTests {
         #expect(try later.response() == nil)
     }
 
+    @Test("a place ends 10 s after its last request, although its lease lives", arguments: ["5s", "1h"])
+    func silentWaiter(ttl: String) throws {
+        let lease = try hold()
+        try node.ask("POST /leases", #"{"ttl":"\#(ttl)","id":"900"}"#)
+        try waiter("wait=5m&lease=900").close()
+        try release(lease)
+        var statuses: [Int] = []
+        for _ in 0..<11 {
+            try #require(try node.ask("POST /leases/900/keepalive", "").status == 200)
+            node.wait(for: .milliseconds(1_000))
+            statuses.append(try node.ask("POST /lock/a", "").status)
+        }
+        #expect(statuses.prefix(9).allSatisfy { $0 == 409 })
+        #expect(statuses.contains(201))
+    }
+
+    @Test(
+        "a waiter that asks again within 10 s keeps its position, and writes only after a long pause",
+        arguments: [(3_000, false), (9_000, true)] as [(UInt64, Bool)], ["wait=1ms&", ""])
+    func pollingWaiter(pause: (milliseconds: UInt64, writes: Bool), wait: String) throws {
+        let lease = try hold()
+        try grant(900)
+        try waiter("wait=5m&lease=900").close()
+        let later = try waiter()
+        let before = store.revision
+        for _ in 0..<4 {
+            node.wait(for: .milliseconds(pause.milliseconds))
+            let poll = LocalClient(node)
+            poll.send("POST /lock/a?\(wait)lease=900", "")
+            node.wait(for: .milliseconds(50))
+            #expect(try poll.response()?.status == 409)
+        }
+        #expect((store.revision > before) == pause.writes)
+        #expect(try node.ask("GET /kv/lock-queue/a/900").field("rast-lease") == "900")
+        try release(lease)
+        #expect(try later.response() == nil)
+        #expect(try node.ask("POST /lock/a?lease=900", "").status == 201)
+    }
+
+    @Test("the places of many silent waiters end together, and other keys in the folder stay")
+    func manySilentWaiters() throws {
+        try grant(900)
+        let keys = (0..<600).map { "election-queue/\($0)/900" } + ["lock-queue/a/900", "lock-queue/a/job"]
+        let puts = keys.map { #"{"put":{"key":"\#($0)","value":"","lease":"900"}}"# }
+        try node.ask("POST /txn", #"{"then":[\#(puts.joined(separator: ","))]}"#)
+        try #require(store.lease(900)?.keyCount == keys.count)
+        node.wait(for: .milliseconds(12_000))
+        #expect(store.count(in: .all) == 1)
+        #expect(store.lease(900)?.keyCount == 1)
+    }
+
+    @Test("in format 10, a silent place stays, and a put takes a lock off its lease")
+    func olderFormat() throws {
+        let old = try LocalNode { $0.heldFormat = FormatVersion(10) }
+        old.wait(for: .milliseconds(3_000))
+        try old.ask("POST /leases", #"{"ttl":"1h","id":"900"}"#)
+        for key in ["lock/a", "lock-queue/a/900"] { try old.ask("PUT /kv/\(key)?lease=900", "") }
+        old.wait(for: .milliseconds(12_000))
+        #expect(try old.ask("GET /kv/lock-queue/a/900").status == 200)
+        #expect(try old.ask("PUT /kv/lock/a", "").status == 200)
+    }
+
+    @Test("only the complete write of rast lock --hold gives a held lock a TTL")
+    func holdWrite() throws {
+        try hold()
+        let (type, condition) = ("Content-Type: text/plain; host=a\r\n", "If-Match: \"2\"\r\n")
+        let attempts = [
+            ("?ttl=1h", "first", type), ("?ttl=1h", "first", condition), ("", "first", type + condition),
+            ("?ttl=1h", "other", type + condition), ("?ttl=1h", "first", type + condition),
+        ]
+        let statuses = try attempts.map { try node.ask("PUT /kv/lock/a\($0)", $1, as: $2).status }
+        #expect(statuses == [409, 409, 409, 409, 200])
+    }
+
     @Test("revoking the client's lease ends its wait, and the node replaces a lease of its own")
     func revoked() throws {
         let lease = try hold()

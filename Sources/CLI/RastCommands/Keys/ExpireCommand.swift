@@ -15,15 +15,15 @@ struct ExpireCommand: ParsableCommand {
             Watchers see this as a normal write. `rast undo` skips expiring keys, so use \
             `rast expire KEY none` to remove a TTL.
 
-            A key with a lease, such as a lock, is refused: it expires with its lease.
+            The new expiry replaces a lease, except that a held lock or election is refused.
 
             EXAMPLES:
               rast expire session/7 30m                 expires in half an hour
               rast expire session/7 none                never expires
               rast expire session/7 1h --if-revision 7  only if still at revision 7
 
-            EXIT STATUS: 0 success, 1 key not found or leased, condition failed or request rejected, 2 \
-            invalid usage, 3 cluster unavailable or outcome unknown.
+            EXIT STATUS: 0 success, 1 key not found, condition failed or request rejected, 2 invalid usage, \
+            3 cluster unavailable or outcome unknown.
             """)
 
     @Argument(help: .value("key", "The key."))
@@ -40,20 +40,10 @@ struct ExpireCommand: ParsableCommand {
         let key = try keyBytes(name, isWritten: true)
         let ttl = ttl == "none" ? ttl : try ttlParameter(ttl, of: "TTL")
         var client = try options.client()
-        let given = ifRevision.map(WriteCondition.revision)
-        let response = try client.readAndWrite(key, if: given) { known, condition, client in
-            if case .absent = known { throw failed("nothing was changed: there is no key \(quoted(key)).") }
-            // A lock would be taken from its holder, and would block the waiters until the new TTL expires.
-            if let lease = known["lease"]?.string {
-                throw failed(
-                    "nothing was changed: \(quoted(key)) belongs to lease \(lease), and expires with it. To "
-                        + "extend it, renew the lease.")
-            }
-            var request = ClientRequest.write(.post, keyPath(key))
-            request.add("ttl", ttl)
-            condition?.apply(to: &request)
-            return try client.send(request)
-        }
+        var request = ClientRequest.write(.post, keyPath(key))
+        request.add("ttl", ttl)
+        ifRevision.map(WriteCondition.revision)?.apply(to: &request)
+        let response = try client.send(request)
         if response.status == 412 || response.problem?.code == "key_not_found" {
             throw failed("nothing was changed: \(present(key, response)).")
         }

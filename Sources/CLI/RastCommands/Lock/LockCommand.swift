@@ -88,7 +88,8 @@ struct LockCommand: ParsableCommand {
                 return .exited(0)
             }
             let other = holder.otherHolder.map { ": \($0)" } ?? ""
-            throw StartFailure("the lock \(quoted(key)) is held by somebody else\(other).")
+            let state = holder.isReserved ? "reserved for an earlier waiter" : "held by somebody else"
+            throw StartFailure("the lock \(quoted(key)) is \(state)\(other).")
         }
     }
 }

@@ -35,6 +35,8 @@ struct LockHolder {
     private var keySeenAt: UInt64 = 0
     /// The client that last kept this one from the lock, in words; nil if its key names no host.
     private(set) var otherHolder: String?
+    /// Whether the lock was free then, and that client was the first waiter.
+    private(set) var isReserved = false
     /// Why keepalives fail. A denied one is retried too, because the token's file may be about to change.
     /// Only a response replaces a denial, because the last attempt can have too little time to get one.
     private(set) var keepAliveError = LockError.noAnswer
@@ -104,7 +106,8 @@ struct LockHolder {
             if bootNanoseconds() >= deadline { return nil }
             if exchange(&reportsWait, with: false) {
                 let holder = otherHolder ?? "another client"
-                printError("waiting for the lock \(quoted(key)), which is held by \(holder).")
+                let relation = isReserved ? "reserved for" : "held by"
+                printError("waiting for the lock \(quoted(key)), which is \(relation) \(holder).")
             }
             refreshMembers()
         }
@@ -127,8 +130,9 @@ struct LockHolder {
             return
         }
         switch response.problem?.code {
-        // A free lock is reserved for the first waiter.
-        case "lock_held": otherHolder = (document?["holder"] ?? document?["waiter"]).flatMap(LockKey.holder)
+        case "lock_held":
+            isReserved = document?["holder"] == nil
+            otherHolder = (document?["holder"] ?? document?["waiter"]).flatMap(LockKey.holder)
         case "lease_not_found": throw LeaseEnded()
         default: throw LockError.refused(response, lock: name)
         }

@@ -39,6 +39,8 @@ struct LockKey {
     private static var value: [UInt8] { Array("\(getpid())".utf8) }
 
     /// A write that gives the key another `lease` or `ttl`, if it still has this revision.
+    ///
+    /// No other write may take a lock off its lease. Nodes recognize it by its condition, value and type.
     static func write(
         _ key: [UInt8], with name: StaticString, _ expiry: String, if revision: UInt64
     ) -> ClientRequest {

@@ -122,6 +122,13 @@ extension Refusal {
                     + "Nothing was changed.")
         case .counterOverflow:
             self.init(409, .counterOverflow, "The sum overflows a 64-bit integer. Nothing was changed.")
+        case .lockLosesLease:
+            self.init(
+                409, .lockHeld,
+                "The key is a held lock or election, and must stay on its holder's lease. Nothing was "
+                    + "changed. To change the value, write with ttl=keep (--keep-ttl for `rast put`, "
+                    + "ignore_lease in etcd's API). To extend the lock, renew its lease. To free it, delete "
+                    + "the key.")
         case .compacted: self.init(410, .compacted, "That revision is no longer in the history.")
         case .futureRevision: self.init(400, .futureRevision, "The store has not reached that revision.")
         case .tooManyScans:

@@ -10,6 +10,8 @@ public struct LockRequest: Sendable {
         case join(lease: UInt64)
         /// Creates the lock's key if it is absent, and deletes the contender's place, which has this lease.
         case take(lease: UInt64, place: UInt64?)
+        /// Attaches a place to its lease again, after the leader has given it a TTL.
+        case reclaim(lease: UInt64)
     }
 
     public let queue: LockQueue
@@ -86,6 +88,17 @@ public struct LockRequest: Sendable {
             let place = queue.placeKey(of: lease)
             conditions = [condition(place, exists: false), isNotHolder]
             operations = [put(place, value.count <= Self.placeValueBytesMax ? value : [], lease)]
+        case .reclaim(let lease):
+            let place = queue.placeKey(of: lease)
+            conditions = [condition(place, exists: true)]
+            operations = [
+                JSONWriter.object {
+                    $0.object("expire") {
+                        $0.field("key", utf8: place)
+                        $0.field("lease", "\(lease)")
+                    }
+                }
+            ]
         case .take(let lease, let placeLease):
             // A delayed copy has no effect once the contender's position in the queue has changed.
             let place = queue.placeKey(of: placeLease ?? lease)

@@ -41,10 +41,13 @@ extension ResponseWriter {
             record.lease == 0
             ? "delete the key \"\(String(decoding: record.key, as: UTF8.self))\""
             : "revoke its lease with DELETE /leases/\(record.lease)"
-        // `rast lock --hold` leaves a key with a TTL on purpose, so that the job does not run again.
         let advice =
-            record.expiry.end != nil
-            ? "It is held until its key expires." : "If that client is gone, \(remedy)."
+            switch (obstacle, record.expiry.end) {
+            case (_, nil): "If that client is gone, \(remedy)."
+            // `rast lock --hold` leaves a key with a TTL on purpose, so that the job does not run again.
+            case (.holder, _): "It is held until its key expires."
+            case (.waiter, _): "That client has stopped asking, so its place expires in a few seconds."
+            }
         let refusal = Refusal(409, .lockHeld, "\(problem) \(advice)")
         return appendProblem(refusal, storeRevision: storeRevision, to: &out) {
             var entry: [UInt8] = []

@@ -14,9 +14,10 @@ internal import RastWire
 /// waiter subscribes to the place just ahead of its own, and the first to the lock's key, so a release wakes
 /// one waiter.
 ///
-/// The place of a waiter whose node has failed stays until its lease expires. So if the client asks for a TTL
-/// above 10 s, the place gets a *waiting lease* of 10 s. The requested lease is granted once the waiter is
-/// first in line, so that the handover does not wait for it. Until the take, it has no key to block anyone.
+/// The call *reports* its place to the leader when it begins, and every 2 s. The leader ends a place that has
+/// no report for 10 s (`PlaceClock`). It cannot do that in format 10, whose members may send no reports. So
+/// if the client asks for a TTL above 10 s, the place gets a *waiting lease* of 10 s. The requested lease is
+/// granted once the waiter is first in line, so that the handover does not wait for it.
 ///
 /// Any step can fail with an unknown outcome, and a client with its own lease may repeat its request on
 /// another node while this one is still open. The call therefore does not remember how far it has come.
@@ -51,12 +52,17 @@ final class LockCall: CallHandler {
     /// When the present step was sent. A lease counts from then at the earliest.
     private var stepSentAt: UInt64 = 0
     private var renewAt = UInt64.max
+    /// When the leader last learned from this call that it waits.
+    private var reportedAt: UInt64?
     /// Whether it had a place when it last read the store.
     private var hasPlace = false
     /// Whether it has had a place, which is worth keeping through failures.
     private var hasJoined = false
     /// Whether an attempt to take the lock has ended without a result.
     private var mayHaveTaken = false
+
+    /// Half of the silence after which the leader considers a place overdue.
+    private static let reportInterval = Interval.milliseconds(2_000)
 
     private init(_ lock: LockRequest, at now: UInt64) {
         self.lock = lock
@@ -67,10 +73,13 @@ final class LockCall: CallHandler {
     }
 
     static func start(_ call: borrowing CallContext) throws(Refusal) {
-        guard !call.isFromPeer else { throw .badRequest("A request for a lock cannot be forwarded.") }
         let (body, bytes) = (call.body, call.body.bytes)
         let lock = try LockRequest(
             call.request, key: call.key.copied, value: bytes.span.extracting(body.range))
+        if call.isFromPeer {
+            guard let lease = lock.lease else { throw .badRequest("A forwarded report needs a lease.") }
+            return LockStep.report(lease: lease).send(for: lock, call)
+        }
         let handler = LockCall(lock, at: call.now)
         guard call.changes.mayWait(on: nil) else { return }
         guard call.reserve(parsedBytes: 0, isLasting: handler.waits) else { throw .bodyMemoryFull }
@@ -162,6 +171,7 @@ final class LockCall: CallHandler {
         hasJoined = hasJoined || hasPlace
         guard let ahead = queue.predecessor(of: place, in: store) ?? holder else { return take(call) }
         if !hasPlace, waits { return join(call) }
+        if let place, let step = stepToKeep(place, in: store, at: call.now) { return execute(step, call) }
         guard let placeLease, call.now < deadline else {
             let obstacle: LockObstacle =
                 holder.map { .holder($0) } ?? .waiter(queue.waiters(in: store).first ?? ahead)
@@ -174,7 +184,19 @@ final class LockCall: CallHandler {
         call.changes.subscribe(to: .key(ahead.key), after: now, nil)
         // A client cancels its request by revoking its lease.
         if !managesLease { call.changes.subscribe(to: .key(queue.placeKey(of: placeLease)), after: now, nil) }
-        call.changes.listen(until: min(deadline, renewAt))
+        call.changes.listen(until: min(deadline, renewAt, store.rules.endsSilentPlaces ? reportAt : .max))
+    }
+
+    private var reportAt: UInt64 { reportedAt.map { $0 + Self.reportInterval } ?? 0 }
+
+    /// The step that keeps the leader from ending the place; nil if none is due.
+    private func stepToKeep(_ place: Record, in store: Store, at now: UInt64) -> LockStep? {
+        // Even a request that does not wait counts for the place of the client's own lease.
+        guard let placeLease, store.rules.endsSilentPlaces,
+            now < deadline || !managesLease && reportedAt == nil
+        else { return nil }
+        if place.lease == 0 { return .write(.reclaim(lease: placeLease)) }
+        return now >= reportAt ? .report(lease: placeLease) : nil
     }
 
     private func proceed(after step: LockStep, _ result: ServiceResult, _ call: borrowing CallContext) {
@@ -192,6 +214,10 @@ final class LockCall: CallHandler {
             if case .confirming(let lease, let fence) = state { return respond(fence, lease, revision, call) }
             if renewed == placeLease { scheduleRenewal() }
             if let lease, lease != renewed { return execute(.renew(lease: lease), call) }
+            read(.afterOwnWrites, call)
+        case (.report, .done), (.write, .done):
+            // The leader counts from each write of a place, too.
+            reportedAt = call.now
             read(.afterOwnWrites, call)
         case (_, .done): read(.afterOwnWrites, call)
         case (_, .conditionFailed): read(.current, call)

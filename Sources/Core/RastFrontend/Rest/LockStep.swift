@@ -1,12 +1,13 @@
 // The steps of a lock request that only the leader can execute, and their results on any node.
 internal import RaftCore
 internal import RastAPI
+internal import RastHTTP
 internal import RastKeyValue
 internal import RastService
 internal import RastWire
 
 /// One request to the leader. A follower forwards it as the HTTP request that a client would send for it, so
-/// the leader may run either release.
+/// the leader may run either release. A report of a place is forwarded as the request for the lock itself.
 enum LockStep {
     /// The key for which a lease is granted.
     enum Purpose { case place, lock }
@@ -15,6 +16,8 @@ enum LockStep {
     case write(LockRequest.Write)
     case renew(lease: UInt64)
     case revoke(lease: UInt64)
+    /// Tells the leader that the waiter at this lease's place is still asking.
+    case report(lease: UInt64)
 
     enum Outcome {
         case granted(lease: UInt64)
@@ -31,7 +34,8 @@ enum LockStep {
     var lease: UInt64? {
         switch self {
         case .grant: nil
-        case .write(.join(let lease)), .write(.take(let lease, _)), .renew(let lease), .revoke(let lease):
+        case .write(.join(let lease)), .write(.take(let lease, _)), .write(.reclaim(let lease)),
+            .renew(let lease), .revoke(let lease), .report(let lease):
             lease
         }
     }
@@ -41,7 +45,8 @@ enum LockStep {
     func send(for lock: LockRequest, _ call: borrowing CallContext) {
         let leader = call.otherLeader
         func forward(to leader: NodeID, _ target: String, _ body: [UInt8] = [], _ kind: Forwarding.Kind) {
-            let line = "\(target)?timeout=\(call.request.timeoutMilliseconds)ms"
+            let separator = target.utf8.contains(UInt8(ascii: "?")) ? "&" : "?"
+            let line = "\(target)\(separator)timeout=\(call.request.timeoutMilliseconds)ms"
             call.forward(to: leader, as: SubstituteRequest(line: Array(line.utf8)), ByteSlice(body), kind)
         }
         switch self {
@@ -67,6 +72,13 @@ enum LockStep {
         case .revoke(let lease):
             if let leader { return forward(to: leader, "DELETE /leases/\(lease)", [], .write) }
             call.write(.revoke(lease: lease, within: nil, nil))
+        case .report(let lease):
+            if let leader {
+                let path = String(decoding: call.message.slice(call.message.head.path).copied, as: UTF8.self)
+                return forward(to: leader, "POST \(path)?lease=\(lease)", [], .repeatable)
+            }
+            let place = lock.queue.placeKey(of: lease)
+            call.ask(.read(.keepPlace(place, since: Instant(nanoseconds: call.now)), .onLeader))
         }
     }
 
@@ -77,6 +89,7 @@ enum LockStep {
         case .written(.transacted(let reply), _): reply.succeeded ? .done(reply.revision) : .conditionFailed
         case .written(.revoked, let revision): .done(revision)
         case .leases(let store, _): .done(store.revision)
+        case .record(_, let revision, _): .done(revision)
         case .written(.leaseNotFound, _), .leaseNotFound: .leaseNotFound
         case .written: .refused
         case .leaderResponse(let response): outcome(of: response)
@@ -91,6 +104,7 @@ enum LockStep {
             response.body.withSpan { LockRequest.revision(ofWriteAnswered: $0) }.map(Outcome.done)
                 ?? .conditionFailed
         case (_, 200): response.revision.map(Outcome.done) ?? .refused
+        case (.report, 404): .conditionFailed
         case (.write, 409), (_, 404): .leaseNotFound
         case (_, 429), (_, 503), (_, 504): .unavailable
         default: .refused

@@ -74,6 +74,8 @@ public enum OperationFailure: Error, Equatable, Sendable {
     case compacted, futureRevision
     /// The ranges of a transaction have too many keys.
     case tooManyScans
+    /// The write would take a held lock or election off its lease.
+    case lockLosesLease
 }
 
 /// The result of a transaction.

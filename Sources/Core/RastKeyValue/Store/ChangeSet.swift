@@ -164,6 +164,9 @@ struct ChangeSet {
         }
         guard let record = stored else { throw .malformed }
         try addChecked(.put(record, replaced: replaced))
+        if let replaced, replaced.isLockLosingLease(to: expiry), rules.keepsLocksOnLeases {
+            throw .failed(.lockLosesLease)
+        }
         return record
     }
 

@@ -183,10 +183,19 @@ extension Store {
             }
         }
         let revision = self.revision.next
-        self.revision = revision
         var reply = Reply.none
         let stamp = stamp(at: clusterTime)
         tree.put(key) { current in
+            // The first test is all that a permanent key pays.
+            if let current, current.expiry != .none, current.isLockLosingLease(to: expiry),
+                versions.rules.keepsLocksOnLeases,
+                !current.isHold(value: value, contentType: contentType, precondition, expiry: expiry)
+            {
+                stateHash.mix(.refused, index: appliedIndex, at: clusterTime)
+                reply = .failed(.lockLosesLease, at: nil)
+                return current
+            }
+            self.revision = revision
             let record = Record(
                 key: key, value: value, contentType: contentType, revision: revision,
                 createdRevision: current?.createdRevision ?? revision, version: (current?.version ?? 0) + 1,

@@ -85,6 +85,7 @@ extension Replica {
         guard mayProposeUpkeep, leading.leaseEnds.expiry == nil,
             let isLeaseDue = leading.leaseClock?.isDue(now)
         else { return }
+        if now >= leading.placeClock.nextReview { reviewPlaces() }
         let time = clusterTime
         let nextExpiry = store.nextExpiry
         let isKeyDue = nextExpiry.map { $0 <= time } ?? false

@@ -113,7 +113,7 @@ extension Replica {
     }
 
     /// Whether this node may propose a small entry that no client has requested.
-    var mayProposeUpkeep: Bool {
+    package var mayProposeUpkeep: Bool {
         raft.role == .leader && isServing && hasSpaceForDeletes && !leading.hashCheck.lacksMajority
             && identity.state == .consistent
     }

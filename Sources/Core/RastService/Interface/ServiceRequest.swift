@@ -194,6 +194,8 @@ public enum ReadQuery: Sendable {
     case keepAlive(lease: UInt64, since: Instant)
     /// The same for many leases, with one round to the quorum; answered by `.keptAlive`.
     case keepAlives([UInt64], since: Instant)
+    /// A request for a lock still waits at the place with this key; answered by `.record`.
+    case keepPlace([UInt8], since: Instant)
 }
 
 /// How current the state is that a read is answered from.

@@ -19,11 +19,12 @@ final class LockCheck {
     private let world: SimulatedWorld
     private let oracle: Oracle
     private var calm: (term: Term, since: UInt64)?
-    /// By lease: when its waiter was first known to have left.
-    private var departures: [UInt64: UInt64] = [:]
+    /// By the creation of a key: when its client was first known to have left.
+    private var departures: [Revision: UInt64] = [:]
     private var departedWaiters = DepartedWaiters()
-    /// By mark: the lease of the attempt's first place.
-    private var firstLeases: [String: UInt64] = [:]
+    private var silentPlaces = SilentPlaces()
+    /// By mark: the creation of the attempt's first place.
+    private var firstPlaces: [String: Revision] = [:]
 
     /// It covers the keys of the locks and of their queues.
     private static let keys = KeyRange(prefix: Array("lock".utf8))
@@ -75,7 +76,7 @@ final class LockCheck {
         guard !after.contains(where: { $0.lease == lease }) else {
             throw Violation("lock queue: lease \(lease) keeps its place when it takes the lock")
         }
-        let own = before.first { place in !after.contains { $0.lease == place.lease } }
+        let own = before.first { place in !after.contains { $0.key == place.key } }
         guard own.map({ attempt.waits && mark(of: $0) == attempt.mark }) ?? true else {
             throw Violation("lock order: lease \(lease) removes a place that it cannot have")
         }
@@ -120,13 +121,17 @@ final class LockCheck {
         guard let leader, let process = leader.process else { return }
         var leases: [UInt64] = []
         strandedHolder = nil
-        for (record, attempt) in contenders(at: process) where attempt.method == .nodeLease {
+        let found = contenders(at: process)
+        for (record, attempt) in found {
             if !isPlace(record) {
                 if isStranded(attempt) { strandedHolder = record }
-            } else if attempt.end == .answered || attempt.connection?.pipe.hasNodeEnded == true {
+            } else if attempt.method == .nodeLease,
+                attempt.end == .answered || attempt.connection?.pipe.hasNodeEnded == true
+            {
                 leases.append(record.lease)
             }
         }
+        try silentPlaces.check(found.map(\.record).filter(isPlace), at: leader, after: Self.interval)
         try departedWaiters.check(leases, at: leader, after: Self.interval)
     }
 
@@ -141,25 +146,28 @@ final class LockCheck {
         let since = calm?.term == term ? calm?.since ?? world.now : world.now
         calm = (term, since)
         for (record, attempt) in contenders(at: process) {
-            let lease = record.lease
-            if isPlace(record) {
-                let first = firstLeases[attempt.mark] ?? lease
-                firstLeases[attempt.mark] = first
-                guard lease == first || attempt.beganAt < since + Self.tolerance else {
-                    throw Violation(
-                        "lock order: the waiter with lease \(first) loses its place without a fault")
+            let (name, created) = (String(decoding: record.key, as: UTF8.self), record.createdRevision)
+            if isPlace(record), attempt.beganAt >= since + Self.tolerance {
+                let first = firstPlaces[attempt.mark] ?? created
+                firstPlaces[attempt.mark] = first
+                guard created == first else {
+                    throw Violation("lock order: the waiter at \(name) has lost its place without a fault")
+                }
+                guard record.lease != 0 || attempt.end != nil else {
+                    throw Violation("lock order: the place \(name) is overdue although its waiter is asking")
                 }
             }
             guard hasLeft(attempt), isPlace(record) || !isStranded(attempt) else { continue }
-            let left = departures[lease] ?? world.now
-            departures[lease] = left
-            // A node that is still running revokes the lease. Otherwise the lease expires.
+            let left = departures[created] ?? world.now
+            departures[created] = left
+            // A node that is still running revokes its own lease. An overdue place has left that lease.
+            let isRevoked = attempt.method == .nodeLease && !hasLostNode(attempt) && record.lease != 0
             let limit =
                 !attempt.hasLongTTL
                 ? attempt.ttlMilliseconds * millisecond
-                : hasLostNode(attempt) ? DepartedWaiters.delayMax.nanoseconds : Self.revocationMax
+                : isRevoked ? Self.revocationMax : DepartedWaiters.delayMax.nanoseconds
             guard world.now <= max(left, since) + limit * 1_000 / leader.clockRate + Self.tolerance else {
-                throw Violation("lock queue: lease \(lease) blocks the lock although its client has left")
+                throw Violation("lock queue: \(name) blocks the lock although its client has left")
             }
         }
     }
@@ -169,6 +177,7 @@ final class LockCheck {
     /// Whether the response that granted a long TTL may have been sent, or the node has stopped just before.
     private func isStranded(_ attempt: LockAttempt) -> Bool {
         guard attempt.hasLongTTL, let end = attempt.end else { return false }
+        if attempt.method == .ownLease { return true }
         return attempt.fence != nil || end == .unanswered || hasLostNode(attempt)
     }
 

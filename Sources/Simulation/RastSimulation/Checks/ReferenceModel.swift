@@ -119,6 +119,7 @@ struct ReferenceModel {
         problem = problem ?? QuotaCheck.problem(with: entry, from: before, to: store)
         problem = problem ?? ttlShare.problem(with: entry, from: before, to: store)
         if VersionModel.isImport(command) { return followImport() }
+        problem = problem ?? HeldLockCheck.problem(with: entry, from: before, to: store)
         var found: [KeyChange] = []
         var (count, created) = (0, 0)
         let revision = store.revision

@@ -3,10 +3,11 @@ internal import RaftCore
 internal import RastClientCore
 internal import RastKeyValue
 internal import RastLocalNode
+internal import RastReplica
 
 /// A client that makes one attempt after the other to acquire a lock, and holds it for a moment.
 final class LockClient {
-    enum LockStep { case grant, acquire, renew, release }
+    enum LockStep { case grant, acquire, renew, overwrite, release }
 
     let index: Int
     var random: Random
@@ -56,12 +57,14 @@ final class LockAttempt {
 
     var hasLongTTL: Bool { ttlMilliseconds == Self.longTTLMilliseconds }
 
-    init(number: Int, at now: UInt64, after revision: Revision, _ random: inout Random) {
+    init(number: Int, at now: UInt64, after revision: Revision, rules: ReplayRules, _ random: inout Random) {
         mark = "text/plain; process=\(number); host=simulator"
         // The second queue has the prefix of the first.
         keys = LockKeys(name: random.happens(850_000) ? "a" : "a/1")
         method = random.happens(100_000) ? .put : random.happens(600_000) ? .nodeLease : .ownLease
-        let isLong = method == .nodeLease && random.happens(400_000)
+        // In format 10, a client that vanishes with its own lease would block the queue for the whole run.
+        let mayBeLong = method == .nodeLease || method == .ownLease && rules.endsSilentPlaces
+        let isLong = mayBeLong && random.happens(400_000)
         ttlMilliseconds = isLong ? Self.longTTLMilliseconds : random.draw(1_000...3_000)
         waits = method == .put ? false : random.happens(750_000)
         beganAt = now
@@ -111,9 +114,15 @@ extension Workloads {
             patience: 1_000 * millisecond)
     }
 
+    /// The rules of the newest format that a node has applied.
+    private var activeRules: ReplayRules {
+        ReplayRules(format: nodes.compactMap { $0.process?.replica.store.rules.format }.max() ?? 0)
+    }
+
     private func beginAttempt(_ client: LockClient) -> LockAttempt {
         let attempt = LockAttempt(
-            number: lockCheck.attempts.count, at: world.now, after: highestReceived, &client.random)
+            number: lockCheck.attempts.count, at: world.now, after: highestReceived, rules: activeRules,
+            &client.random)
         lockCheck.attempts[attempt.mark] = attempt
         client.attempt = attempt
         client.step = attempt.method == .nodeLease ? .acquire : .grant
@@ -132,6 +141,13 @@ extension Workloads {
         func wait(_ milliseconds: ClosedRange<UInt64>) -> String {
             attempt.waits ? "wait=\(client.random.draw(milliseconds))ms&" : ""
         }
+        // The holder mistakenly writes its key without the lease, or gives it a TTL.
+        func overwrite() -> [UInt8] {
+            let condition = "If-Match: \"\(attempt.fence?.rawValue ?? 0)\"\r\n"
+            if client.random.happens(400_000) { return send("POST /kv/\(key)?ttl=1h&", condition) }
+            let expiry = client.random.happens(500_000) ? "ttl=1h&" : ""
+            return send("PUT /kv/\(key)?\(expiry)", type + condition, attempt.mark)
+        }
         return switch (client.step, attempt.method) {
         case (.grant, _): send("POST /leases?", "", #"{"ttl":"\#(ttl)"}"#)
         case (.acquire, .nodeLease): send("POST /\(key)?ttl=\(ttl)&\(wait(1...12_000))", type, attempt.mark)
@@ -139,6 +155,7 @@ extension Workloads {
         case (.acquire, .put):
             send("PUT /kv/\(key)?lease=\(lease)&", type + "If-None-Match: *\r\n", attempt.mark)
         case (.renew, _): send("POST /leases/\(lease)/keepalive?")
+        case (.overwrite, _): overwrite()
         case (.release, _): send("DELETE /leases/\(lease)?")
         }
     }
@@ -158,12 +175,14 @@ extension Workloads {
             try lockCheck.check(acquired: body, by: attempt)
             highestReceived = max(highestReceived, body.revision())
             // The client acts as if the response was lost, holds the lock beyond a renewal, or releases it.
-            let next: LockClient.LockStep =
+            var next: LockClient.LockStep =
                 attempt.method == .ownLease && client.random.happens(300_000)
                 ? .acquire : client.random.happens(300_000) ? .renew : .release
+            if activeRules.keepsLocksOnLeases, client.random.happens(150_000) { next = .overwrite }
             proceed(client, to: next, after: client.random.draw(0...600))
         case (.acquire, _) where attempt.method == .ownLease && body.text("code") != "lease_not_found":
             proceed(client, to: attempt.waits ? .renew : .release)
+        case (.overwrite, _): proceed(client, to: .release)
         case (.renew, 200):
             let isHolding = attempt.fence != nil
             proceed(
@@ -175,7 +194,8 @@ extension Workloads {
 
     /// At each step, the client may crash instead.
     private func proceed(_ client: LockClient, to step: LockClient.LockStep, after milliseconds: UInt64 = 0) {
-        if client.random.happens(50_000) { return leave(client, isAnswered: true) }
+        let isLongWait = step == .renew && client.attempt?.hasLongTTL == true && client.attempt?.fence == nil
+        if client.random.happens(isLongWait ? 150_000 : 50_000) { return leave(client, isAnswered: true) }
         client.step = step
         schedule(client, after: milliseconds)
     }

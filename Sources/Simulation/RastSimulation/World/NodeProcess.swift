@@ -48,6 +48,9 @@ final class NodeProcess {
         _modify { yield &core.frontend }
     }
 
+    /// By the key of a place in a lock's queue: when a node last reported its waiter to this process.
+    var placeReports: [[UInt8]: Instant] = [:]
+
     var exchanges: PeerExchanges {
         _read { yield core.exchanges }
         _modify { yield &core.exchanges }

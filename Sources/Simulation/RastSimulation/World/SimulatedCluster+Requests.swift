@@ -20,6 +20,9 @@ extension SimulatedCluster {
 
     func execute(_ request: ServiceRequest, on node: Machine) throws(Violation) {
         guard let process = node.process else { return }
+        if case .read(.keepPlace(let key, let since), _) = request.operation {
+            process.placeReports[key] = since
+        }
         guard node.isChecked else { return process.service.execute(request) }
         if case .peer(let call, let body, let number, _) = request.operation {
             if TicketOwner(rawValue: request.ticket.slot) == nil {

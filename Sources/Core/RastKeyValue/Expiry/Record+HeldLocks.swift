@@ -1,0 +1,20 @@
+// Keeps the key of a held lock or election on its lease (rule 51).
+internal import RastJSON
+
+extension Record {
+    /// Whether it is a held lock that would no longer end with its holder's lease if it got this expiry.
+    func isLockLosingLease(to next: KeyExpiry) -> Bool {
+        lease != 0 && next != expiry
+            && withKey { matches("lock/", in: $0, at: 0) || matches("election/", in: $0, at: 0) }
+    }
+
+    /// Whether a put is that of `rast lock --hold`, which lets a lock outlive its holder on purpose. It names
+    /// the key's revision, repeats the value, has a TTL, and has the content type of that command.
+    func isHold(
+        value: Span<UInt8>, contentType: Span<UInt8>, _ precondition: Precondition, expiry next: KeyExpiry
+    ) -> Bool {
+        next.end != nil && precondition.ifMatch == .one(revision)
+            && matches("text/plain; host=", in: contentType, at: 0)
+            && withValue { compareBytes($0, value) == 0 }
+    }
+}

@@ -1,0 +1,34 @@
+// The leader ends the places of waiters that have stopped asking for a lock (rule 51).
+public import RaftCore
+internal import RastKeyValue
+
+extension Replica {
+    /// Notes that a request has waited at this place at the time of `arrival`.
+    public mutating func keepPlace(_ key: [UInt8], since arrival: Instant) {
+        guard raft.role == .leader, let place = store.record(key.span) else { return }
+        leading.placeClock.noteRequest(for: place, at: arrival)
+    }
+
+    /// The most cluster time that a leader's crash may cost while a place is about to expire.
+    private static let stampMilliseconds: UInt64 = 1_000
+
+    /// Proposes an entry that gives the overdue places a TTL.
+    mutating func reviewPlaces() {
+        guard store.rules.endsSilentPlaces, applied >= leading.placeClock.lastEntry else { return }
+        let review = leading.placeClock.review(store, at: now)
+        let needsStamp =
+            review.hasExpiringPlace && applied == raft.log.lastIndex
+            && clusterTime.milliseconds >= store.clusterTime.milliseconds + Self.stampMilliseconds
+        guard !review.overdue.isEmpty || needsStamp, let entry = proposeEntry() else { return }
+        leading.placeClock.lastEntry = entry.index
+        if review.overdue.isEmpty { return append(at: entry) { Command.appendNone(at: $0, to: &$1) } }
+        // Each place has its own condition, because entries in flight may change or delete some of them.
+        let steps = review.overdue.map { place, ttl in
+            let isUnchanged = Comparison(
+                key: place.key, .number(.revision, [.init(.eq, place.revision.rawValue)]))
+            let expire = Transaction.Step.setExpiry(key: place.key, .ttl(milliseconds: ttl))
+            return Transaction.Step.nested(Transaction(comparisons: [isUnchanged], then: [expire]))
+        }
+        append(at: entry, by: .leader) { Command.append(Transaction(then: steps), at: $0, to: &$1) }
+    }
+}

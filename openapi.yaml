@@ -1462,8 +1462,8 @@ paths:
         - name: lease
           in: query
           description: >-
-            The client's own lease, instead of `ttl`. The lease keeps its place in the queue until it is revoked or
-            expires. If it holds the lock already, the request succeeds again.
+            The client's own lease, instead of `ttl`. The lease keeps its place in the queue for about 10 s after each
+            request, unless it is revoked or expires. If it holds the lock already, the request succeeds again.
           schema: { $ref: '#/components/schemas/LeaseID' }
         - $ref: '#/components/parameters/Timeout'
         - $ref: '#/components/parameters/Redirect'
@@ -2357,7 +2357,8 @@ components:
           example: { type: 'about:blank', title: Not Found, status: 404, detail: 'There is no such lease: it has expired, was revoked, or never existed.', code: lease_not_found }
     NoSuchLease:
       description: >-
-        The lease of this write does not exist, or another write has used the slot of its idempotency key
+        The lease of this write does not exist, the write would take a key under `lock/` or `election/` off its lease
+        (`lock_held`; use `ttl=keep`), or another write has used the slot of its idempotency key
         (`idempotency_superseded`). The request had no effect. With `already_applied`, an earlier copy was applied.
       content:
         application/problem+json:
@@ -2499,7 +2500,7 @@ components:
         encoding: { type: string, enum: [utf-8, base64] }
         contentType: { type: string, maxLength: 255 }
         lease: { type: string, pattern: '^[1-9][0-9]{0,18}$' }
-        ttl: { type: number, minimum: 0, description: 'The seconds until the holder loses the lock, unless it renews it.' }
+        ttl: { type: number, minimum: 0, description: 'The seconds until the holder loses the lock, unless it renews it. A waiter that has stopped asking has this instead of `lease`.' }
         revision: { $ref: '#/components/schemas/Revision', description: The holder's fencing token. }
     Lease:
       type: object

@@ -183,7 +183,7 @@ public struct Frontend: ~Copyable {
 
     /// Sends the responses to everything that the service has decided in this iteration.
     package mutating func respond(after service: inout Service) {
-        if service.pins.update(to: service.replica.store) { limitPins(of: &service) }
+        if service.pins.hasHeldMemory { limitPins(of: &service) }
         take(&service.replies[0], service.state)
         continueHeld()
         if !service.replica.progress.newEvents.isEmpty {
@@ -203,11 +203,9 @@ public struct Frontend: ~Copyable {
 
     /// Cuts off responses whose copies of the store hold too much memory.
     private mutating func limitPins(of service: inout Service) {
-        let storeBytes = service.replica.store.memoryBytes
-        let storeBytesMax = max(min(calls.settings.storeBytesMax, 1 << 60), storeBytes)
         let revoked = service.pins.revoke(
             beyond: calls.shares.pinnedBytesMax(besideBuffers: identity.group.bufferBytes),
-            spareBytes: 2 * storeBytesMax - storeBytes, at: now)
+            spareBytes: service.copyRoomBytes, at: now)
         identity.group.publish(service.pins, revoked: revoked)
         if revoked == 0 { return }
         for number in identity.group.shares.indices.dropFirst() { calls.host.wake(frontend: number) }

@@ -39,7 +39,6 @@ public struct FrontendSettings: Sendable {
     public var node: NodeID
     public var electionTimeout = Raft.Settings.defaultElectionTimeout
     public var valueBytesMax = RequestLimits.defaultValueBytesMax
-    public var storeBytesMax = Int.max
     public var connectionsMax = 10_000
     /// Nil if only ``connectionsMax`` limits the number of connections.
     public var connectionOverhead: ConnectionOverhead?

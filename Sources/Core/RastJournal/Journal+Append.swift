@@ -27,9 +27,10 @@ extension Journal {
     /// - Parameters:
     ///   - now: the current time.
     ///   - commit: the highest index known to be committed. `append` has received all entries up to it.
+    ///   - holdsEntries: whether new entries must wait, as they would for a slow disk.
     ///   - operations: receives the disk operations.
     public mutating func iterationEnded(
-        now: Instant, commit: LogIndex, into operations: inout [DiskOperation]
+        now: Instant, commit: LogIndex, holdsEntries: Bool = false, into operations: inout [DiskOperation]
     ) {
         // A stopping journal drops new entries. A start would apply the ones that they replace.
         if shutdown == .none { batches.commit = max(batches.commit, commit) }
@@ -40,7 +41,11 @@ extension Journal {
             return
         }
         if !pendingWrites.isEmpty {
-            if batches.inFlight < settings.batchesInFlightMax { writePending(into: &operations) }
+            if holdsEntries, shutdown == .none {
+                batches.idleSince = nil
+            } else if batches.inFlight < settings.batchesInFlightMax {
+                writePending(into: &operations)
+            }
         } else if batches.inFlight == 0, isEmptyBatchDue {
             let since = batches.idleSince ?? now
             batches.idleSince = since

@@ -56,6 +56,8 @@ extension Replica {
         public var proposalBytesMax = defaultCacheBytesMax
         /// The largest store that this node has memory for; see ``Replica/storeBytesMax``.
         public var storeBytesMax = Int.max
+        /// That limit until format 11 is active, because a member with an older release holds no more.
+        public var earlierStoreBytesMax = Int.max
         /// The memory for stored replies that does not count toward that limit (rule 34).
         public var replyBytes = defaultReplyBytes
         /// The memory for the last versions of keys. A majority's applies (rule 40).

@@ -11,7 +11,9 @@ struct StoreUpkeep: Sendable {
     /// Whether the last step found events to index.
     fileprivate var isIndexing = false
     fileprivate var relocation: Relocation?
-    fileprivate(set) var isRelocating = false
+    /// The memory that the running batch of the relocation may hold; nil between batches.
+    fileprivate var batchBytesMax: Int?
+    fileprivate var isRelocationComplete = false
     fileprivate(set) var nextCacheReview = Instant(nanoseconds: 0)
     /// The applied index at the last review of the log cache.
     fileprivate var appliedAtCacheReview = LogIndex.zero
@@ -27,11 +29,26 @@ struct StoreUpkeep: Sendable {
         (applied, nextIndexing) = (index, now + ReplicaTimes.indexingPause)
     }
 
+    var isRelocating: Bool { batchBytesMax != nil }
+
+    /// The progress of a relocation says nothing about another store.
+    mutating func abandonRelocation() {
+        (batchBytesMax, isRelocationComplete) = (nil, true)
+        if relocation?.original == nil { relocation = nil }
+    }
+
     mutating func relocate(_ store: inout Store, hasSecondStore: Bool) {
         guard var progress = relocation.take() else { return }
-        // There is no memory for a third copy.
-        if hasSecondStore { isRelocating = false }
-        for _ in 0..<Self.relocationSteps where isRelocating { isRelocating = store.relocate(&progress) }
+        for _ in 0..<Self.relocationSteps {
+            // A snapshot would keep the old records, and a received one replaces them.
+            guard let bytesMax = batchBytesMax, !hasSecondStore, !isRelocationComplete,
+                progress.heldBytes(beside: store) < bytesMax
+            else {
+                batchBytesMax = nil
+                break
+            }
+            isRelocationComplete = !store.relocate(&progress)
+        }
         relocation = progress
     }
 }
@@ -44,7 +61,9 @@ extension Replica {
     }
 
     /// The work on the versions that another thread can begin now. A relocation would change its input.
-    public mutating func takeMerge() -> MergeWork? { upkeep.isRelocating ? nil : store.takeMerge() }
+    public mutating func takeMerge() -> MergeWork? {
+        upkeep.isRelocating && upkeep.relocation?.isInVersions == true ? nil : store.takeMerge()
+    }
 
     /// Whether a snapshot holds a second copy of the store, or soon will.
     public var hasSecondStore: Bool {
@@ -69,16 +88,22 @@ extension Replica {
         upkeep.nextCacheReview = now + ReplicaTimes.cacheReview
     }
 
-    /// Begins to move the store's records to new allocations. Until the result of ``takeRelocatedStore()`` is
-    /// freed, there are two copies.
-    public mutating func relocateStore() {
-        guard upkeep.relocation == nil else { return }
-        upkeep.relocation = Relocation(of: store)
-        upkeep.isRelocating = true
+    /// Moves the next batch of the store's records to new allocations, or begins with the first one. The old
+    /// records take about `bytesMax` until the result of ``takeRelocatedStore()`` is freed.
+    public mutating func relocateStore(bytesMax: Int) {
+        guard upkeep.relocation?.original == nil else { return }
+        var relocation = upkeep.relocation.take() ?? Relocation(of: store)
+        relocation.beginBatch(of: store)
+        (upkeep.relocation, upkeep.batchBytesMax, upkeep.isRelocationComplete) = (relocation, bytesMax, false)
     }
 
-    /// The store's old records, once all are moved. Freeing them takes long.
+    /// Whether a relocation has further batches.
+    public var hasUnmovedRecords: Bool { upkeep.relocation != nil }
+
+    /// The old records, once their batch has ended. Freeing them takes long.
     public mutating func takeRelocatedStore() -> Store? {
-        upkeep.isRelocating ? nil : upkeep.relocation.take()?.original
+        guard !upkeep.isRelocating else { return nil }
+        defer { if upkeep.isRelocationComplete { upkeep.relocation = nil } }
+        return upkeep.relocation?.endBatch()
     }
 }

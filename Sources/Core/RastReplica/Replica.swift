@@ -15,6 +15,8 @@ public struct Replica: Sendable {
     public internal(set) var applied: LogIndex
     public internal(set) var raft: Raft
     var cache: LogCache
+    /// The memory that neither the store nor its copies take. The log cache and trials of writes may use it.
+    public var spareBytes = Int.max >> 1
     var waiting = Waiting()
     var effects: [Effect] = []
     /// Outputs of consensus that are being carried out.
@@ -206,7 +208,9 @@ public struct Replica: Sendable {
         }
         waiting.unpark(applied: applied) { effects.append(.readable($0)) }
         waiting.release(through: store.revision, applied: applied) { effects.append(.readable($0)) }
-        cache.trim(to: settings.cacheBytesMax, keepingAfter: min(raft.durable, applied))
+        // The cache gives way down to a quarter of its limit.
+        let cacheBytesMax = min(settings.cacheBytesMax, settings.cacheBytesMax / 4 + spareBytes)
+        cache.trim(to: cacheBytesMax, keepingAfter: min(raft.durable, applied))
         noteLongEntries()
         progress.effortLeft = ApplyProgress.effortMax
     }

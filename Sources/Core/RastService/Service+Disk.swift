@@ -84,18 +84,16 @@ extension Service {
             replica.loadedChunk(bytes, of: id, offset: offset, for: peer)
         case .snapshotTaken(let id, let sum, let bytes):
             noteSnapshotEnded()
-            pins.endSnapshot()
             replica.snapshotTaken(id, sum: sum, bytes: bytes)
         case .snapshotFailed(let id, let reason):
             log(
                 .error,
                 "the snapshot at \(id) could not be written (\(reason)); the log grows until one can be")
             noteSnapshotEnded()
-            pins.endSnapshot()
             replica.snapshotFailed(id)
-        case .opened(let opened, let reason):
+        case .opened(let opened, let hasRecords, let reason):
             if opened == nil { log(.error, "the received snapshot is not valid (\(reason))") }
-            replica.opened(opened)
+            if hasRecords { replica.opened(opened) } else { loadIncomingSnapshot(opened) }
         }
     }
 

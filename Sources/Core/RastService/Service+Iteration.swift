@@ -50,7 +50,11 @@ extension Service {
         let isElectionSlow =
             state.leaderlessReason == .election && replica.alarms(of: node).contains(.slowSync)
         journal.pauseUpkeep(isElectionSlow, into: &operations)
-        journal.iterationEnded(now: now, commit: replica.raft.commit, into: &operations)
+        // A leader admits few writes beyond the applied ones. A follower can only delay its acknowledgements.
+        let holdsEntries = replica.waitsForMemory && replica.raft.leadership == nil
+        journal.iterationEnded(
+            now: now, commit: replica.raft.commit, holdsEntries: holdsEntries, into: &operations)
+        reviewCopies()
         publish()
     }
 
@@ -80,8 +84,7 @@ extension Service {
             tasks.append(.readEntries(extents, after: after, for: peer))
         case .takeSnapshot(let metadata, let store):
             noteSnapshotBegan()
-            pins.beginSnapshot(of: store)
-            tasks.append(.writeSnapshot(metadata, store, headroom: journal.headroom))
+            beginSnapshot(metadata, of: store)
         case .snapshotted(let ticket, let snapshot):
             // Operators request snapshots to free disk space.
             journal.releaseReusable()
@@ -96,12 +99,14 @@ extension Service {
             let isTaken = journal.receive(
                 [ByteSlice(bytes)], offset: offset, isLast: isLast, into: &operations)
             if !isTaken { replica.notReceived() }
-        case .openSnapshot: tasks.append(.openSnapshot)
+        case .openSnapshot: openIncomingSnapshot()
         case .installSnapshot(let id, let discardsLog, let write):
             journal.install(
                 id, discardsLog: discardsLog, write: write, keepingBytes: logTailBytes(behind: id.index),
                 into: &operations)
-        case .release(let store): tasks.append(.release(store))
+        case .release(let store):
+            pins.noteStoreReplaced()
+            tasks.append(.release(store))
         case .rejoined(let hardState):
             journal.rejoined()
             journal.store(hardState, into: &operations)

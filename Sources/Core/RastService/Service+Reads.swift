@@ -230,11 +230,12 @@ extension Service {
         case .currentState: reply(pinning: .currentState(replica.store), to: ticket)
         case .store: reply(pinning: .store(replica.store, staleness: isLocal ? staleness : nil), to: ticket)
         case .backup:
-            guard let (metadata, store) = replica.frozen else {
+            guard let backup = beginBackup() else {
                 fail(ticket, .noLeader(replica.view.unavailability))
                 return
             }
-            reply(pinning: .backup(metadata, store, staleness: isLocal ? staleness : nil), to: ticket)
+            let result = ServiceResult.backup(backup, replica.store, staleness: isLocal ? staleness : nil)
+            reply(.pinned(result, backup.pin), to: ticket)
         case .lease(let lease), .keepAlive(let lease, _):
             let remaining = replica.remainingTimes(lease)
             let result = ServiceResult.leases(replica.store, LeaseTimes { $0 == lease ? remaining : nil })

@@ -42,12 +42,14 @@ extension Service {
 
     private var detectedWarnings: [NodeWarning] {
         let lost = [lostFilesWarning].compactMap { $0 }
-        if isBrieflyUnhealthy { return lost + replica.clusterWarnings }
+        let memory = [memoryWarning].compactMap { $0 }
+        if isBrieflyUnhealthy { return lost + memory + replica.clusterWarnings }
         var own = lost + replica.ownWarnings
         let isExplained = own.contains {
             $0.code == .majorityLost || $0.member == node && ![.behind, .leaderUnreachable].contains($0.code)
         }
         if !isExplained, let warning = conditionWarning { own.append(warning) }
+        own += memory
         guard let throttled = warningRecord.throttling.warning(of: node) else {
             return own + replica.clusterWarnings
         }

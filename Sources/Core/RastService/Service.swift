@@ -29,6 +29,7 @@ public struct Service: ~Copyable {
     /// The host keeps them current. This node is among them.
     public var peers: [PeerStatus] = []
     public var pins = PinLedger()
+    public internal(set) var resident = ResidentMemory()
     public internal(set) var end: ServiceEnd?
 
     /// The decisions of the replica between ``decide()`` and ``carryOutEffects()``.
@@ -52,6 +53,7 @@ public struct Service: ~Copyable {
     var quorumStoppedAt = Instant(nanoseconds: 0)
     var diskSpace: DiskSpaceRecord
     var logSize = LogSizeRecord()
+    var copies = CopyRecord()
     var forwards = PendingForwards()
     var receivedForwards = ReceivedForwards()
     /// As an existential, it also keeps the compiler's ownership checks from counting all fields at each use.
@@ -82,8 +84,9 @@ public struct Service: ~Copyable {
 
     /// Whether there is something to do though no event comes.
     public var hasWork: Bool {
-        replica.hasEffects || replica.hasUnappliedEntries || replica.hasUpkeep || !operations.isEmpty
-            || !tasks.isEmpty || queue.hasWork || isBulkWriteDue || replies.contains { !$0.isEmpty }
+        replica.hasEffects || replica.hasUnappliedEntries && !replica.waitsForMemory || replica.hasUpkeep
+            || !operations.isEmpty || !tasks.isEmpty || queue.hasWork || isBulkWriteDue
+            || replies.contains { !$0.isEmpty }
     }
 
     /// When the next iteration is due though nothing happens. It checks leases, TTLs and timeouts.
@@ -94,6 +97,7 @@ public struct Service: ~Copyable {
         if let next = forwards.wakeAt { moment = min(moment, next) }
         if let next = queue.wakeAt { moment = min(moment, next) }
         if let next = journal.wakeAt { moment = min(moment, next) }
+        if copies.isPolling { moment = min(moment, now + CopyRecord.pollInterval) }
         if let transfer { moment = min(moment, transfer.deadline) }
         return moment
     }
@@ -130,8 +134,8 @@ public struct Service: ~Copyable {
         // The entries that were just applied may be stamped by another clock, with a later time.
         state.clusterTime = max(replica.clusterTime, replica.store.clusterTime)
         state.doubtsMembers = replica.doubtsMembers
-        if replica.stateIntegrity != .trusted {
-            state.endOfStreams = noLeader(.divergedState)
+        if let fault = replica.stateIntegrity.unavailability {
+            state.endOfStreams = noLeader(fault.row.reason)
         } else if state.endOfStreams != nil || state.isRemoved || state.doubtsMembers
             || now >= health.nextReview
         {
@@ -178,6 +182,7 @@ public enum ServiceEnd: Equatable, Sendable {
 /// The settings of a service besides those of its replica and its journal.
 public struct ServiceSettings: Sendable {
     public var frontendCount = 1
+    public var memory = MemorySettings()
     /// The part of the log that stays for peers that are a little behind, though a snapshot covers it.
     public var logTailBytes: UInt64 = 0
     /// Whether that size, and the journal's segment size, are only upper limits (decision 26).

@@ -9,7 +9,7 @@ public import RastWire
 /// so a decoder can tell which part of a file is corrupted. The encoder keeps one chunk in memory, and may
 /// run on any thread.
 public struct BackupEncoder: ~Copyable, Sendable {
-    private var encoder: SnapshotEncoder
+    public let encoder: SharedEncoder
     private var deflater = Deflater()
     /// Nil once the first chunk has it.
     private var label: BackupLabel?
@@ -18,7 +18,11 @@ public struct BackupEncoder: ~Copyable, Sendable {
     ///   - metadata: cluster, last entry and members.
     ///   - store: a copy of the store.
     ///   - time: when the copy was made.
-    public init(_ metadata: SnapshotMetadata, of store: Store, at time: Timestamp? = nil) {
+    ///   - chunkBytes: the size of a chunk before it is compressed.
+    public init(
+        _ metadata: SnapshotMetadata, of store: Store, at time: Timestamp? = nil,
+        chunkBytes: Int = SnapshotEncoder.defaultChunkBytes
+    ) {
         var members = metadata.configuration.membership
         label = BackupLabel(protection: members.roster.protection, time: time)
         // A restore ignores the members. The format lets the previous release restore the backup too.
@@ -26,7 +30,8 @@ public struct BackupEncoder: ~Copyable, Sendable {
         let metadata = SnapshotMetadata(
             cluster: metadata.cluster, last: metadata.last,
             configuration: ClusterConfiguration(index: metadata.configuration.index, membership: members))
-        encoder = SnapshotEncoder(metadata, of: store.forNewCluster(), hasBlocks: false)
+        encoder = SharedEncoder(
+            SnapshotEncoder(metadata, of: store.forNewCluster(), hasBlocks: false, chunkBytes: chunkBytes))
     }
 
     /// The next chunk; nil after the last one.

@@ -11,6 +11,7 @@ public struct SnapshotEncoder: Sendable {
     let head: SnapshotHead
     private let store: Store
     private let hasBlocks: Bool
+    private let chunkBytes: Int
     private var phase = EncodingPhase.head
     private var blocks: UInt64 = 0
     /// The number of bytes returned so far; after the last chunk, the length of the file.
@@ -39,7 +40,7 @@ public struct SnapshotEncoder: Sendable {
     }
 
     /// A chunk, and its last block, end after the key or event with which the chunk reaches this size.
-    static let chunkBytes = 1 << 20
+    public static let defaultChunkBytes = 1 << 20
     /// A block ends after the row with which it exceeds this size. Blocks fit into the processor's cache, so
     /// the checksum of a new block is fast.
     static let blockBytes = 128 << 10
@@ -47,21 +48,30 @@ public struct SnapshotEncoder: Sendable {
     /// - Parameters:
     ///   - metadata: cluster, last entry and members.
     ///   - store: a copy of the store.
-    public init(_ metadata: SnapshotMetadata, of store: Store) {
-        self.init(metadata, of: store, hasBlocks: true)
+    ///   - chunkBytes: the size of a chunk.
+    public init(_ metadata: SnapshotMetadata, of store: Store, chunkBytes: Int = defaultChunkBytes) {
+        self.init(metadata, of: store, hasBlocks: true, chunkBytes: chunkBytes)
     }
 
     /// `hasBlocks`: whether to group the rows into blocks. Backups have none.
-    init(_ metadata: SnapshotMetadata, of store: Store, hasBlocks: Bool) {
+    init(_ metadata: SnapshotMetadata, of store: Store, hasBlocks: Bool, chunkBytes: Int = defaultChunkBytes)
+    {
         head = SnapshotHead(metadata, of: store)
         self.store = store
         self.hasBlocks = hasBlocks
+        self.chunkBytes = chunkBytes
     }
+
+    /// Whether the last chunk was returned.
+    var isComplete: Bool { if case .complete = phase { true } else { false } }
+
+    /// About the length of the file. A row is about as large as its record, and Base64 adds a third.
+    var expectedBytes: Int { store.memoryBytes + store.pastMemoryBytes + store.bytes / 3 }
 
     /// The next chunk: about 1 MiB, or more for a larger value. Nil after the last one.
     public mutating func next() -> [UInt8]? {
-        if case .complete = phase { return nil }
-        var chunk = ChunkBuilder(sum: sum, hasBlocks: hasBlocks)
+        if isComplete { return nil }
+        var chunk = ChunkBuilder(sum: sum, hasBlocks: hasBlocks, chunkBytes: chunkBytes)
         if case .head = phase {
             chunk.append(head)
             for quota in store.quotas.all { chunk.append { SnapshotRow.append(quota, to: &$0) } }
@@ -219,6 +229,7 @@ extension SnapshotEncoder {
     private struct ChunkBuilder {
         private(set) var out: [UInt8] = []
         private let hasBlocks: Bool
+        private let chunkBytes: Int
         private(set) var blocks: UInt64 = 0
         /// The checksum of the file up to `summed`.
         private(set) var sum: UInt32
@@ -229,10 +240,11 @@ extension SnapshotEncoder {
         /// The number of rows in the current block.
         private var rows: UInt64 = 0
 
-        init(sum: UInt32, hasBlocks: Bool) {
+        init(sum: UInt32, hasBlocks: Bool, chunkBytes: Int) {
             self.sum = sum
             self.hasBlocks = hasBlocks
-            out.reserveCapacity(chunkBytes + 2 * blockBytes)
+            self.chunkBytes = chunkBytes
+            out.reserveCapacity(chunkBytes + chunkBytes / 4)
         }
 
         var isFull: Bool { out.count >= chunkBytes }

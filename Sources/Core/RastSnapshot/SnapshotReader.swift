@@ -11,13 +11,13 @@ public struct SnapshotReader<Source: Storage> {
     private let keepsRecords: Bool
     private static var readBytes: Int { 1 << 20 }
 
-    /// Reads and decodes the snapshot in `file`.
+    /// Reads and decodes the snapshot in `file`. Without `keepsRecords`, it only verifies the snapshot.
     ///
     /// - Throws: `SnapshotError` if the snapshot is invalid, or could not be read.
     public static func decode(
-        _ file: File, from storage: Source
+        _ file: File, from storage: Source, keepsRecords: Bool = true
     ) throws(SnapshotError) -> SnapshotDecoder.Decoded {
-        let reader = SnapshotReader(file, of: storage, keepsRecords: true)
+        let reader = SnapshotReader(file, of: storage, keepsRecords: keepsRecords)
         return try reader.decode()
     }
 

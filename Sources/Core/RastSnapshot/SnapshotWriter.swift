@@ -11,7 +11,7 @@ public import RastWire
 /// that give the draft its final name. So every file with the name of a snapshot was valid on the disk.
 public struct SnapshotWriter: Sendable {
     public let id: EntryID
-    private var encoder: SnapshotEncoder
+    public let encoder: SharedEncoder
     private var offset: UInt64 = 0
     /// The last chunk of the encoder.
     private var chunk: [UInt8] = []
@@ -32,9 +32,11 @@ public struct SnapshotWriter: Sendable {
     private static let writeBytesMax = 1 << 20
     private static let slowSyncNanoseconds: UInt64 = 5_000_000
 
-    public init(_ metadata: SnapshotMetadata, of store: Store) {
+    public init(
+        _ metadata: SnapshotMetadata, of store: Store, chunkBytes: Int = SnapshotEncoder.defaultChunkBytes
+    ) {
         id = metadata.last
-        encoder = SnapshotEncoder(metadata, of: store)
+        encoder = SharedEncoder(SnapshotEncoder(metadata, of: store, chunkBytes: chunkBytes))
     }
 
     /// The next action for the disk; nil if the draft must be verified, or if the snapshot is complete.
@@ -88,14 +90,14 @@ public struct SnapshotWriter: Sendable {
     ///
     /// - Parameter storage: reads from the disk, not from the page cache.
     /// - Returns: checksum and length of the file.
-    /// - Throws: `SnapshotError` if the file differs from the written one.
+    /// - Throws: `SnapshotError` if the file differs from the written one, or if the encoder was cancelled.
     public mutating func verify(
         _ storage: some Storage
     ) throws(SnapshotError) -> (sum: UInt32, bytes: UInt64) {
         precondition(isWritten, "a draft is written before it is verified")
-        let reader = SnapshotReader(.snapshotDraft(id), of: storage, keepsRecords: false)
-        let found = try reader.decode()
-        guard found.sum == encoder.sum, found.bytes == encoder.bytes else {
+        guard let written = encoder.file else { throw SnapshotError(offset: offset, problem: .end) }
+        let found = try SnapshotReader.decode(.snapshotDraft(id), from: storage, keepsRecords: false)
+        guard found.sum == written.sum, found.bytes == written.bytes else {
             throw SnapshotError(offset: 0, problem: .line(.checksum))
         }
         phase = .verified

@@ -18,6 +18,7 @@ package final class BackgroundThrottle {
     private var left: UInt64
     /// The log's growth is limited by the progress of this task.
     private let isSnapshot: Bool
+    private let isHurried: () -> Bool
 
     /// Shorter steps are put together.
     private static let stepTimeMin: UInt64 = 1_000_000
@@ -30,7 +31,12 @@ package final class BackgroundThrottle {
     ///   - log: the thread whose writes have priority.
     ///   - pausesMax: how long all pauses may take together.
     ///   - isSnapshot: whether the task is a snapshot, for which the log may have to wait.
-    package init(for log: DiskThread, pausesMax: UInt64 = .max, isSnapshot: Bool = false) {
+    ///   - isHurried: whether the task must make no pauses now.
+    package init(
+        for log: DiskThread, pausesMax: UInt64 = .max, isSnapshot: Bool = false,
+        isHurried: @escaping () -> Bool = { false }
+    ) {
+        self.isHurried = isHurried
         self.isSnapshot = isSnapshot
         self.log = log
         left = pausesMax
@@ -45,7 +51,7 @@ package final class BackgroundThrottle {
         guard taken >= Self.stepTimeMin else { return }
         let before = batches
         batches = log.batches
-        if batches != before, !(isSnapshot && log.growthLimit.isNear) {
+        if batches != before, !isHurried(), !(isSnapshot && log.growthLimit.isNear) {
             let now = monotonicNanoseconds()
             throttle.charge(taken, from: now - min(now, taken), periodMax: taken + min(Self.pauseMax, left))
             let time = max(throttle.resumesAt, now) - now

@@ -111,14 +111,18 @@ extension DataDirectory: Storage {
             usage.draftBytes = files.reduce(0) { $0 + ($1.file.isDraft ? $1.bytes : 0) }
         }
         usage.keptBytes = removableBytes()
+        usage.freeBytes = freeBytes
+        return usage
+    }
+
+    /// Nil where the system does not say.
+    var freeBytes: UInt64? {
         var space = statvfs()
         // A file system without any blocks does not know its size: ramfs, and some in user space.
-        if calls.space(root.raw, &space) == 0, space.f_blocks > 0 {
-            let size = space.f_frsize > 0 ? space.f_frsize : space.f_bsize
-            let (bytes, isOver) = UInt64(space.f_bavail).multipliedReportingOverflow(by: UInt64(size))
-            usage.freeBytes = isOver ? .max >> 1 : bytes
-        }
-        return usage
+        guard calls.space(root.raw, &space) == 0, space.f_blocks > 0 else { return nil }
+        let size = space.f_frsize > 0 ? space.f_frsize : space.f_bsize
+        let (bytes, isOver) = UInt64(space.f_bavail).multipliedReportingOverflow(by: UInt64(size))
+        return isOver ? .max >> 1 : bytes
     }
 
     func failure(_ verb: String, _ file: File, _ code: Int32) -> DiskFailure {

@@ -16,6 +16,8 @@ public final class LocalNode {
     /// Requests to peers that the owner has not delivered yet.
     public var peerRequests: [PeerRequest] = []
     public var forwardedRequests: [ForwardedRequest] = []
+    /// The backups whose chunks the owner is to write to a file.
+    public var spooledBackups: [BackupStream] = []
     private let hasCallers: Bool
     private var peerResponses: [[UInt8]] = []
     private var operations: [DiskOperation] = []
@@ -51,7 +53,6 @@ public final class LocalNode {
         var options = Replica.Options(
             node: settings.node, peers: (1...count).map { NodeID($0) },
             url: Array("http://127.0.0.1:800\(settings.node)".utf8))
-        options.storeBytesMax = settings.storeBytesMax
         configure(&options)
         let host = MemoryHost()
         var replica = Replica(settings: options, recovered: recovered.origin, seed: settings.node.rawValue)
@@ -136,9 +137,10 @@ public final class LocalNode {
     /// Starts a cluster of one, and waits until it takes writes.
     public static func leader(
         _ settings: FrontendSettings = FrontendSettings(node: NodeID(1)),
-        credentials: AccessCredentials = AccessCredentials()
+        credentials: AccessCredentials = AccessCredentials(),
+        configure: (inout Replica.Options) -> Void = { _ in }
     ) throws(RecoveryError) -> LocalNode {
-        let node = try LocalNode(settings, credentials: credentials)
+        let node = try LocalNode(settings, credentials: credentials, configure: configure)
         for _ in 0..<100 where node.service.state.format != .newest { node.wait(for: .milliseconds(50)) }
         return node
     }
@@ -157,6 +159,7 @@ extension LocalNode: NodeHost {
         switch task {
         case .send(let request): peerRequests.append(request)
         case .forward(let request): forwardedRequests.append(request)
+        case .spoolBackup(let backup): spooledBackups.append(backup)
         case .cancelForwarding(_, let number): service.notForwarded(number, wasSent: true)
         case .completeMetrics(let metrics, let ticket): service.reply(.metrics(metrics), to: ticket)
         default: return

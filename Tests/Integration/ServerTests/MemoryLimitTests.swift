@@ -141,10 +141,12 @@ private final class Root {
             #expect(plan.storeBytes > 0 && plan.storeBytes >= before)
             if megabytes >= 256 {
                 let past = plan.history.memoryBytes + plan.versionBytes + plan.versionBufferBytes
-                let copy = plan.storeBytes + past + plan.replyBytes
-                #expect(2 * copy + plan.connectionBytes + plan.logCacheBytes + 32 << 20 < memory)
+                let others: Int = plan.connectionBytes + plan.logCacheBytes + 32 << 20
+                #expect(2 * (plan.earlierStoreBytes + past + plan.replyBytes) + others < memory)
+                #expect(plan.storeBytes + past + plan.replyBytes + plan.copyBytes <= plan.dataBytes)
+                #expect(plan.dataBytes + others < memory)
                 #expect((plan.history == usual.store) == (megabytes > 512))
-                #expect(plan.storeBytes > memory / 8, "\(megabytes) MiB: \(plan)")
+                #expect(plan.storeBytes > memory / 3, "\(megabytes) MiB: \(plan)")
             }
             #expect(plan.connectionBytes + plan.connectionOverhead.bytesMax <= memory / 8)
             let connectionsMax = plan.connectionOverhead.connectionsMax()

@@ -22,7 +22,7 @@ private struct PinnedStore {
         var command: [UInt8] = []
         write(&command)
         #expect(store.apply(command.span, index: store.appliedIndex + 1) != .malformed)
-        if updates { _ = ledger.update(to: store) }
+        if updates { ledger.update(to: store) }
     }
 
     private static let value = [UInt8](repeating: 0x61, count: megabyte)
@@ -47,7 +47,7 @@ private struct PinnedStore {
 
     /// The ledger's sums in whole megabytes.
     mutating func held() -> [Int] {
-        _ = ledger.update(to: store)
+        ledger.update(to: store)
         return [ledger.bytes / megabyte, ledger.budgetedBytes / megabyte]
     }
 
@@ -107,7 +107,7 @@ private struct PinnedStore {
         past.pastRevision = pinned.store.oldestReadable
         #expect(pinned.held() == [0, 0])
         pinned.put(20..<22)
-        #expect(pinned.held() == [3, 0])
+        #expect(pinned.held() == [2, 0])
         pinned.put(0..<8)
         #expect(pinned.held() == [4, 1])
         withExtendedLifetime((small, past)) {}
@@ -125,26 +125,34 @@ private struct PinnedStore {
         #expect(pinned.revoke(beyond: 16) == 0)
         #expect(pinned.revoke(beyond: 6) == 2)
         #expect(pins.map(\.isRevoked) == [false, true, false, true])
-        // The last one has the memory of a second store.
+        // The last one has the spare memory.
         #expect(pinned.revoke(beyond: 0) == 1)
         #expect(!pins[2].isRevoked && pinned.held() == [5, 0])
     }
 
-    @Test("the only copy is revoked if it is slow and a snapshot needs the memory, not for shared records")
+    @Test("the only copy is revoked if a snapshot needs the memory, but not for records that they share")
     func snapshot() {
         var pinned = PinnedStore()
-        let pin = pinned.pin()
-        let slow = pinned.pin(waited: 6_000_000_000)
-        pinned.ledger.beginSnapshot(of: pinned.store)
+        let (pin, first) = (pinned.pin(), pinned.pin())
+        pinned.ledger.setPaced(true, first)
         pinned.put(0..<10)
-        #expect(pinned.revoke(beyond: 1, spare: 11) == 0)
-        slow.revoke()
-        pinned.ledger.endSnapshot()
-        pinned.ledger.beginSnapshot(of: pinned.store)
+        #expect(pinned.revoke(beyond: 1, spare: 5) == 0)
+        pinned.ledger.remove(first)
+        let second = pinned.pin()
+        pinned.ledger.setPaced(true, second)
         pinned.put(0..<6)
-        #expect(pinned.revoke(beyond: 1, spare: 11) == 0)
-        pin.noteBlocked(at: 0)
-        pin.noteSent(at: 6_000_000_000)
-        #expect(pinned.revoke(beyond: 1, spare: 11) == 1 && pin.isRevoked)
+        #expect(pinned.revoke(beyond: 1, spare: 11) == 1)
+        #expect(pin.isRevoked)
+        #expect(!second.isRevoked)
+    }
+
+    @Test("a copy with its own history also costs the events that the store has dropped since")
+    func past() {
+        var pinned = PinnedStore()
+        let pin = pinned.pin()
+        pin.holdsPast = true
+        pinned.put(repeatElement(0, count: 10))
+        #expect(pinned.held() == [3, 0])
+        withExtendedLifetime(pin) {}
     }
 }

@@ -20,7 +20,7 @@ struct VersionBudgetTests {
         let plan = MemoryPlan(memory: megabytes << 20, for: configuration)
         #expect(plan.versionBytes > usual.versionBytes)
         let copy =
-            plan.storeBytes + plan.history.memoryBytes + plan.versionBytes + plan.versionBufferBytes
+            plan.earlierStoreBytes + plan.history.memoryBytes + plan.versionBytes + plan.versionBufferBytes
             + plan.replyBytes
         let rest: Int = plan.connectionBytes + plan.logCacheBytes + 32 << 20
         #expect(2 * copy + rest < Int(megabytes << 20))

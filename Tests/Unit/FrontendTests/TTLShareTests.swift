@@ -17,9 +17,7 @@ struct TTLShareTests {
     private let refusal: ReceivedResponse
 
     init() throws {
-        var settings = FrontendSettings(node: NodeID(1))
-        settings.storeBytesMax = Self.limit
-        node = try LocalNode.leader(settings)
+        node = try LocalNode.leader(configure: { $0.storeBytesMax = Self.limit })
         let client = LocalClient(node)
         try client.ask("POST /kv/rate?add=9&ttl=1h")
         var (count, response) = (0, try client.ask("PUT /kv/a?ttl=1h", Self.session))

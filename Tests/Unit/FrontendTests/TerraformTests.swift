@@ -2,6 +2,7 @@
 import RaftCore
 import RastFrontend
 import RastLocalNode
+import RastReplica
 import Testing
 
 @Suite("Terraform's backend")
@@ -154,8 +155,8 @@ struct TerraformTests {
 
     private func limitedNode(storeBytes: Int = .max) throws -> LocalNode {
         var settings = FrontendSettings(node: NodeID(1))
-        (settings.valueBytesMax, settings.storeBytesMax) = (10_000, storeBytes)
-        return try LocalNode.leader(settings)
+        settings.valueBytesMax = 10_000
+        return try LocalNode.leader(settings, configure: { $0.storeBytesMax = storeBytes })
     }
 
     private func filler(_ count: Int) -> String { String(repeating: "1", count: count) }

@@ -28,9 +28,10 @@ final class ThreeNodes {
         storeBytesMax: Int = .max, waits: Bool = true, configure: (inout Replica.Options) -> Void = { _ in }
     ) throws {
         nodes = try (1...3).map {
-            var settings = FrontendSettings(node: NodeID(UInt64($0)))
-            settings.storeBytesMax = storeBytesMax
-            return try LocalNode(settings, of: 3, configure: configure)
+            try LocalNode(FrontendSettings(node: NodeID(UInt64($0))), of: 3) { options in
+                options.storeBytesMax = storeBytesMax
+                configure(&options)
+            }
         }
         for _ in 0..<200 where waits && nodes.contains(where: { $0.service.state.format != .newest }) {
             run(milliseconds: 100)

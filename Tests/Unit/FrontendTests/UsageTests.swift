@@ -16,8 +16,8 @@ struct UsageTests {
 
     init() throws {
         var settings = FrontendSettings(node: NodeID(1))
-        (settings.connectionsMax, settings.storeBytesMax) = (40, 1 << 20)
-        let node = try LocalNode.leader(settings)
+        settings.connectionsMax = 40
+        let node = try LocalNode.leader(settings, configure: { $0.storeBytesMax = 1 << 20 })
         let admin = try node.createToken(#"{"name":"root","admin":true}"#, as: "")
         func create(_ name: String, _ prefix: String) throws -> String {
             let grant = #"{"prefix":"\#(prefix)","read":true,"write":true}"#

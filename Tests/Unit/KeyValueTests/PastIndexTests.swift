@@ -153,7 +153,7 @@ struct PastIndexTests {
     }
 
     @Test("moved records are new allocations with the same content, and events still share them")
-    func relocation() {
+    func relocation() throws {
         var store = store()
         _ = store.apply(#"{"at":0,"grant":{"id":"7","ttl":1000}}"#)
         for number in 0..<900 {
@@ -172,7 +172,7 @@ struct PastIndexTests {
         }
         var relocation = Relocation(of: store)
         while store.relocate(&relocation) {}
-        var old = relocation.original
+        var old = try #require(relocation.original)
         #expect(addresses(store).count == 900 && addresses(store).isDisjoint(with: addresses(old)))
         #expect(store.records.nodeCount(notSharedWith: old.records) == store.records.nodeCount)
         #expect(store.rows() == old.rows() && store.memoryBytes == old.memoryBytes)

@@ -50,6 +50,33 @@ struct MemoryTests {
         #expect(member.takeEffects().answers(to: 3) == ["written"], "a write that fits is accepted")
     }
 
+    @Test("a relocation holds only a batch of old records at a time, and moves all in the end")
+    func relocationInBatches() throws {
+        var member = leader(.max)
+        for key in 0..<200 {
+            member.put("k\(key)", value, ticket: 1)
+            member.acknowledge()
+        }
+        func addresses(_ store: Store) -> Set<UInt> {
+            var found: Set<UInt> = []
+            store.forEach(in: .all) { record in
+                found.insert(record.withKey { $0.withUnsafeBytes { UInt(bitPattern: $0.baseAddress) } })
+                return true
+            }
+            return found
+        }
+        var movedCounts: [Int] = []
+        repeat {
+            member.replica.relocateStore(bytesMax: 500_000)
+            for _ in 0..<3 { member.replica.tick(member.replica.time) }
+            let taken = member.replica.takeRelocatedStore()
+            let old = try #require(taken)
+            movedCounts.append(addresses(old).subtracting(addresses(member.replica.store)).count)
+        } while member.replica.hasUnmovedRecords && movedCounts.count < 100
+        #expect(movedCounts.reduce(0, +) == 200)
+        #expect(movedCounts.max() ?? 0 < 80)
+    }
+
     /// A leader with a full store, for which an entry is long if it changes more keys than this.
     private func fullLeader(longEntryKeys: Int) -> Member {
         var member = Member(1, of: [1, 2, 3]) {

@@ -426,6 +426,45 @@ struct SnapshotTests {
         return (member, last)
     }
 
+    @Test("a follower that releases its store is behind, but not corrupted, until the snapshot is loaded")
+    func releasesStore() throws {
+        var (member, _) = try receiver()
+        let isLoadDue = member.replica.releaseStore(for: opened())
+        #expect(isLoadDue)
+        #expect(member.replica.stateIntegrity == .released)
+        #expect(!member.replica.isReady)
+        #expect(!member.replica.alarms(of: NodeID(2)).contains(.corrupted))
+        member.replica.opened(opened())
+        #expect(member.replica.stateIntegrity == .trusted)
+        #expect(member.replica.store.count == 1)
+    }
+
+    @Test(
+        "the store stays if the received file is invalid, and is repaired if the file fails only afterwards")
+    func invalidBeforeOrAfterRelease() throws {
+        var (early, late) = (try receiver().member, try receiver().member)
+        let isLoadDue = early.replica.releaseStore(for: opened(6))
+        #expect(!isLoadDue)
+        #expect(early.replica.stateIntegrity == .trusted)
+        _ = late.replica.releaseStore(for: opened())
+        late.replica.opened(nil)
+        #expect(late.replica.stateIntegrity == .diverged)
+    }
+
+    @Test("a released store is replaced by the snapshot even if its entries have arrived meanwhile")
+    func committedWhileReleased() throws {
+        var (member, _) = try receiver()
+        _ = member.replica.releaseStore(for: opened())
+        member.request(
+            by: 1, term: 3, append(after: 0, of: 0, [(3, 10)]), lines: lines(from: 1, count: 10, term: 3))
+        member.request(by: 1, term: 3, .heartbeat(commit: LogIndex(10), round: 1))
+        #expect(member.replica.applied == .zero)
+        member.replica.opened(opened())
+        #expect(member.replica.stateIntegrity == .trusted)
+        #expect(member.replica.applied == LogIndex(9))
+        #expect(member.replica.store.record(Array("kept".utf8).span) != nil)
+    }
+
     @Test("§7 a received snapshot replaces log and store, and is acknowledged when it is durable")
     func installs() throws {
         var (member, last) = try receiver()

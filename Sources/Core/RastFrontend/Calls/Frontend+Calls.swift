@@ -167,6 +167,8 @@ extension Frontend {
         for chunk in chunks {
             switch chunk.receiver {
             case .call(let id):
+                // The source of a revoked response may have ended early, which must not look like its end.
+                if calls.isOpen(id), calls[id].pin?.isRevoked == true { calls.abandon(id) }
                 if calls.isOpen(id) { calls[id].phase.background?.receive(chunk.bytes, id, &calls) }
             case .watchers(let number):
                 let waiting = calls.largePortions.receive(chunk.bytes ?? [], of: number, at: now)

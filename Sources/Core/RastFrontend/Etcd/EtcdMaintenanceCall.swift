@@ -54,10 +54,10 @@ final class EtcdMaintenanceCall: CallHandler {
         case .members: call.respond(Response(message: call.header(at: call.service.revision).done))
         case .leaderResponse(let response): call.respond(response)
         case .store(let store, _): respondHash(of: store, call)
-        case .backup(let metadata, let store, _):
+        case .backup(let backup, let store, _):
             let (header, digest) = (call.header(at: store.revision), call.host.beginSHA256())
             call.sendBackup(
-                metadata, store, head: { $0.appendEtcdStreamHead(to: &$1) },
+                backup, of: store, head: { $0.appendEtcdStreamHead(to: &$1) },
                 as: { EtcdSnapshotSource($0, header, digest) })
         // The others answer no step of this call, or are late.
         default: return

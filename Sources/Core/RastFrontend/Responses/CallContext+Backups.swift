@@ -1,22 +1,25 @@
 // Backups for both APIs: another thread encodes them as fast as the client reads (http-api.md §8).
 internal import RastAPI
 internal import RastKeyValue
-internal import RastWire
+public import RastService
+
+extension BackupStream: ChunkSource {
+    /// The size of a chunk that cannot be compressed.
+    fileprivate static let chunkBytes = 3 << 19
+}
 
 extension CallContext {
     /// Answers with a backup. `wrap` may put its bytes into messages, which may be Base64.
     func sendBackup(
-        _ metadata: SnapshotMetadata, _ store: Store, head: CallTable.Writing,
+        _ backup: BackupStream, of store: Store, head: CallTable.Writing,
         as wrap: ((any ChunkSource) -> any ChunkSource)? = nil
     ) {
         if !message.isHead, !currentCounts().beginBackup() { return refuse(.tooManyBackups) }
         guard stream.begin(head) else { return }
-        let time = Timestamp(seconds: Int(host.clocks.wallClockMilliseconds / 1_000))
-        let source = BackupSource(metadata, store, at: time)
-        let chunkBytes = BackupSource.chunkBytes / 3 * (wrap == nil ? 3 : 4)
+        let chunkBytes = BackupStream.chunkBytes / 3 * (wrap == nil ? 3 : 4)
         respond(
             BackgroundResponse(
-                wrap?(source) ?? source, .backup, bytesHeld: BackgroundResponse.deflaterBytes,
+                wrap?(backup) ?? backup, .backup, bytesHeld: BackgroundResponse.deflaterBytes,
                 chunkBytes: reservedBytes(forChunks: chunkBytes, of: store)))
     }
 

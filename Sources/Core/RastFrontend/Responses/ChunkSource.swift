@@ -12,20 +12,6 @@ public protocol ChunkSource: AnyObject, Sendable {
     func cancel()
 }
 
-final class BackupSource: ChunkSource, @unchecked Sendable {
-    private var encoder: BackupEncoder?
-
-    /// The size of a chunk that cannot be compressed.
-    static let chunkBytes = 3 << 19
-
-    init(_ metadata: SnapshotMetadata, _ store: Store, at time: Timestamp) {
-        encoder = BackupEncoder(metadata, of: store, at: time)
-    }
-
-    func next() -> [UInt8]? { encoder?.next() }
-    func cancel() { encoder = nil }
-}
-
 /// A list of lines as one gzip member, since browsers stop at the end of the first. Each chunk can be
 /// inflated when it arrives.
 final class CompressedList: ChunkSource, @unchecked Sendable {

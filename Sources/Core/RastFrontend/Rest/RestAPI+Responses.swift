@@ -44,9 +44,9 @@ extension RestAPI {
             case .clientUsage: respondClientUsage(store, call)
             default: read(from: store, staleness, call)
             }
-        case .backup(let metadata, let store, let staleness):
+        case .backup(let backup, let store, let staleness):
             call.sendBackup(
-                metadata, store,
+                backup, of: store,
                 head: { $0.appendBackupHead(storeRevision: store.revision, staleness: staleness, to: &$1) })
         case .leases(let store, let times):
             // A keepalive cannot be repeated later: it counts from the moment of its request.

@@ -11,12 +11,27 @@ extension Store {
         return store
     }
 
+    /// A stand-in for a store whose memory is needed for its successor. It still has the tokens. O(1).
+    public var withoutData: Store {
+        var store = withoutPast
+        (store.tree, store.leases, store.bytes) = (Tree(), Leases(), 0)
+        return store
+    }
+
+    /// The most memory that the watch history and the versions add to ``memoryBytes``.
+    public var pastMemoryBytes: Int { history.memoryBytes + versions.bytes }
+
     /// A copy whose remaining TTLs count from a later cluster time, as they would for a new entry.
     public func advanced(to time: ClusterTime) -> Store {
         var store = self
         store.advance(to: time)
         return store
     }
+}
+
+extension Tree {
+    /// A write to a tree that has a copy duplicates one leaf of this size, and seldom more.
+    @inlinable public static var leafBytes: Int { 1_088 }
 }
 
 extension Record {

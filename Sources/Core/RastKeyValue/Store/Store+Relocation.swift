@@ -1,10 +1,13 @@
 // Moves a store's records to new allocations, so that those left by large deletes share fewer pages.
 
-/// The progress of moving all records of a store.
+/// The progress of moving all records of a store, in *batches* as large as the free memory allows.
 public struct Relocation: Sendable {
-    /// The store at the beginning. While it is held, the allocator cannot put a copy in the place of an old
-    /// record, and each node and chunk is copied too.
-    public let original: Store
+    /// The store at the beginning of the batch. While it is held, the allocator cannot put a copy in the
+    /// place of an old record, and each node and chunk is copied too.
+    public private(set) var original: Store?
+    /// Later events have new records anyway.
+    fileprivate let lastRevision: Revision
+    fileprivate var movedBytes = 0
     fileprivate var phase = RelocationPhase.keys(.all)
     /// The latest moved record of each key that a later event replaces.
     fileprivate var replaced = Tree()
@@ -17,7 +20,21 @@ public struct Relocation: Sendable {
         case events(after: EventID)
     }
 
-    public init(of store: Store) { original = store }
+    public init(of store: Store) { (original, lastRevision) = (store, store.revision) }
+
+    /// About the memory that ``original`` keeps alive, after moves and writes.
+    public func heldBytes(beside store: borrowing Store) -> Int {
+        let written = store.history.writtenBytes
+        return movedBytes + written - (original?.history.writtenBytes ?? written)
+    }
+
+    public mutating func beginBatch(of store: Store) { (original, movedBytes) = (store, 0) }
+
+    /// Returns the old records of the batch. Freeing them takes long.
+    public mutating func endBatch() -> Store? { original.take() }
+
+    /// Whether the next steps change the input of a merge.
+    public var isInVersions: Bool { if case .versions = phase { true } else { false } }
 }
 
 extension Store {
@@ -26,9 +43,14 @@ extension Store {
     ///
     /// - Returns: false if no record is left.
     public mutating func relocate(_ relocation: inout Relocation) -> Bool {
+        // The other phases move little in all, so the size of a full step is exact enough for them.
+        var bytes = EventHistory.chunkBytes
+        defer { relocation.movedBytes += bytes }
         switch relocation.phase {
         case .keys(let range):
+            bytes = 0
             let rest = tree.replaceFirst(in: range) { record in
+                bytes += min(record.countedBytes, Record.relocatedBytesMax)
                 let moved = record.relocated
                 leases.updateIndexes(from: record, to: moved)
                 return moved
@@ -46,7 +68,7 @@ extension Store {
         case .events(let id):
             let tree = tree
             let last = history.replaceChunk(after: id) { $0.relocated(tree, &relocation.replaced) }
-            guard let last, last.revision <= relocation.original.revision else { return false }
+            guard let last, last.revision <= relocation.lastRevision else { return false }
             relocation.phase = .events(after: last)
         }
         return true

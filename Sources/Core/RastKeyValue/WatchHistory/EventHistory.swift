@@ -31,6 +31,8 @@ public struct EventHistory: Sendable {
     private(set) var previousBytes = 0
     /// The revision of the last compaction in format 4. The limits may have dropped later events too.
     public internal(set) var lastCompaction: Revision?
+    /// The memory of all events that this copy has ever appended. It does not belong to the state.
+    public private(set) var writtenBytes = 0
 
     private var fullChunks: [[Event]] = []
     private var openChunk: [Event] = []
@@ -92,6 +94,7 @@ extension EventHistory {
         count &+= 1
         bytes &+= Int(event.bytes)
         openChunkBytes &+= Int(event.bytes)
+        writtenBytes &+= Int(event.bytes) &+ MemoryUse.eventBytes
         if openChunk.count >= Self.chunkEvents || openChunkBytes >= Self.chunkBytes { closeChunk() }
         if count > limits.historyEvents || max(bytes, previousBytes) > limits.historyBytes { trim() }
     }

@@ -37,11 +37,26 @@ extension Replica {
     /// Follows the members and their reports. A member without a report counts as small as the smallest one.
     mutating func reviewStoreLimit() {
         let members = seatedMembers
+        let own = ownStoreBytesMax
         let limits = members.compactMap { id in
-            id == settings.node ? settings.storeBytesMax : contacts[id]?.report?.leadership?.storeBytesMax
+            id == settings.node ? own : contacts[id]?.report?.leadership?.storeBytesMax
         }
-        storeLimit.bytesMax =
-            limits.sorted(by: >).prefix(members.count / 2 + 1).last ?? settings.storeBytesMax
+        let ofMajority = limits.sorted(by: >).prefix(members.count / 2 + 1).last ?? own
+        storeLimit.bytesMax = min(ofMajority, storeLimit.frozenBytes ?? .max)
+    }
+
+    /// The limit that this node reports to its peers.
+    var ownStoreBytesMax: Int {
+        let earlier = activeFormat.hasBoundedCopies ? .max : settings.earlierStoreBytesMax
+        return min(settings.storeBytesMax, earlier, storeLimit.frozenBytes ?? .max)
+    }
+
+    /// Lowers the limit to the present size of the store while the process is about to run out of memory.
+    /// Call this regularly: the limit follows the store down, because its gaps may be too small for new keys.
+    public mutating func freezeStoreSize(_ isFrozen: Bool) {
+        let bytes =
+            isFrozen ? max(1, min(storeLimit.countedBytes(of: store), storeLimit.frozenBytes ?? .max)) : nil
+        if exchange(&storeLimit.frozenBytes, with: bytes) != bytes { reviewStoreLimit() }
     }
 
     /// Whether this node refuses writes that add to the store, or would refuse them as leader.
@@ -55,7 +70,7 @@ extension Replica {
         return fits || growth.bytes <= store.memoryBytes(ofKey: key) ? nil : storeFullFailure
     }
 
-    private var storeFullFailure: RequestFailure {
+    var storeFullFailure: RequestFailure {
         .storeFull(bytes: storeLimit.countedBytes(of: store), bytesMax: storeLimit.bytesMax)
     }
 
@@ -103,10 +118,11 @@ extension Replica {
             storeLimit.shares.reserve(growth.answerBytes, for: owner, at: index)
             return nil
         }
-        guard let before = storeLimit.project(store, to: raft.log.lastIndex, in: raft.term, from: cache)
-        else {
-            return .overloaded
-        }
+        // The records of ordinary writes take at most twice the bytes of their entries.
+        let before = storeLimit.project(
+            store, to: raft.log.lastIndex, in: raft.term, from: cache,
+            bytesMax: workingBytesMax + 2 * proposalBytes)
+        guard let before else { return .overloaded }
         var command: [UInt8] = []
         command.append(commandBy: author) { encode(clusterTime, &$0) }
         var after = before
@@ -160,6 +176,11 @@ extension Replica {
         storeLimit.lastReplyExpiry = place.index
         append(at: place) { Command.appendExpireReplies(at: $0, to: &$1) }
     }
+}
+
+extension FormatVersion {
+    /// Whether all members bound the copies of their stores, instead of reserving memory for a second one.
+    fileprivate var hasBoundedCopies: Bool { rawValue >= 11 }
 }
 
 extension Store {

@@ -14,6 +14,8 @@ struct StoreProjection: Sendable {
 struct StoreLimit: Sendable {
     /// See ``Replica/storeBytesMax``.
     var bytesMax: Int
+    /// See ``Replica/freezeStoreSize(_:)``.
+    var frozenBytes: Int?
     /// The memory for stored replies that does not count toward `bytesMax`.
     private let replyBytes: Int
     var warnings = StoreWarnings()
@@ -61,18 +63,24 @@ struct StoreLimit: Sendable {
     /// iteration's effort to the small writes behind it, which would otherwise be refused.
     mutating func spend(effort: Int) { trialEffortLeft -= min(effort, Self.trialEffortMax / 4 * 3) }
 
-    /// The store after the entries up to `last`; nil if this iteration has no time left to apply them.
-    mutating func project(_ store: Store, to last: LogIndex, in term: Term, from cache: LogCache) -> Store? {
+    /// The store after the entries up to `last`; nil if this iteration has no time left to apply them, or if
+    /// their records take more than `bytesMax`.
+    mutating func project(
+        _ store: Store, to last: LogIndex, in term: Term, from cache: LogCache, bytesMax: Int
+    ) -> Store? {
         let applied = LogIndex(store.appliedIndex)
         dropProjection(unlessOf: applied, in: term)
         var projected = projection.take()?.store ?? store
         defer { projection = StoreProjection(store: projected, base: applied, term: term) }
-        while LogIndex(projected.appliedIndex) < last, trialEffortLeft > 0 {
+        var mayContinue: Bool {
+            trialEffortLeft > 0 && projected.history.writtenBytes - store.history.writtenBytes <= bytesMax
+        }
+        while LogIndex(projected.appliedIndex) < last, mayContinue {
             let index = LogIndex(projected.appliedIndex).next
             let isHere = cache.withCommand(at: index) { spend(effort: projected.tryOut($0, index: index)) }
             guard isHere else { return nil }
         }
-        return trialEffortLeft > 0 ? projected : nil
+        return mayContinue ? projected : nil
     }
 
     /// A projection has its own copies of the records that the store has gained since.

@@ -44,12 +44,12 @@ extension Replica {
         if hasOutdatedDisk { return .outdatedDisk }
         if bootstrap.hasLostData { return .lostData }
         if raft.votingStatus == .corrupted { return .corrupted }
-        if stateIntegrity != .trusted { return .divergedState }
+        if stateIntegrity.unavailability == .divergedState { return .divergedState }
         return identity.state.isInConflict ? .otherCluster : nil
     }
 
     private var progressFault: Unavailability? {
         if leading.hashCheck.lacksMajority { return .noStateMajority }
-        return health.isStalled ? .stalled : health.isBehind ? .behind : nil
+        return health.isStalled ? .stalled : health.isBehind ? .behind : stateIntegrity.unavailability
     }
 }

@@ -19,7 +19,7 @@ extension Replica {
     var ownLeadershipReport: LeadershipReport {
         LeadershipReport(
             priority: settings.leaderPriority,
-            storeBytesMax: min(settings.storeBytesMax, Int(maxSafeInteger)),
+            storeBytesMax: min(ownStoreBytesMax, Int(maxSafeInteger)),
             isReady: wantsLeadership && isReady && !departure.intent.isEnding)
     }
 

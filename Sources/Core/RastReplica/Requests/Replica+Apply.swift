@@ -21,6 +21,8 @@ public struct ApplyProgress: Sendable {
     /// The last purge, until the journal learns of it.
     var purge: LogIndex?
     var effortLeft = Self.effortMax
+    /// The memory that entries may still take. The entry that exceeds it is still applied (rule 51).
+    public var memoryLeft = Int.max
 
     /// This many puts take 10 to 20 ms. The entry that exceeds it is still applied.
     static let effortMax = 20_000
@@ -34,6 +36,11 @@ extension Replica {
     /// Whether committed entries wait for the next iteration.
     public var hasUnappliedEntries: Bool { applied < progress.committed }
 
+    /// Whether committed entries wait until a copy of the store is released, or has made progress.
+    public var waitsForMemory: Bool { !mayApply && hasUnappliedEntries }
+
+    private var mayApply: Bool { progress.memoryLeft > 0 && stateIntegrity != .released }
+
     /// Applies committed entries until the iteration's effort is spent. The next iteration continues.
     mutating func applyCommitted() {
         let began = progress.stopwatch?()
@@ -42,8 +49,8 @@ extension Replica {
         }
         let index = progress.committed
         let own = (raft.id, raft.incarnation)
-        while applied < index, progress.effortLeft > 0 {
-            let effort = store.effort
+        while applied < index, progress.effortLeft > 0, mayApply {
+            let (effort, written) = (store.effort, store.history.writtenBytes)
             let next = applied.next
             var reply = Reply.none
             let isAwaited = waiting.hasWrites
@@ -61,6 +68,8 @@ extension Replica {
                 verifier.checkpoints.add(store, in: raft.configuration(at: next).membership.roster.format)
             }
             progress.effortLeft -= 1 + bytes / ApplyProgress.bytesPerEffort + store.effort - effort
+            progress.memoryLeft &-=
+                store.history.writtenBytes &- written &+ (1 &+ store.effort &- effort) &* Tree.leafBytes
             proposalBytes = max(0, proposalBytes - bytes)
             nextSnapshot.logBytes += bytes
             if storeLimit.shares.hasReservations {

@@ -56,6 +56,9 @@ extension Replica {
         if mayBeLarge, ReplayRules(format: logFormat.rawValue).keepsLargeReplies {
             idempotencyKey?.largeBytesMax = storeLimit.largeBytesMax
         }
+        if raft.role == .leader, copiesTooMuch(transaction) {
+            return effects.append(.failed(ticket, storeFullFailure))
+        }
         propose(growth, keys: .of(transaction), idempotencyKey, for: ticket, until: deadline) {
             Command.append(transaction, idempotencyKey: idempotencyKey, at: $0, to: &$1)
         }
@@ -285,7 +288,7 @@ extension Replica {
             return bootstrap.peers.isEmpty ? .election : .starting
         }
         if raft.votingStatus == .corrupted { return .corrupted }
-        if stateIntegrity != .trusted { return .divergedState }
+        if let fault = stateIntegrity.unavailability { return fault }
         if identity.state.isInConflict { return .otherCluster }
         guard let since = leaderlessSince else { return .election }
         let isLong = (now - since).nanoseconds > 2 * settings.electionTimeout.nanoseconds

@@ -121,18 +121,55 @@ extension Replica {
         step(.answerChunk(exchange, message, next: next, isInstalled: isInstalled))
     }
 
+    /// The length of the received snapshot.
+    public var incomingSnapshotBytes: Int { Int(clamping: incomingSnapshot?.bytes ?? 0) }
+
+    /// The result of reading the received file back, if it is the announced snapshot. Otherwise the transfer
+    /// ends.
+    private mutating func accept(_ file: OpenedSnapshot?) -> OpenedSnapshot? {
+        guard let one = incomingSnapshot, case .opening = one.phase else { return nil }
+        if let file, file.head.last == one.snapshot, file.head.cluster == bootstrap.cluster,
+            file.sum == one.sum, file.bytes == one.bytes, isRunning, !disk.hasFailed
+        {
+            return file
+        }
+        effects.append(.report(.invalidSnapshot(one.snapshot)))
+        endTransfer(isInstalled: false)
+        return nil
+    }
+
+    /// Frees the store, so that the received snapshot can take its memory (rule 51). This node keeps voting
+    /// and answering peers, but serves no clients until ``opened(_:)``.
+    ///
+    /// - Parameter verified: the result of reading the file without its records.
+    /// - Returns: whether the snapshot must now be loaded.
+    public mutating func releaseStore(for verified: OpenedSnapshot?) -> Bool {
+        guard let verified = accept(verified) else { return false }
+        if stateIntegrity != .diverged {
+            guard verified.head.last.index > raft.commit, raft.leadership == nil else {
+                endTransfer(isInstalled: false)
+                return false
+            }
+            // The disk of a repaired node still has a diverged state, until a snapshot replaces it.
+            stopServing(as: stateIntegrity == .trusted ? .released : .diverged)
+        }
+        effects.append(.release(store))
+        store = store.withoutData
+        return true
+    }
+
     /// The result of `.openSnapshot`, or nil if the file differs from the announced snapshot.
-    public mutating func opened(_ opened: OpenedSnapshot?) {
-        guard let one = incomingSnapshot, case .opening = one.phase else { return }
-        guard let opened, opened.head.last == one.snapshot, opened.head.cluster == bootstrap.cluster,
-            opened.sum == one.sum, opened.bytes == one.bytes, isRunning, !disk.hasFailed
-        else {
-            effects.append(.report(.invalidSnapshot(one.snapshot)))
+    public mutating func opened(_ file: OpenedSnapshot?) {
+        guard let opened = accept(file) else { return }
+        if stateIntegrity == .released, opened.head.last.index <= raft.commit {
+            // Another leader has sent the entries meanwhile, so the log needs no snapshot. The store does.
+            skipCachedEntries(through: opened.head.last.index)
+            replaceStore(by: opened)
             return endTransfer(isInstalled: false)
         }
         if stateIntegrity != .trusted {
             // A repair ends at the last applied entry, which must not be before the snapshot's.
-            progress.effortLeft = .max
+            (progress.effortLeft, progress.memoryLeft) = (.max, .max)
             if hasUnappliedEntries { applyCommitted() }
         }
         if stateIntegrity != .trusted, opened.head.last.index <= raft.commit {
@@ -145,7 +182,7 @@ extension Replica {
             return
         }
         self.opened = opened
-        step(.install(one.snapshot, opened.head.configuration))
+        step(.install(opened.head.last, opened.head.configuration))
         self.opened = nil
     }
 
@@ -155,6 +192,10 @@ extension Replica {
             answerChunk(next: isInstalled ? incomingSnapshot?.bytes ?? 0 : 0, isInstalled: isInstalled)
         }
         incomingSnapshot = nil
+        guard stateIntegrity == .released else { return }
+        // The disk has changed the file since it was verified. The leader repairs this like any wrong state.
+        stateIntegrity = .diverged
+        effects.append(.report(.divergedState(at: applied)))
     }
 
     /// RaftCore has installed the snapshot. Store, log cache and waiting clients follow.
@@ -169,24 +210,35 @@ extension Replica {
             submitted = id.index
             waiting.truncate(after: id.index)
         } else {
-            for index in applied.next.rawValue...id.index.rawValue {
-                proposalBytes -= cache.lineBytes(at: LogIndex(index))
-                notePurge(at: LogIndex(index))
-            }
-            proposalBytes = max(0, proposalBytes)
+            skipCachedEntries(through: id.index)
         }
+        replaceStore(by: opened)
+        nextSnapshot.logBytes = 0
+        nextSnapshot.overheadBytes = 0
+        formats.markDirectory(for: opened.head.configuration, &effects)
+        effects.append(.installSnapshot(id, discardsLog: discardsLog, write))
+    }
+
+    private mutating func skipCachedEntries(through last: LogIndex) {
+        for index in applied.next.rawValue...last.rawValue {
+            proposalBytes -= cache.lineBytes(at: LogIndex(index))
+            notePurge(at: LogIndex(index))
+        }
+        proposalBytes = max(0, proposalBytes)
+    }
+
+    private mutating func replaceStore(by opened: OpenedSnapshot) {
+        let id = opened.head.last
         effects.append(.release(store))
         store = opened.store
+        upkeep.abandonRelocation()
         verifier = StateVerifier(checkpoints: StateHashCheckpoints(every: settings.checkpointInterval))
         applied = id.index
         nextSnapshot.coveredEffort = store.effort
-        nextSnapshot.logBytes = 0
-        nextSnapshot.overheadBytes = 0
         clusterClock.follow(store.clusterTime, at: now, leads: false)
         forwarded.missedTerm = id.term
         waiting.skip(through: id.index) { effects.append(.failed($0, .timedOut(.unknown))) }
-        formats.markDirectory(for: opened.head.configuration, &effects)
-        effects.append(.installSnapshot(id, discardsLog: discardsLog, write))
+        if stateIntegrity == .released { becomeTrusted() }
     }
 
     /// A write is durable. If it includes the installed snapshot, the transfer is complete.

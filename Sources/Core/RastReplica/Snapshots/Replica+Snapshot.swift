@@ -169,7 +169,9 @@ extension Replica {
         let index = snapshot?.id.index ?? .zero
         // A diverged state is never written. A repaired one replaces the old snapshot, even at the same
         // index.
-        guard isRunning, !disk.hasFailed, stateIntegrity != .diverged else { return nil }
+        guard isRunning, !disk.hasFailed, stateIntegrity != .diverged, stateIntegrity != .released else {
+            return nil
+        }
         let replacesLast = stateIntegrity == .repaired || nextSnapshot.replacesLast
         return applied > index || replacesLast && applied > .zero ? index : nil
     }

@@ -10,6 +10,19 @@ public enum StateIntegrity: Hashable, Sendable {
     case diverged
     /// The state matches again, and is not durable yet.
     case repaired
+    /// The store was freed, because the memory cannot hold it beside the snapshot that is being loaded.
+    case released
+}
+
+extension StateIntegrity {
+    /// The reason for which clients are refused.
+    public var unavailability: Unavailability? {
+        switch self {
+        case .trusted: nil
+        case .diverged, .repaired: .divergedState
+        case .released: .behind
+        }
+    }
 }
 
 /// The state hashes of this member, and the repair of its state.
@@ -84,8 +97,13 @@ struct StateRepair: Sendable {
 extension Replica {
     mutating func becomeDiverged(at index: LogIndex) {
         guard stateIntegrity == .trusted else { return }
-        stateIntegrity = .diverged
         effects.append(.report(.divergedState(at: index)))
+        stopServing(as: .diverged)
+    }
+
+    /// The state is no longer fit for clients, or for a leader.
+    mutating func stopServing(as integrity: StateIntegrity) {
+        stateIntegrity = integrity
         let failure = unavailableFailure
         waiting.failReads { effects.append(.failed($0, failure)) }
         // The result of these writes in a diverged state is not a valid response.
@@ -103,8 +121,8 @@ extension Replica {
     /// This member's state is correct and durable.
     mutating func becomeTrusted() {
         guard stateIntegrity != .trusted else { return }
+        if stateIntegrity != .released { effects.append(.report(.stateRepaired)) }
         stateIntegrity = .trusted
-        effects.append(.report(.stateRepaired))
         step(.stateTrusted(true))
     }
 
@@ -125,6 +143,7 @@ extension Replica {
             return
         }
         effects.append(.release(store))
+        upkeep.abandonRelocation()
         (store, verifier.checkpoints, stateIntegrity) = (repair.store, repair.checkpoints, .repaired)
         clusterClock.follow(store.clusterTime, at: now, leads: raft.role == .leader)
         endTransfer(isInstalled: true)

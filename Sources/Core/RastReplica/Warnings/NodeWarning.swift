@@ -33,6 +33,7 @@ public struct NodeWarning: Hashable, Sendable {
         case farLeader = "far_leader"
         case clockSkew = "clock_skew"
         case storeNearLimit = "store_near_limit"
+        case memoryNearLimit = "memory_near_limit"
         case quotaNearLimit = "quota_near_limit"
         case connectionsNearLimit = "connections_near_limit"
         case idempotencyNearLimit = "idempotency_near_limit"
@@ -90,7 +91,8 @@ public struct NodeWarning: Hashable, Sendable {
             .handshakeRefused, .slowDisk, .cpuThrottled, .farLeader, .clockSkew, .storeNearLimit,
             .connectionsNearLimit,
             .idempotencyNearLimit, .certificateExpires, .lessProtected, .tokensDiffer, .tokensReloadFailed,
-            .pastShortened, .quotaNearLimit, .pastExceedsDisk, .pastExceedsMemory, .clientsRefused:
+            .pastShortened, .quotaNearLimit, .pastExceedsDisk, .pastExceedsMemory, .clientsRefused,
+            .memoryNearLimit:
             .warning
         case .evenVoters, .memberNotStarted, .formatHeldBack, .pastLimitsDiffer, .versionsDropped: .notice
         }

@@ -20,7 +20,9 @@ extension Replica {
         }
         var alarms: MemberAlarms = isStoreFull ? .storeFull : []
         if raft.diskSpace != .plenty { alarms.insert(.diskFull) }
-        if raft.votingStatus == .corrupted || stateIntegrity != .trusted { alarms.insert(.corrupted) }
+        if raft.votingStatus == .corrupted || stateIntegrity.unavailability == .divergedState {
+            alarms.insert(.corrupted)
+        }
         if cannotCallLeader { alarms.insert(.leaderUnreachable) }
         if raft.votingStatus != .healthy || disk.hasFailed { alarms.insert(.noVote) }
         if gauges.seemsSlow { alarms.insert(.slowSync) }

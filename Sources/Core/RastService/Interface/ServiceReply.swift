@@ -44,7 +44,7 @@ public enum ServiceResult: Sendable {
     case hasEvents(since: Revision)
     /// The frozen state. `staleness`: of a local read.
     indirect case store(Store, staleness: Staleness?)
-    indirect case backup(SnapshotMetadata, Store, staleness: Staleness?)
+    indirect case backup(BackupStream, Store, staleness: Staleness?)
     indirect case leases(Store, LeaseTimes)
     case leaseNotFound(revision: Revision)
     /// The lease of each keepalive; nil where it is gone.

@@ -5,6 +5,7 @@ public import RastCollections
 public import RastJournal
 public import RastKeyValue
 public import RastReplica
+public import RastSnapshot
 public import RastWire
 
 /// Work that needs a socket, a file, a thread or a clock.
@@ -24,9 +25,11 @@ public enum ServiceTask: Sendable {
     /// Answered by `.snapshotChunk`.
     case readChunk(EntryID, offset: UInt64, count: Int, for: NodeID)
     /// Answered by `.snapshotTaken` or `.snapshotFailed`. `headroom` is the disk space that the log may take.
-    indirect case writeSnapshot(SnapshotMetadata, Store, headroom: UInt64)
-    /// Reads the received snapshot back. Answered by `.opened`.
-    case openSnapshot
+    indirect case writeSnapshot(SnapshotWriter, headroom: UInt64)
+    /// Reads the received snapshot back, to load it or only to verify it. Answered by `.opened`.
+    case openSnapshot(keepsRecords: Bool)
+    /// Calls ``BackupStream/spoolNext(makeFile:)`` on the thread for backups, until it returns false.
+    case spoolBackup(BackupStream)
     /// Needs no answer, and may be left undone: the store then computes the merge when it needs the result.
     case mergeVersions(MergeWork)
     /// Frees a store, which may take long.
@@ -57,7 +60,7 @@ public enum BackgroundResult: Sendable {
     case snapshotTaken(EntryID, sum: UInt32, bytes: UInt64)
     case snapshotFailed(EntryID, reason: String)
     /// The received snapshot was read back; nil, and the reason, if it is not valid.
-    case opened(OpenedSnapshot?, reason: String)
+    case opened(OpenedSnapshot?, hasRecords: Bool, reason: String)
 }
 
 /// The size of the data directory and the free space, in bytes.

@@ -6,6 +6,7 @@ public import RastFrontend
 internal import RastJSON
 public import RastKeyValue
 internal import RastReplica
+internal import RastService
 
 /// The parts of a process's memory.
 ///
@@ -13,6 +14,12 @@ internal import RastReplica
 public struct MemoryPlan: Hashable, Sendable {
     /// For keys and leases, and for stored responses beyond `replyBytes`.
     public let storeBytes: Int
+    /// The same while the cluster may have members that reserve memory for a complete second copy.
+    public let earlierStoreBytes: Int
+    /// For the store, its history, versions and stored responses, and the copies of them (rule 51).
+    public let dataBytes: Int
+    /// The part of that which a full store leaves to its copies.
+    public let copyBytes: Int
     /// For the stored responses of idempotency keys. Responses above 64 KiB can take half of it.
     public let replyBytes: Int
     /// The limits of the history.
@@ -43,12 +50,11 @@ public struct MemoryPlan: Hashable, Sendable {
     private static let logCacheBytesMax = Replica.Options.defaultCacheBytesMax
     /// A snapshot's chunk may have an event and its previous value as Base64, in an array that has doubled.
     private static let snapshotBufferValues = 6
-    /// The most memory that a full store takes with its history and responses, in tenths of their size.
-    ///
-    /// There are two copies of all three while keys are overwritten during a snapshot, and while a follower
-    /// reads a snapshot that replaces its store. The allocator adds a tenth. Deletes duplicate no records, so
-    /// the second copy also leaves room for the versions of one large delete until they are merged.
-    private static let storeTenths = 22
+    /// The memory that records take, in tenths of their size, with the allocator's gaps between them.
+    private static let allocatedTenths = 11
+    /// The store's largest part of the memory, in tenths. Values that change their sizes widen the gaps to a
+    /// third, and only on small machines are the other reserves large enough to absorb that.
+    private static let storeTenthsMax = 6
 
     /// - Parameters:
     ///   - memory: the memory of the process.
@@ -77,7 +83,8 @@ public struct MemoryPlan: Hashable, Sendable {
         let left =
             memory - memory / 16 - Self.programBytes - connectionBytes - overhead - logCacheBytes
             - Self.snapshotBufferValues * configuration.valueBytesMax
-        let oneCopy = max(0, left / Self.storeTenths * 10)
+        // The history and the replies are sized so that they would fit twice.
+        let oneCopy = max(0, left / (2 * Self.allocatedTenths) * 10)
         versionBytes = configuration.versionBytesMax ?? min(Versions.defaultBytesMax, memory / 32)
         history = Self.fit(
             configuration.store, into: max(oneCopy / 5 * 2 - versionBytes, memory / 16, 1 << 20))
@@ -86,7 +93,12 @@ public struct MemoryPlan: Hashable, Sendable {
         replyBytes = min(wanted, IdempotencyKey.bytesMax, max(memory / 32, 1 << 20))
         versionBufferBytes = Versions.bufferBytes(beside: versionBytes)
         let besideStore = history.memoryBytes + versionBytes + versionBufferBytes + replyBytes
-        storeBytes = max(oneCopy - besideStore, memory / 16, 1 << 20)
+        earlierStoreBytes = max(oneCopy - besideStore, memory / 16, 1 << 20)
+        // The log cache gives way to the data, except for a quarter of it.
+        dataBytes = max(0, (left + logCacheBytes / 4 * 3) / Self.allocatedTenths * 10)
+        copyBytes = max(memory / 16, 1 << 20)
+        let affordable = min(dataBytes - copyBytes - besideStore, memory / 10 * Self.storeTenthsMax)
+        storeBytes = max(affordable, earlierStoreBytes)
     }
 
     /// Lowers the default limits of the history to this much memory. Other limits stay.
@@ -153,14 +165,16 @@ extension NodeConfiguration {
         replyBytes = plan.replyBytes
         versionBytesMax = plan.versionBytes
         pastMemoryBytes = plan.pastBytes
+        (memory.dataBytes, memory.copyBytesMin) = (plan.dataBytes, plan.copyBytes)
+        memory.processBytes = Int(clamping: min(limit.bytes, 1 << 50))
         if let storeBytesMax, storeBytesMax > plan.storeBytes {
             log.warning(
                 """
                 --max-store-bytes \(storeBytesMax) is more than this node has memory for (\(limit)): beyond \
-                \(readable(bytes: plan.storeBytes)) it may run out of memory while it writes or receives a \
-                snapshot
+                \(readable(bytes: plan.storeBytes)) it may run out of memory
                 """)
         }
+        earlierStoreBytesMax = storeBytesMax ?? plan.earlierStoreBytes
         storeBytesMax = storeBytesMax ?? plan.storeBytes
         log.info(
             "the store may use \(readable(bytes: storeBytesMax ?? 0)) of memory; the process has \(limit)")

@@ -31,6 +31,7 @@ extension NodeConfiguration {
         settings.store = store
         settings.versionBytesMax = versionBytesMax ?? settings.versionBytesMax
         settings.storeBytesMax = storeBytesMax ?? .max
+        settings.earlierStoreBytesMax = earlierStoreBytesMax
         settings.replyBytes = replyBytes
         settings.pastMemoryBytes = pastMemoryBytes
         settings.cacheBytesMax = logCacheBytes
@@ -42,7 +43,7 @@ extension NodeConfiguration {
     var frontendSettings: FrontendSettings {
         var settings = FrontendSettings(node: node)
         (settings.electionTimeout, settings.slowRequest) = (electionTimeout, slowRequest)
-        (settings.valueBytesMax, settings.storeBytesMax) = (valueBytesMax, storeBytesMax ?? .max)
+        settings.valueBytesMax = valueBytesMax
         (settings.connectionsMax, settings.connectionBytesMax) = (connectionsMax, connectionBytesMax)
         settings.connectionOverhead = connectionOverhead
         (settings.headTime, settings.idleTime) = (headTime, idleTime)
@@ -68,6 +69,7 @@ extension NodeConfiguration {
     var serviceSettings: ServiceSettings {
         var settings = ServiceSettings()
         settings.frontendCount = 1 + ioThreadCount
+        settings.memory = memory
         settings.logTailBytes = UInt64(logTailBytes ?? Defaults.logTailBytes)
         (settings.scalesLogTail, settings.scalesSegments) = (logTailBytes == nil, segmentBytes == nil)
         if snapshotBytes == nil, snapshotEntries == nil {

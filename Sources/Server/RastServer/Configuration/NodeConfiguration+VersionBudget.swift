@@ -18,16 +18,16 @@ extension NodeConfiguration {
                 + "\(limit). Lower the option, or add memory.")
     }
 
-    /// The largest budget, in whole MiB, that leaves the store more than the minimum of its plan. The default
-    /// is always allowed.
+    /// The largest budget, in whole MiB, that leaves the store more than the minimum of its plan even beside
+    /// a second copy of the versions. The default is always allowed.
     package func largestVersionBudget(memory: UInt64) -> Int {
         func plan(_ budget: Int?) -> MemoryPlan {
             var configuration = self
             configuration.versionBytesMax = budget
             return MemoryPlan(memory: memory, for: configuration)
         }
-        let storeBytesMin = plan(1 << 50).storeBytes
+        let storeBytesMin = plan(1 << 50).earlierStoreBytes
         let budgets = stride(from: Versions.bytesRange.upperBound, to: 0, by: -(1 << 20))
-        return max(budgets.first { plan($0).storeBytes > storeBytesMin } ?? 0, plan(nil).versionBytes)
+        return max(budgets.first { plan($0).earlierStoreBytes > storeBytesMin } ?? 0, plan(nil).versionBytes)
     }
 }

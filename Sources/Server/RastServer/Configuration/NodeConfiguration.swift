@@ -7,6 +7,7 @@ internal import RastJournal
 public import RastKeyValue
 public import RastProgramSupport
 internal import RastReplica
+internal import RastService
 public import RastSystem
 internal import RastWire
 
@@ -60,6 +61,9 @@ public struct NodeConfiguration: Sendable {
     public var connectionBytesMax = Defaults.connectionBytesMax
     /// The end of the log that stays in memory, in bytes.
     var logCacheBytes = Replica.Options.defaultCacheBytesMax
+    /// See ``MemoryPlan/earlierStoreBytes``.
+    var earlierStoreBytesMax = Int.max
+    var memory = MemorySettings()
     /// See ``MemoryPlan/pastBytes``.
     var pastMemoryBytes: Int?
     /// The memory for stored responses that does not count toward ``storeBytesMax``.

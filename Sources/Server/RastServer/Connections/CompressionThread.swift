@@ -24,6 +24,7 @@ final class CompressionThread: Sendable {
     private enum CompressionTask: Sendable {
         case next(any ChunkSource, for: BackgroundChunk.Receiver, ChunkInbox)
         case release(any ChunkSource)
+        case step(@Sendable () -> Bool)
     }
     private let tasks = Mailbox<CompressionTask>()
 
@@ -42,7 +43,8 @@ final class CompressionThread: Sendable {
             let throttle = log.map { BackgroundThrottle(for: $0) }
             var taken: [CompressionTask] = []
             var waiting: Deque<(any ChunkSource, BackgroundChunk.Receiver, ChunkInbox)> = []
-            while !waiting.isEmpty || tasks.take(into: &taken) {
+            var steps: [@Sendable () -> Bool] = []
+            while !waiting.isEmpty || !steps.isEmpty || tasks.take(into: &taken) {
                 // Responses may have been cut off while the last chunk was made.
                 if taken.isEmpty { tasks.takeNow(into: &taken) }
                 for task in taken {
@@ -50,13 +52,15 @@ final class CompressionThread: Sendable {
                     case .next(let source, let receiver, let inbox): waiting.append((source, receiver, inbox))
                     // This may release the last reference to an old state of the store, which takes a while.
                     case .release(let source): source.cancel()
+                    case .step(let step): steps.append(step)
                     }
                 }
                 taken.removeAll()
+                steps = steps.filter { $0() }
                 guard let (source, receiver, inbox) = waiting.popFirst() else { continue }
                 inbox.chunks.put(BackgroundChunk(bytes: source.next(), receiver: receiver))
                 inbox.wake.notify()
-                throttle?.pause()
+                if steps.isEmpty { throttle?.pause() }
             }
         }.detach()
     }
@@ -66,6 +70,9 @@ final class CompressionThread: Sendable {
     func makeNext(of source: any ChunkSource, for receiver: BackgroundChunk.Receiver, to inbox: ChunkInbox) {
         tasks.put(.next(source, for: receiver, inbox))
     }
+
+    /// Calls `step` between the chunks and without pauses, until it returns false.
+    func repeatStep(_ step: @escaping @Sendable () -> Bool) { tasks.put(.step(step)) }
 
     /// Releases the source of a response that is complete or cut off.
     func release(_ source: any ChunkSource) { tasks.put(.release(source)) }

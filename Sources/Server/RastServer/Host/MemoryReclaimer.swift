@@ -1,7 +1,8 @@
-// Returns memory to the kernel after the store or the log cache has shrunk.
+// Returns memory to the kernel after the store or the log cache has shrunk, and when memory is short.
 internal import RastAPI
 internal import RastKeyValue
 internal import RastReplica
+internal import RastService
 internal import RastSystem
 
 /// Releases free pages in another thread. If the remaining records are spread over too many pages, it has the
@@ -13,7 +14,7 @@ struct MemoryReclaimer {
         case shrinking(to: Int)
         /// A thread releases pages, and then reports the resident bytes.
         case releasing(Locked<Int?>)
-        /// A thread occupies the gaps between the records, and reports 0.
+        /// A thread occupies the gaps between the records, and reports the size of the next batch.
         case fillingGaps(Locked<Int?>)
         case relocating
         /// A thread releases the pages of the log cache. No relocation follows.
@@ -32,9 +33,14 @@ struct MemoryReclaimer {
     private let gapFiller = Locked<MallocHeap.GapFiller?>(nil)
     /// The time of another release, because a slow client may have held the old records.
     private var retryAt = UInt64.max
+    /// The earliest time at which a shortage of memory causes another release.
+    private var nextRescue: UInt64 = 0
 
     /// Without memory to fill the gaps, each relocation merges only some of them.
     private static let relocationsMax = 12
+    /// Connections may be the cause of a shortage, and further relocations would not help then.
+    private static let rescueRelocations = 2
+    private static let rescueInterval = 10 * second
     /// These margins keep a small store or history from causing a release after each delete.
     private static let storeMarginBytes = 1 << 20
     private static let historyMarginBytes = 8 << 20
@@ -46,10 +52,23 @@ struct MemoryReclaimer {
     private static let spareBytes: UInt64 = 256 << 20
     private static let second: UInt64 = 1_000_000_000
 
-    /// `hasCopies`: responses refer to the present records, so moving these would duplicate them.
-    mutating func check(_ replica: inout Replica, hasCopies: Bool, now: UInt64) {
+    mutating func check(_ service: inout Service, now: UInt64) {
         guard now >= nextCheck, MallocHeap.isOwned else { return }
         nextCheck = now + Self.second / 50
+        let conditions = Conditions(
+            hasCopies: !service.pins.isEmpty, isShort: service.resident.isHigh,
+            memoryBytes: service.settings.memory.processBytes ?? 1 << 50)
+        advance(&service.replica, conditions, now: now)
+    }
+
+    private struct Conditions {
+        /// Responses refer to the present records, so moving these would duplicate them.
+        let hasCopies: Bool
+        let isShort: Bool
+        let memoryBytes: Int
+    }
+
+    private mutating func advance(_ replica: inout Replica, _ conditions: Conditions, now: UInt64) {
         let store = replica.store.memoryBytes
         // Events and versions share records.
         let history = max(replica.store.history.memoryBytes, replica.store.versions.bytes)
@@ -60,19 +79,21 @@ struct MemoryReclaimer {
             let hasLostAQuarter = store + Self.storeMarginBytes < peak.store / 4 * 3
             let hasLostHalfItsHistory = history + Self.historyMarginBytes < peak.history / 2
             let hasShrunk = hasLostAQuarter || hasLostHalfItsHistory
-            guard hasShrunk || now >= retryAt else {
+            let needsRescue = conditions.isShort && now >= nextRescue
+            guard hasShrunk || needsRescue || now >= retryAt else {
                 // Steady writes empty only half of the cache at a time, and reuse its memory.
                 guard replica.logCacheBytes + Self.cacheMarginBytes < cachePeak / 4 else { return }
                 cachePeak = 0
                 phase = release(Locked(nil), needed: store + history).map { .releasingCache($0) } ?? .idle
                 return
             }
+            if needsRescue { relocations = min(relocations, Self.relocationsMax - Self.rescueRelocations) }
             if hasShrunk { relocations = 0 }
             phase = .shrinking(to: .max)
         case .releasingCache(let result):
             if result.withLock({ $0 != nil }) { phase = .idle }
         case .shrinking(let before):
-            guard store >= before - before / 64, !replica.hasSecondStore else {
+            guard conditions.isShort || store >= before - before / 64 && !replica.hasSecondStore else {
                 nextCheck = now + Self.second / 2
                 phase = .shrinking(to: store)
                 return
@@ -83,22 +104,23 @@ struct MemoryReclaimer {
         case .releasing(let result):
             guard let resident = result.withLock({ $0 }) else { return }
             // The history shares records with the store, so the larger one is a lower bound.
-            let isSmall = resident <= Self.programBytes + max(store, history) / 2 * 3
+            let isSmall = !conditions.isShort && resident <= Self.programBytes + max(store, history) / 2 * 3
             retryAt = isSmall || now >= retryAt ? .max : now + 60 * Self.second
+            nextRescue = now + Self.rescueInterval
             phase = .idle
-            let bytesMax = replica.settings.storeBytesMax
-            // The copy must fit into the memory that is planned for snapshots.
-            guard !isSmall, relocations < Self.relocationsMax, store <= bytesMax / 4 * 3
-            else { return }
-            guard !replica.hasSecondStore, !hasCopies else {
+            guard replica.hasUnmovedRecords || !isSmall && relocations < Self.relocationsMax else { return }
+            guard !replica.hasSecondStore, !conditions.hasCopies else {
+                nextCheck = now + Self.second / 2
                 phase = .shrinking(to: store)
                 return
             }
-            relocations += 1
-            fillGaps(if: (resident + store + history) / 2 <= bytesMax, store + history)
+            if !replica.hasUnmovedRecords { relocations += 1 }
+            // Half of the free memory stays for writes and connections.
+            let free = (conditions.memoryBytes / 4 * 3 - resident) / 2
+            prepareBatch(of: max(free, conditions.memoryBytes / 32), needed: store + history)
         case .fillingGaps(let result):
-            guard result.withLock({ $0 != nil }) else { return }
-            replica.relocateStore()
+            guard let bytesMax = result.withLock({ $0 }) else { return }
+            replica.relocateStore(bytesMax: bytesMax)
             phase = .relocating
         case .relocating:
             // The other thread must get the last reference.
@@ -109,13 +131,13 @@ struct MemoryReclaimer {
         }
     }
 
-    /// The copy then takes new pages, so there must be memory for `needed` more bytes.
-    private mutating func fillGaps(if hasMemory: Bool, _ needed: Int) {
+    /// With filled gaps, the moved records take new pages. That helps only if one batch moves them all.
+    private mutating func prepareBatch(of bytesMax: Int, needed: Int) {
         let gapFiller = gapFiller
         let result = Self.inBackground {
-            guard hasMemory, Self.hasAddresses(for: needed) else { return 0 }
+            guard needed <= bytesMax, Self.hasAddresses(for: needed) else { return bytesMax }
             gapFiller.withLock { $0 = MallocHeap.GapFiller() }
-            return 0
+            return bytesMax
         }
         phase = result.map { .fillingGaps($0) } ?? .idle
     }

@@ -16,13 +16,18 @@ enum ProcessNumbers {
         if getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit) == 0 {
             numbers.descriptorsMax = UInt64(limit.rlim_cur)
         }
-        let pages = MemoryLimit.text(at: "/proc/self/statm").split(separator: " ").map { UInt64($0) ?? 0 }
-        let pageBytes = UInt64(max(0, sysconf(Int32(_SC_PAGESIZE))))
-        if pages.count > 1 {
-            numbers.virtualBytes = pages[0] * pageBytes
-            numbers.residentBytes = pages[1] * pageBytes
-        }
+        if let memory { (numbers.virtualBytes, numbers.residentBytes) = (memory.virtual, memory.resident) }
         return numbers
+    }
+
+    /// The resident memory that the kernel cannot take back by dropping pages of files.
+    static var anonymousBytes: Int { memory.map { Int($0.resident) - Int($0.shared) } ?? 0 }
+
+    private static var memory: (virtual: UInt64, resident: UInt64, shared: UInt64)? {
+        let pageBytes = UInt64(max(0, sysconf(Int32(_SC_PAGESIZE))))
+        let fields = MemoryLimit.text(at: "/proc/self/statm").split(separator: " ")
+        let bytes = fields.map { (UInt64($0) ?? 0) * pageBytes }
+        return bytes.count > 2 ? (bytes[0], bytes[1], bytes[2]) : nil
     }
 
     /// How many descriptors are open; nil where the system does not say.

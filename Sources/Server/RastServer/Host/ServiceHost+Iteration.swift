@@ -24,7 +24,8 @@ extension ServiceHost {
     mutating func review(at now: UInt64) {
         let core = core
         self.now = now
-        reclaimer.check(&core.service.replica, hasCopies: !core.service.pins.isEmpty, now: now)
+        residentMeter.check(&core.service, now: now)
+        reclaimer.check(&core.service, now: now)
         hugePages.check(storeBytes: core.service.replica.store.memoryBytes, now: now)
         monitorMembers()
     }
@@ -84,9 +85,11 @@ extension ServiceHost {
         case .readEntries(let extents, let after, let peer): reader.read(extents, after: after, for: peer)
         case .readChunk(let id, let offset, let count, let peer):
             reader.readSnapshot(id, offset: offset, count: count, for: peer)
-        case .writeSnapshot(let metadata, let store, let headroom):
-            worker.take(metadata, of: store, headroom: headroom)
-        case .openSnapshot: worker.open()
+        case .writeSnapshot(let writer, let headroom): worker.take(writer, headroom: headroom)
+        case .openSnapshot(let keepsRecords): worker.open(keepsRecords: keepsRecords)
+        case .spoolBackup(let backup):
+            let (directory, reserve) = (directory, core.service.settings.diskReserveBytes)
+            backups.repeatStep { backup.spoolNext { TemporaryFile(in: directory, leaving: reserve) } }
         case .mergeVersions(let merge): merger.run(merge)
         case .release(let store): worker.release(store)
         case .scrub(let event): take(event)

@@ -25,6 +25,8 @@ struct ServiceHost: ~Copyable {
     let reader: ReaderThread
     let worker: SnapshotThread
     let merger: MergeThread
+    let backups: CompressionThread
+    let directory: DataDirectory
     /// Results of the other threads.
     let results: Mailbox<BackgroundResult>
     /// The addresses of host names, by the place in ``PeerDialer/members``.
@@ -36,6 +38,7 @@ struct ServiceHost: ~Copyable {
     var now: UInt64
     /// The time for which the machine has been suspended, as far as the replica knows it.
     var suspendedTime = suspendedNanoseconds()
+    var residentMeter = ResidentMeter()
     var reclaimer = MemoryReclaimer()
     var hugePages = HugePageSchedule()
     /// Arrays that keep their memory from iteration to iteration.
@@ -44,8 +47,8 @@ struct ServiceHost: ~Copyable {
     /// Starts the threads.
     init(
         _ configuration: NodeConfiguration, in directory: DataDirectory, _ recovered: RecoveredNode,
-        _ frontend: consuming Frontend, _ disk: DiskThread, _ credentials: CredentialWatcher,
-        _ wake: LoopWaker, _ log: Logger
+        _ frontend: consuming Frontend, _ disk: DiskThread, _ backups: CompressionThread,
+        _ credentials: CredentialWatcher, _ wake: LoopWaker, _ log: Logger
     ) throws(SystemError) {
         let results = Mailbox<BackgroundResult>()
         let lookups = Mailbox<(place: SlotToken, addresses: [SocketAddress])>()
@@ -86,6 +89,8 @@ struct ServiceHost: ~Copyable {
         self.reader = reader
         self.worker = worker
         self.merger = merger
+        self.backups = backups
+        self.directory = directory
         self.results = results
         self.lookups = lookups
     }

@@ -16,8 +16,8 @@ internal import RastWire
 /// the log is being written, this work is throttled.
 final class SnapshotThread: Sendable {
     private enum SnapshotTask: Sendable {
-        case take(SnapshotMetadata, Store, logBytesMax: UInt64)
-        case open
+        case take(SnapshotWriter, logBytesMax: UInt64)
+        case open(keepsRecords: Bool)
         case release(Store)
     }
     private let tasks = Mailbox<SnapshotTask>()
@@ -45,13 +45,13 @@ final class SnapshotThread: Sendable {
 
     deinit { tasks.close() }
 
-    /// Takes a snapshot of this frozen store. `headroom` is the disk space that the log may take.
-    func take(_ metadata: SnapshotMetadata, of store: Store, headroom: UInt64) {
-        tasks.put(.take(metadata, store, logBytesMax: min(LogGrowthLimit.initialBytes, headroom / 2)))
+    /// Writes a snapshot. `headroom` is the disk space that the log may take.
+    func take(_ writer: SnapshotWriter, headroom: UInt64) {
+        tasks.put(.take(writer, logBytesMax: min(LogGrowthLimit.initialBytes, headroom / 2)))
     }
 
     /// Reads back the snapshot that was received.
-    func open() { tasks.put(.open) }
+    func open(keepsRecords: Bool) { tasks.put(.open(keepsRecords: keepsRecords)) }
 
     func release(_ store: Store) { tasks.put(.release(store)) }
 
@@ -60,21 +60,23 @@ final class SnapshotThread: Sendable {
     ) -> BackgroundResult? {
         switch task {
         case .release: return nil
-        case .open:
+        case .open(let keepsRecords):
             do throws(SnapshotError) {
-                let decoded = try SnapshotReader.decode(.incoming, from: UncachedStorage(directory))
+                let decoded = try SnapshotReader.decode(
+                    .incoming, from: UncachedStorage(directory), keepsRecords: keepsRecords)
                 let opened = OpenedSnapshot(
                     head: decoded.head, store: decoded.store, sum: decoded.sum, bytes: decoded.bytes)
-                return .opened(opened, reason: "")
+                return .opened(opened, hasRecords: keepsRecords, reason: "")
             } catch {
-                return .opened(nil, reason: error.description)
+                return .opened(nil, hasRecords: keepsRecords, reason: error.description)
             }
-        case .take(let metadata, let store, let logBytesMax):
+        case .take(let writer, let logBytesMax):
             // It closes its files at the end. An open file would keep its space after its removal.
             let disk = PosixDisk(directory)
             log.growthLimit.begin(allowing: logBytesMax)
             defer { log.growthLimit.end() }
-            let result = take(metadata, store, disk, log)
+            let result = take(writer, disk, log)
+            writer.encoder.cancel()
             // The next attempt has another name, so the draft would take its space until the next start.
             if case .snapshotFailed(let id, _) = result { try? disk.carryOut(.remove(.snapshotDraft(id))) }
             return result
@@ -82,25 +84,27 @@ final class SnapshotThread: Sendable {
     }
 
     private static func take(
-        _ metadata: SnapshotMetadata, _ store: Store, _ disk: PosixDisk, _ log: DiskThread
+        _ writer: SnapshotWriter, _ disk: PosixDisk, _ log: DiskThread
     ) -> BackgroundResult {
         // The log grows until the snapshot is there, so the pauses are limited to 30 s.
-        let throttle = BackgroundThrottle(for: log, pausesMax: 30_000_000_000, isSnapshot: true)
-        var taking = SnapshotWriter(metadata, of: store)
+        let throttle = BackgroundThrottle(for: log, pausesMax: 30_000_000_000, isSnapshot: true) {
+            writer.encoder.isHurried
+        }
+        var taking = writer
         if let failure = carryOut(&taking, disk, throttle) {
-            return .snapshotFailed(metadata.last, reason: failure.message)
+            return .snapshotFailed(writer.id, reason: failure.message)
         }
         let (sum, bytes): (UInt32, UInt64)
         do throws(SnapshotError) {
             (sum, bytes) = try taking.verify(
                 ThrottledStorage(source: UncachedStorage(disk.directory), throttle: throttle))
         } catch {
-            return .snapshotFailed(metadata.last, reason: error.description)
+            return .snapshotFailed(writer.id, reason: error.description)
         }
         if let failure = carryOut(&taking, disk, throttle) {
-            return .snapshotFailed(metadata.last, reason: failure.message)
+            return .snapshotFailed(writer.id, reason: failure.message)
         }
-        return .snapshotTaken(metadata.last, sum: sum, bytes: bytes)
+        return .snapshotTaken(writer.id, sum: sum, bytes: bytes)
     }
 
     /// Carries out actions until the snapshot is to be verified, or is complete. Returns what went wrong.

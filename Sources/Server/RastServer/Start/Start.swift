@@ -139,7 +139,8 @@ extension Node {
         let inbox = ChunkInbox(wake: wake)
         let frontend = resources.makeFrontend(0, configuration, reloader.security, inbox, log)
         let host = try ServiceHost(
-            configuration, in: directory, recovered, frontend, disk, reloader.security.credentials, wake, log)
+            configuration, in: directory, recovered, frontend, disk,
+            resources.compression.thread(for: .backups), reloader.security.credentials, wake, log)
         var ioThreads = IOThreads(resources)
         try ioThreads.start(resources, configuration, reloader, log)
         if !ioThreads.isEmpty { log.info("I/O threads that serve clients: \(configuration.ioThreadCount)") }

@@ -92,6 +92,8 @@ public enum Fault: Int, CaseIterable, Hashable, Sendable {
     case clusterScaled
     /// Not faults, but counted too, to show that runs contain them.
     case snapshotTaken, snapshotInstalled
+    /// A slow client has read a backup; a node has freed its store to load a snapshot.
+    case backupRead, storeReleased
     /// A node lost power after it had applied more entries than it had synced.
     case appliedEntriesLost
     /// A client received the stored reply of its idempotency key.

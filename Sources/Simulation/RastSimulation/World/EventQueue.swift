@@ -49,7 +49,7 @@ enum ProcessEvent {
     /// A chunk of the node's own snapshot has been read for a peer.
     case loadChunk(of: EntryID, offset: UInt64, count: Int, peer: NodeID)
     /// The received snapshot has been read back.
-    case open
+    case open(keepsRecords: Bool)
     /// A part of a file has been read for the scrub.
     case scrub(ScrubRead)
     /// The node concludes that its leader has ended.

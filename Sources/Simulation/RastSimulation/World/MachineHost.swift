@@ -84,16 +84,22 @@ struct MachineHost: NodeHost {
         case .readChunk(let id, let offset, let count, let peer):
             cluster.scheduleAfterDiskTime(
                 .loadChunk(of: id, offset: offset, count: count, peer: peer), on: node)
-        case .writeSnapshot(let metadata, let store, _): cluster.take(metadata, of: store, on: node)
-        case .openSnapshot:
-            node.snapshotCount += 1
-            cluster.scheduleAfterDiskTime(.open, on: node)
+        case .writeSnapshot(let writer, _): cluster.take(writer, on: node)
+        case .openSnapshot(let keepsRecords):
+            if keepsRecords {
+                cluster.checkLoad(on: node, process)
+                node.snapshotCount += 1
+            }
+            if process.replica.stateIntegrity == .released { world.counts.count(.storeReleased) }
+            cluster.scheduleAfterDiskTime(.open(keepsRecords: keepsRecords), on: node)
+        case .spoolBackup(let stream): cluster.spool(stream, on: node)
+        case .release: process.copyCheck.noteNewStore()
         case .scrub(let event): world.attempt { try cluster.take(event, node) }
         case .measureDisk: world.attempt { try cluster.checkers.measureDisk(of: node) }
         case .report(let event): cluster.note(event, node)
         case .log(let message): world.line(node, message.text)
         case .mergeVersions(let merge): schedule(merge)
-        case .learnURL, .release, .removeKeptFiles, .completeMetrics: return
+        case .learnURL, .removeKeptFiles, .completeMetrics: return
         }
     }
 

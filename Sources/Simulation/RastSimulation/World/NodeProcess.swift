@@ -19,6 +19,8 @@ final class NodeProcess {
     /// When it last accepted a connection, by its own clock.
     var acceptedAt: UInt64 = 0
     var backlog: BacklogCheck?
+    var backups: [SlowBackup] = []
+    var copyCheck = CopyCheck()
     /// The requests of peers on connections that wait for their responses.
     var peerRequests: [PeerRequestNumber: PeerExchange] = [:]
     /// The entry of each write that waits for its reply.
@@ -87,6 +89,11 @@ final class NodeProcess {
     }
 
     var obstacle: String { read(&replica) { $0.obstacle.map { "\($0)" } ?? "ready" } }
+
+    var copyProblem: String? {
+        let memory = service.settings.memory
+        return read(&replica) { copyCheck.problem(in: $0, memory) }
+    }
 
     func checkInvariants() { read(&replica) { $0.checkInvariants() } }
 

@@ -58,6 +58,7 @@ extension SimulatedCluster {
     private func finishIteration(of node: Machine, _ process: NodeProcess, effortBefore effort: Int) {
         var host = MachineHost(cluster: self, node: node, process: process)
         process.core.finishIteration(on: &host)
+        checkCopies(of: node, process)
         noteLeader(node)
         for message in exchange(&process.core.shutdown.messages, with: []) { world.line(node, message.text) }
         if process.core.isOver { return exit(node, process) }

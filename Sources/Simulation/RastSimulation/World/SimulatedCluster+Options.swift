@@ -32,6 +32,7 @@ extension SimulatedCluster {
 
     var serviceSettings: ServiceSettings {
         var settings = ServiceSettings()
+        settings.memory = memorySettings
         if !plan.isOperated { (settings.logTailBytes, settings.loadBytesMax) = (16 << 10, 32 << 10) }
         // As without the flags, the log follows the size of the store.
         if !plan.isOperated, plan.seed % 5 == 3 {

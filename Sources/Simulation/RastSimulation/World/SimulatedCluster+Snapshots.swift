@@ -9,8 +9,11 @@ internal import RastWire
 
 extension SimulatedCluster {
     /// The worker writes a snapshot, one file operation at a time.
-    func take(_ metadata: SnapshotMetadata, of store: Store, on node: Machine) {
-        node.snapshotTask = SnapshotWriter(metadata, of: store)
+    func take(_ writer: SnapshotWriter, on node: Machine) {
+        node.snapshotTask = writer
+        if hasShortMemory, let process = node.process {
+            process.copyCheck.add("snapshot", of: process.replica.store.records, writer.encoder)
+        }
         world.counts.count(.snapshotTaken)
         scheduleAfterDiskTime(.work, on: node)
         crashSoon(node, within: 8)
@@ -33,6 +36,7 @@ extension SimulatedCluster {
         if world.hasFaults, case .write = action, node.random.happens(world.profile.full / 8) {
             world.counts.count(.diskFull)
             node.snapshotTask = nil
+            snapshotTask.encoder.cancel()
             interrupt(action, node, isPower: false)
             node.disk.remove(.snapshotDraft(snapshotTask.id))
             return complete(.snapshotFailed(snapshotTask.id, reason: "a fault"), node)
@@ -44,7 +48,12 @@ extension SimulatedCluster {
         world.trace.end()
         node.disk.perform(action, plan.bug)
         try recordDurable(action, node)
-        scheduleAfterDiskTime(.work, on: node)
+        let delay = drawEncodingDelay(on: node)
+        if delay > 0 {
+            schedule(.work, on: node, after: delay)
+        } else {
+            scheduleAfterDiskTime(.work, on: node)
+        }
     }
 
     private func finishTaking(_ snapshotTask: SnapshotWriter, _ node: Machine) {
@@ -62,8 +71,8 @@ extension SimulatedCluster {
             node.verifiedDraft = try snapshotTask.verify(node.disk)
             return true
         } catch {
-            // A fault may have changed a bit since.
-            guard node.health == .corrupted else {
+            // A fault may have changed a bit since, or the node has given up a snapshot whose disk hung.
+            guard node.health == .corrupted || snapshotTask.encoder.file == nil else {
                 throw Violation(
                     "snapshot: node \(node.id) reads back a different snapshot than it wrote: \(error)")
             }
@@ -102,8 +111,10 @@ extension SimulatedCluster {
 
 extension SimulatedDisk {
     /// The received snapshot; nil if it is not valid.
-    var incomingSnapshot: OpenedSnapshot? {
-        guard let file = try? SnapshotReader.decode(.incoming, from: self) else { return nil }
+    func incomingSnapshot(keepsRecords: Bool) -> OpenedSnapshot? {
+        guard let file = try? SnapshotReader.decode(.incoming, from: self, keepsRecords: keepsRecords) else {
+            return nil
+        }
         return OpenedSnapshot(head: file.head, store: file.store, sum: file.sum, bytes: file.bytes)
     }
 }

@@ -123,6 +123,7 @@ final class SimulatedCluster: NodeProcesses {
             world.queue.add(.tokenStep(client.index), at: world.random.draw(0...9_000_000_000))
         }
         SweepingClient.draw(on: network)
+        scheduleCopies()
         for watcher in workloads.watchers {
             world.queue.add(.watcherStep(watcher.index), at: world.random.draw(0...900_000_000))
         }
@@ -168,7 +169,9 @@ final class SimulatedCluster: NodeProcesses {
         case .loadChunk(let id, let offset, let count, let peer):
             let bytes = try? node.disk.read(.snapshot(id), offset: offset, count: count)
             complete(.snapshotChunk(bytes, of: id, offset: offset, for: peer), node)
-        case .open: complete(.opened(node.disk.incomingSnapshot, reason: "a fault"), node)
+        case .open(let keepsRecords):
+            let file = node.disk.incomingSnapshot(keepsRecords: keepsRecords)
+            complete(.opened(file, hasRecords: keepsRecords, reason: "a fault"), node)
         case .scrub(let read): complete(.scrubbed(read.carryOut(on: node.disk)), node)
         case .leaderEnded:
             world.line(node, "concludes that its leader has ended")

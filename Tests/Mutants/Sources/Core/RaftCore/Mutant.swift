@@ -241,6 +241,16 @@ public enum Mutant: String, CaseIterable, Sendable {
     case limitIgnoresProposals
     /// Keys with their own TTL may fill the whole store (rule 34).
     case sessionsFillStore
+    /// Entries do not wait for a snapshot whose copy of the store fills the memory (rule 51).
+    case snapshotNotPaced
+    /// The same for a backup.
+    case backupNotPaced
+    /// A backup keeps waiting for its client when memory is short (rule 51).
+    case backupNotSpooled
+    /// A follower always loads a received snapshot beside its store (rule 51).
+    case storeKeptDuringLoad
+    /// Entries wait for a snapshot as long as its disk hangs (rule 51).
+    case stalledEncoderKept
     /// A read with `max-staleness` is answered however old the state is (rule 31).
     case staleReadServed
     /// A serializable read does not wait for the writes that this node has forwarded.

@@ -17,7 +17,10 @@ public struct PinLedger {
     private struct PinnedCopy {
         var pin: StorePin
         let revision: Revision
-        var isSnapshot = false
+        /// The memory of the history and the versions when the copy was made.
+        let pastBytes: Int
+        /// Writes wait for its holder instead of revoking it. See ``EncodingPace``.
+        var isPaced = false
         /// The memory that the store has released since, and the part of it that this copy has.
         var released = 0
         var retained = 0
@@ -31,26 +34,29 @@ public struct PinLedger {
         var cost = 0
         /// ``cost`` is for records from before the copy, which other copies need not have.
         var isPast = false
+        /// The part of ``pastBytes`` that the store may have dropped since.
+        var droppedPastBytes = 0
+
+        var heldPastBytes: Int { pin.holdsPast ? pastBytes : 0 }
     }
 
     /// Oldest first.
     private var copies: [PinnedCopy] = []
-    private var snapshot: StorePin?
     /// The store at the last update.
-    private var seen = (revision: Revision.empty, index: UInt64(0), bytes: 0)
+    private var seen = (revision: Revision.empty, index: UInt64(0), bytes: 0, writtenBytes: 0)
+    private var isStoreReplaced = false
 
     /// The memory that responses keep alive.
     public private(set) var bytes = 0
-    /// The same without the largest copy, for which the memory plan has a second store.
+    /// The same without the largest copy. This part counts as memory of connections.
     public private(set) var budgetedBytes = 0
+    /// The memory that the paced copies keep alive, and the most that they could if all keys were replaced.
+    private(set) var paced = (bytes: 0, bytesMax: 0)
+    /// The memory that all copies keep alive.
+    public private(set) var totalBytes = 0
+    /// Whether responses hold memory, or did until the last update.
+    public private(set) var hasHeldMemory = false
 
-    /// Beside a snapshot, copies whose clients read promptly may hold this much more. A snapshot ends soon,
-    /// and with little memory it would otherwise cut off every backup of a store that is being overwritten.
-    private static let promptBytes = 64 << 20
-    /// The most nanoseconds that such a response has waited for its client.
-    private static let promptWaitMax: UInt64 = 5_000_000_000
-    /// A write copies a leaf of the tree, and seldom more.
-    private static let leafBytes = 1_088
     /// An entry without events may have replaced a lease.
     private static let leaseBytes = 256
 
@@ -61,17 +67,25 @@ public struct PinLedger {
     /// Begins to count a copy of the store as it is now.
     public mutating func pin(_ store: borrowing Store) -> StorePin {
         let pin = StorePin(bytesMax: Self.size(of: store))
-        copies.append(PinnedCopy(pin: pin, revision: store.revision))
+        copies.append(PinnedCopy(pin: pin, revision: store.revision, pastBytes: store.pastMemoryBytes))
         return pin
     }
 
-    /// A snapshot is never revoked, and takes the memory of the second store first.
-    public mutating func beginSnapshot(of store: borrowing Store) {
-        snapshot = pin(store)
-        copies[copies.count - 1].isSnapshot = true
+    /// A paced copy is never revoked, and takes the free memory before responses do.
+    public mutating func setPaced(_ isPaced: Bool, _ pin: StorePin) {
+        if let index = copies.lastIndex(where: { $0.pin === pin }) { copies[index].isPaced = isPaced }
     }
 
-    public mutating func endSnapshot() { snapshot = nil }
+    /// The holder has released the copy, although it may keep the pin.
+    public mutating func remove(_ pin: StorePin) {
+        // Nobody else has the new pin, so the next update ends the copy.
+        if let index = copies.lastIndex(where: { $0.pin === pin }) {
+            copies[index].pin = StorePin(bytesMax: 0)
+        }
+    }
+
+    /// A snapshot has replaced the store, so the copies share nothing with it.
+    mutating func noteStoreReplaced() { isStoreReplaced = true }
 
     private static func size(of store: borrowing Store) -> Int {
         store.memoryBytes - store.storedReplyMemoryBytes
@@ -79,23 +93,33 @@ public struct PinLedger {
 
     // Counting --------------------------------------------------------------------------------------------
 
-    /// Counts the writes since the last call. Returns whether responses hold memory, or did until now.
-    public mutating func update(to store: borrowing Store) -> Bool {
-        defer { seen = (store.revision, store.appliedIndex, Self.size(of: store)) }
-        if copies.isEmpty { return false }
+    /// Counts the writes since the last call.
+    public mutating func update(to store: borrowing Store) {
+        defer {
+            seen = (store.revision, store.appliedIndex, Self.size(of: store), store.history.writtenBytes)
+            isStoreReplaced = false
+        }
         let before = bytes
+        hasHeldMemory = before > 0
+        if copies.isEmpty { return }
         removeEnded()
-        if !copies.isEmpty, store.appliedIndex != seen.index { countReleases(in: store) }
+        if !copies.isEmpty, store.appliedIndex != seen.index || isStoreReplaced { countReleases(in: store) }
         let oldest = max(store.history.floor, store.history.previousFloor ?? store.history.floor)
         for index in copies.indices {
-            let (copy, size) = (copies[index], copies[index].pin.bytesMax)
-            copies[index].isPast = copy.pin.pastRevision.map { $0 < oldest } ?? false
-            let beyondHistory = max(0, copy.released - store.history.replacedBytes)
+            let copy = copies[index]
+            // A copy with its own history gains nothing from the store's, which has replaced the same amount.
+            let inHistory = copy.pin.holdsPast ? 0 : store.history.replacedBytes
+            let beyondHistory = max(0, copy.released - inHistory, copy.droppedPastBytes)
+            let cost = min(copy.retained + copy.droppedPastBytes, beyondHistory)
+            // Records from before the copy come from its history or its versions.
+            let isPast = copy.pin.pastRevision.map { $0 < oldest } ?? false
+            copies[index].isPast = isPast
             copies[index].beyondHistory = beyondHistory
-            copies[index].cost = copies[index].isPast ? size : min(size, copy.retained, beyondHistory)
+            copies[index].cost = min(
+                copy.pin.bytesMax + copy.heldPastBytes, cost + (isPast ? copy.pastBytes : 0))
         }
         addUp()
-        return before > 0 || bytes > 0
+        hasHeldMemory = before > 0 || bytes > 0
     }
 
     private mutating func removeEnded() {
@@ -106,7 +130,8 @@ public struct PinLedger {
                 kept += 1
             } else if kept > 0 {
                 let sum = copies[kept - 1].exclusive + copies[index].exclusive
-                copies[kept - 1].exclusive = min(sum, copies[kept - 1].retained)
+                let most = copies[kept - 1].retained + copies[kept - 1].droppedPastBytes
+                copies[kept - 1].exclusive = min(sum, most)
             }
         }
         copies.removeLast(copies.count - kept)
@@ -116,7 +141,10 @@ public struct PinLedger {
         // By the oldest copy that has them. The last place is for records that no copy has.
         var releases = [Int](repeating: 0, count: copies.count + 1)
         var events = 0
-        if store.revision >= seen.revision, store.history.holds(after: .end(of: seen.revision)) {
+        let written = store.history.writtenBytes - seen.writtenBytes
+        if isStoreReplaced {
+            releases[0] = copies.map { $0.pin.bytesMax + $0.pastBytes }.max() ?? 0
+        } else if store.history.holds(after: .end(of: seen.revision)) {
             var growth = 0
             store.history.forEach(after: .end(of: seen.revision)) { event in
                 events += 1
@@ -131,19 +159,32 @@ public struct PinLedger {
             let entries = Int(clamping: store.appliedIndex - min(store.appliedIndex, seen.index))
             if store.leaseCount > 0 { releases[0] += max(0, entries - events) * Self.leaseBytes }
         } else {
-            releases[0] = max(seen.bytes, copies.map(\.pin.bytesMax).max() ?? 0)
+            releases[0] = max(0, seen.bytes + written - Self.size(of: store))
+            events = written / Store.HistoryLimits(historyEvents: 1, historyBytes: 0).memoryBytes
         }
         let total = releases.reduce(0, +)
-        let nodesMax = (1 + store.count / 31) * Self.leafBytes
+        let nodesMax = (1 + store.count / 31) * Tree.leafBytes
         var retained = 0
         for index in copies.indices {
             retained += releases[index]
             // Writes of new keys replace no record, but they too copy each node once.
-            let nodes = min(events * Self.leafBytes, max(0, nodesMax - copies[index].nodeBytes))
+            let nodes = min(events * Tree.leafBytes, max(0, nodesMax - copies[index].nodeBytes))
             copies[index].nodeBytes += nodes
             copies[index].released += total + nodes
             copies[index].retained += retained + nodes
             if index == copies.count - 1 { copies[index].exclusive += retained + nodes }
+        }
+        countDroppedPast(max(total, written))
+    }
+
+    /// New events and versions displace old ones of about the same size. Copies of similar age share those.
+    private mutating func countDroppedPast(_ bytes: Int) {
+        var counted = 0
+        for index in copies.indices.reversed() where copies[index].pin.holdsPast {
+            let dropped = min(bytes, copies[index].pastBytes - copies[index].droppedPastBytes)
+            copies[index].droppedPastBytes += dropped
+            copies[index].exclusive += max(0, dropped - counted)
+            counted = max(counted, dropped)
         }
     }
 
@@ -180,8 +221,11 @@ public struct PinLedger {
     }
 
     private mutating func addUp() {
-        let (sum, largest) = held { !copies[$0].isSnapshot }
+        let (sum, largest) = held { !copies[$0].isPaced }
         (bytes, budgetedBytes) = (sum, sum - largest)
+        let most = copies.reduce(0) { $0 + ($1.isPaced ? $1.pin.bytesMax + $1.heldPastBytes : 0) }
+        paced = (most == 0 ? 0 : held { copies[$0].isPaced }.sum, most)
+        totalBytes = most == 0 ? sum : held { _ in true }.sum
     }
 
     // Revoking --------------------------------------------------------------------------------------------
@@ -190,20 +234,18 @@ public struct PinLedger {
     ///
     /// - Parameters:
     ///   - budgetedMax: the limit of ``budgetedBytes``.
-    ///   - spareBytes: the further memory for the largest copy and a snapshot together.
+    ///   - spareBytes: the further memory for the largest copy and the paced ones together.
     ///   - now: nanoseconds of the monotonic clock.
     /// - Returns: the number of revoked pins.
     public mutating func revoke(beyond budgetedMax: Int, spareBytes: Int, at now: UInt64) -> Int {
         func fits(_ isKept: (Int) -> Bool) -> Bool {
-            let (sum, largest) = held { !copies[$0].isSnapshot && isKept($0) }
-            let hasSlow = copies.indices.contains {
-                isKept($0) && copies[$0].cost > 0 && copies[$0].pin.waitedTime(at: now) > Self.promptWaitMax
-            }
-            let totalMax = spareBytes + budgetedMax + (hasSlow ? 0 : Self.promptBytes)
+            let (sum, largest) = held { !copies[$0].isPaced && isKept($0) }
+            // Revoking a response that shares its records with a paced copy would free nothing.
+            let totalMax = max(spareBytes, paced.bytes) + budgetedMax
             return sum - largest <= budgetedMax && held(by: isKept).sum <= totalMax
         }
         if bytes == 0 || fits({ _ in true }) { return 0 }
-        let candidates = copies.indices.filter { !copies[$0].isSnapshot && copies[$0].cost > 0 }
+        let candidates = copies.indices.filter { !copies[$0].isPaced && copies[$0].cost > 0 }
             .map { (index: $0, waited: copies[$0].pin.waitedTime(at: now)) }
             .sorted { $0.waited == $1.waited ? $0.index > $1.index : $0.waited > $1.waited }
         var ranks = [Int](repeating: .max, count: copies.count)

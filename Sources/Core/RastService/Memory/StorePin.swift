@@ -13,6 +13,7 @@ public final class StorePin: Sendable {
     private let waited = Atomic<UInt64>(0)
     private let blockedSince = Atomic(UInt64.max)
     private let revoked = Atomic(false)
+    private let withPast = Atomic(false)
 
     init(bytesMax: Int) { size = Atomic(bytesMax) }
 
@@ -29,6 +30,12 @@ public final class StorePin: Sendable {
             return number == .max ? nil : Revision(number)
         }
         set { past.store(newValue?.rawValue ?? .max, ordering: .relaxed) }
+    }
+
+    /// Whether the copy includes the watch history and the versions, which the store drops as it is written.
+    public var holdsPast: Bool {
+        get { withPast.load(ordering: .relaxed) }
+        set { withPast.store(newValue, ordering: .relaxed) }
     }
 
     /// Whether the response must end, because its memory is needed.

@@ -1,0 +1,43 @@
+// Watches the memory that the process really has, which the estimates of the plan can miss (rule 51).
+internal import RaftCore
+internal import RastJSON
+internal import RastReplica
+
+/// The allocator cannot return a page while one record on it is alive. So a store whose values change their
+/// sizes can take much more memory than its records, and no estimate shows that.
+public struct ResidentMemory: Sendable {
+    /// The resident memory that no file backs, at the last measurement.
+    public private(set) var bytes = 0
+    /// From 13/16 of the limit on, the node warns, and its host tries to return memory to the kernel.
+    public private(set) var isHigh = false
+    /// From 7/8 on, the store may not grow, and its copies get their minimum. The kernel and the pages of the
+    /// program need most of the rest.
+    public private(set) var isCritical = false
+
+    /// A state ends only 1/64 of the limit below its beginning.
+    mutating func observe(_ resident: Int, of limit: Int) {
+        let part = limit / 64
+        bytes = resident
+        isHigh = resident >= part * (isHigh ? 51 : 52)
+        isCritical = resident >= part * (isCritical ? 55 : 56)
+    }
+}
+
+extension Service {
+    /// Takes a measurement of the process's resident memory, without the pages of files.
+    public mutating func noteResident(bytes: Int) {
+        guard let limit = settings.memory.processBytes else { return }
+        resident.observe(bytes, of: limit)
+        replica.freezeStoreSize(resident.isCritical)
+    }
+
+    var memoryWarning: NodeWarning? {
+        guard resident.isHigh, let limit = settings.memory.processBytes else { return nil }
+        let (used, all) = (RastJSON.readable(bytes: resident.bytes), RastJSON.readable(bytes: limit))
+        let use = "Node \(node) uses \(used) of its \(all) of memory"
+        let effect = resident.isCritical ? ", and does not let the store grow." : "."
+        return NodeWarning(
+            .memoryNearLimit, node, use + effect,
+            "The node tries to compact its memory. If this warning lasts, restart the node, or add memory.")
+    }
+}

@@ -1,0 +1,169 @@
+// A node with little memory: slow backups, writes that copy values, and the watch on resident memory.
+import RaftCore
+import RastFrontend
+import RastKeyValue
+import RastLocalNode
+import RastReplica
+import RastService
+import RastSnapshot
+import Testing
+
+private final class MemoryFile: SpoolFile {
+    var bytes: [UInt8] = []
+    var hasSpace = true
+    var isReadable = true
+
+    func write(_ chunk: [UInt8], at offset: UInt64) -> Bool {
+        if hasSpace { bytes += chunk }
+        return hasSpace
+    }
+
+    func read(_ count: Int, at offset: UInt64) -> [UInt8]? {
+        isReadable ? Array(bytes[Int(offset)...].prefix(count)) : nil
+    }
+}
+
+@Suite("A node with little memory")
+struct ShortMemoryTests {
+    private static let keyCount = 60
+    private let node: LocalNode
+    private let writer: LocalClient
+    private let file = MemoryFile()
+
+    /// The store has 600 kB, and its copies may hold 100 kB.
+    init() throws {
+        node = try LocalNode.leader(configure: {
+            ($0.store.historyBytes, $0.versionBytesMax, $0.cacheBytesMax) = (20_000, 0, 1 << 20)
+        })
+        node.service.settings.memory.dataBytes = 0
+        node.service.settings.memory.copyBytesMin = 100_000
+        node.service.settings.memory.chunkBytes = 20_000
+        node.service.settings.memory.processBytes = 64_000
+        writer = LocalClient(node)
+        for number in 0..<Self.keyCount { try writer.ask("PUT /kv/k\(number)", Self.value("a")) }
+    }
+
+    private static func value(_ letter: String) -> String { String(repeating: letter, count: 10_000) }
+
+    /// Overwrites all keys, and does the work of the thread for backups whenever writes wait for it.
+    private func overwriteAll() throws {
+        for number in 0..<Self.keyCount {
+            writer.send("PUT /kv/k\(number)", Self.value("b"))
+            for _ in 0..<100 where node.service.replica.waitsForMemory {
+                _ = node.spooledBackups.last?.spoolNext { file }
+                node.settle()
+            }
+            #expect(try writer.response()?.status == 200)
+        }
+    }
+
+    private func beginBackup() -> LocalClient {
+        let reader = LocalClient(node, capacity: 100)
+        reader.send("GET /backup")
+        return reader
+    }
+
+    @Test("a backup whose client waits continues from a file, and has the values from its beginning")
+    func spooled() throws {
+        let reader = beginBackup()
+        try overwriteAll()
+        #expect(!file.bytes.isEmpty)
+        reader.pipe.capacity = .max
+        let body = try #require(try reader.response()).body
+        var decoder = BackupDecoder()
+        try decoder.feed(body.span)
+        let store = try decoder.finish().store
+        #expect(store.count == Self.keyCount)
+        #expect(store.record(Array("k59".utf8).span)?.value == Array(Self.value("a").utf8))
+    }
+
+    @Test("a backup whose file cannot be read ends without the end of its response")
+    func unreadable() throws {
+        let reader = beginBackup()
+        try overwriteAll()
+        (file.isReadable, reader.pipe.capacity) = (false, .max)
+        #expect(try reader.response() == nil)
+        #expect(reader.pipe.hasNodeEnded)
+    }
+
+    @Test("a backup without space for its file does not hold up writes, and still finishes if it fits")
+    func withoutSpace() throws {
+        file.hasSpace = false
+        let reader = beginBackup()
+        try overwriteAll()
+        reader.pipe.capacity = .max
+        let body = try #require(try reader.response()).body
+        var decoder = BackupDecoder()
+        try decoder.feed(body.span)
+        #expect(try decoder.finish().store.count == Self.keyCount)
+    }
+
+    @Test("writes wait only for seconds for a backup whose disk hangs, and the backup is cut off")
+    func hung() throws {
+        let reader = beginBackup()
+        var number = 0
+        while !node.service.replica.waitsForMemory, number < Self.keyCount {
+            _ = try writer.response()
+            writer.send("PUT /kv/k\(number)", Self.value("b"))
+            number += 1
+        }
+        #expect(number < 15, "the copy holds more than its room")
+        #expect(try writer.response() == nil)
+        node.wait(for: .milliseconds(3_500))
+        #expect(try writer.response()?.status == 200)
+        reader.pipe.capacity = .max
+        #expect(try reader.response() == nil)
+        #expect(reader.pipe.hasNodeEnded)
+    }
+
+    @Test("a backup that is never sent holds no memory")
+    func head() throws {
+        LocalClient(node).send("HEAD /backup")
+        try overwriteAll()
+        #expect(node.spooledBackups.isEmpty)
+        #expect(node.service.pins.isEmpty)
+    }
+
+    @Test("high resident memory causes a warning, and then stops growth, but no overwrite or delete")
+    func resident() throws {
+        func codes() -> [NodeWarning.Code] { node.service.warnings.map(\.code) }
+        node.service.noteResident(bytes: 51_000)
+        #expect(!codes().contains(.memoryNearLimit))
+        node.service.noteResident(bytes: 52_000)
+        #expect(codes().contains(.memoryNearLimit))
+        #expect(try writer.ask("PUT /kv/new", "1").status == 201)
+        node.service.noteResident(bytes: 56_000)
+        #expect(try writer.ask("PUT /kv/newer", "1").status == 507)
+        #expect(try writer.ask("PUT /kv/k1", Self.value("c")).status == 200)
+        #expect(try writer.ask("DELETE /kv/k2").status == 200)
+        node.service.noteResident(bytes: 55_000)
+        #expect(try writer.ask("PUT /kv/newer", "1").status == 507)
+        node.service.noteResident(bytes: 50_000)
+        #expect(try writer.ask("PUT /kv/newer", "1").status == 201)
+        #expect(!codes().contains(.memoryNearLimit))
+    }
+
+    @Test(
+        "a transaction that would copy more values than the memory holds is refused, and a smaller one is not"
+    )
+    func copiedValues() throws {
+        let large = String(repeating: "x", count: 1_000_000)
+        for number in 0..<12 { try writer.ask("PUT /kv/large\(number)", large) }
+        func renew(_ count: Int) throws -> Int {
+            let steps = (0..<count).map { #"{"expire":{"key":"large\#($0)","ttl":"1h"}}"# }
+            return try writer.ask("POST /txn", #"{"then":[\#(steps.joined(separator: ","))]}"#).status
+        }
+        #expect(try renew(12) == 507)
+        #expect(try renew(8) == 200)
+    }
+
+    @Test("the higher store limit begins with format 11, because older members cannot hold it")
+    func earlierLimit() throws {
+        for (held, limit) in [(FormatVersion.oldestServed, 1_000), (.newest, 3_000)] {
+            let node = try LocalNode.leader(configure: {
+                ($0.earlierStoreBytesMax, $0.storeBytesMax, $0.heldFormat) = (1_000, 3_000, held)
+            })
+            #expect(node.service.replica.storeBytesMax == limit)
+        }
+    }
+}

@@ -287,6 +287,14 @@ public enum Mutant: String, CaseIterable, Sendable {
     case waiterHasLongLease
     /// The write that takes a lock leaves the holder's place in the queue.
     case holderKeepsPlace
+    /// A plain put takes a held lock off its lease (rule 51).
+    case putDetachesLock
+    /// A transaction takes a held lock off its lease (rule 51).
+    case transactionDetachesLock
+    /// The leader leaves the place of a vanished waiter on its lease (rule 51).
+    case silentPlaceKept
+    /// The leader ignores the reports of waiters that are still asking (rule 51).
+    case placeReportIgnored
     /// A node sends the revocation of a failed `POST /lock` only once.
     case revocationNotRepeated
     /// Forwarded requests on a lost connection count as not sent (rule 18).

@@ -33,6 +33,8 @@ public enum StoreMutants {
     nonisolated(unsafe) public static var firstVersionSkipped = false
     nonisolated(unsafe) public static var importKeepsRevision = false
     nonisolated(unsafe) public static var keptExpiryLost = false
+    nonisolated(unsafe) public static var putDetachesLock = false
+    nonisolated(unsafe) public static var transactionDetachesLock = false
     nonisolated(unsafe) public static var keptExpiryCreatesKey = false
     nonisolated(unsafe) public static var largeReplyStored = false
     nonisolated(unsafe) public static var largeReplyForgotten = false

@@ -16,8 +16,12 @@ import { Scope, onAbort, sleep, within } from './waiting.js';
  * @property {Signal} [signal]
  */
 
-// Nodes send a progress event every 15 s, so a stream that is silent for longer is broken.
-const STREAM_SILENCE_MS = 20_000;
+// Only a stream itself shows that it works, because a load balancer may send any other request to another node. So a
+// watch asks for frequent progress events, which a node sends only while it is current.
+const PROGRESS_INTERVAL = '2s';
+// The silence after which a stream is broken. A node that has not confirmed the interval may need 15 s.
+const CONFIRMED_SILENCE_MS = 4000;
+const UNCONFIRMED_SILENCE_MS = 20_000;
 // A failover that takes less time is not reported to the application.
 const STALE_AFTER_MS = 1500;
 // A client's timeout may be too short for a large prefix.
@@ -56,16 +60,10 @@ export async function* events(cluster, prefix, { since, clusterId, ...persistenc
   let problem;
   for (;;) {
     const position = since !== undefined && { 'last-event-id': String(since) };
-    const headers = { accept: 'application/x-ndjson', ...position };
+    const headers = { accept: 'application/x-ndjson', 'rast-progress': PROGRESS_INTERVAL, ...position };
     /** @type {Options} */
     const request = { query: { prefix }, headers, isStream: true, clusterId };
-    /** @type {Options | undefined} */
-    const check = problem && { query: { prefix, keys: true, limit: 1 }, clusterId };
-    const connect = async (/** @type {Options} */ terms) => {
-      // A node without a leader accepts a watch, but only a node that is current completes a read.
-      if (check) await cluster.send('GET', '/kv', { ...terms, ...check });
-      return cluster.send('GET', '/watch', { ...terms, ...request });
-    };
+    const connect = (/** @type {Options} */ terms) => cluster.send('GET', '/watch', { ...terms, ...request });
     /** @type {import('./http.js').Reply} */
     const reply = await persist(cluster, connect, { ...persistence, problem });
     clusterId = cluster.nodes.clusterId;
@@ -140,18 +138,18 @@ export async function persist(cluster, request, { problem, isTemporary, onError,
 async function* streamDocuments(cluster, reply, signal) {
   const scope = new Scope(signal, cluster.closing);
   let incomplete = new Uint8Array();
+  let silenceMs = UNCONFIRMED_SILENCE_MS;
   try {
     onAbort(scope, reply.close);
     for (;;) {
-      const stopMonitoring = cluster.readiness.monitor(reply.endpoint, () => reply.close());
-      const { result: chunk } = await settled(within(STREAM_SILENCE_MS, reply.read(), scope));
-      stopMonitoring();
+      const { result: chunk } = await settled(within(silenceMs, reply.read(), scope));
       if (scope.aborted) throw scope.reason;
       if (!chunk) return;
       const data = Buffer.concat([incomplete, chunk]);
       incomplete = data.subarray(data.lastIndexOf(0x0A) + 1);
       for (const document of documentsOf(data)) {
         if (scope.aborted) throw scope.reason;
+        if (document.intervalMs) silenceMs = CONFIRMED_SILENCE_MS;
         yield document;
       }
     }

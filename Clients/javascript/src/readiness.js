@@ -1,4 +1,4 @@
-// Notices that the node behind a silent long poll or watch is frozen, unreachable, or cut off from its cluster.
+// Notices that the node behind a silent long poll is frozen, unreachable, or cut off from its cluster.
 import { NodeFailure } from './errors.js';
 
 const PROBE_INTERVAL_MS = 2000;

@@ -289,7 +289,9 @@ final class HTTPExchange {
         do throws(MessageError) {
             let step = try reader.received(bytes)
             if step == .continueReceived { sendDeferredBody() }
-            if reader.isStreaming { deadline = MonotonicTime.now.advanced(by: idleTimeout) }
+            if reader.isStreaming {
+                deadline = MonotonicTime.now.advanced(by: reader.sink?.idleTimeoutNanoseconds ?? idleTimeout)
+            }
             if step == .cancelled { fail(.malformed, "the transfer was cancelled") }
             if step == .complete { succeed() }
         } catch {

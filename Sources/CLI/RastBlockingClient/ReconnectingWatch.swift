@@ -96,7 +96,6 @@ public struct ReconnectingWatch {
         while true {
             var client = ClusterClient(
                 Array(endpoints[first...] + endpoints[..<first]), timeoutNanoseconds: timeoutNanoseconds)
-            client.idleTimeoutNanoseconds = WatchPosition.silentSecondsMax * 1_000_000_000
             client.agreement = agreement
             defer { agreement = client.agreement }
             if comparesClusters, try !compareCluster(&client), undecidedComparisons < 50 {
@@ -111,7 +110,7 @@ public struct ReconnectingWatch {
             if let onOutage {
                 sink.onBegin = { onOutage(nil) }
                 // Members are replaced while one connection lasts.
-                sink.onHeartbeat = { [members, client] in members.refresh(by: client) }
+                sink.onHeartbeat = { [members, client] in members.refreshIfDue(by: client) }
             }
             do throws(ClientError) {
                 defer { hasBegun = hasBegun || sink.hasBegun }
@@ -136,6 +135,7 @@ public struct ReconnectingWatch {
         var request = ClientRequest(.get, path: "/watch")
         request.query = query
         request.addField("Accept", "application/x-ndjson".utf8)
+        request.addField(WatchLines.progressField.name, WatchLines.progressField.value.utf8)
         if sendsCurrentKeys { request.add("initial") }
         if let id {
             request.addField("Last-Event-ID", id)
@@ -197,10 +197,15 @@ public struct ReconnectingWatch {
 /// The members that a watch knows. Its sink refreshes them.
 private final class MemberNotes {
     var known: KnownMembers
+    private var nextRefresh = MonotonicTime.now.advanced(by: MemberNotes.refreshNanoseconds)
+
+    private static let refreshNanoseconds: UInt64 = 15_000_000_000
 
     init(_ known: KnownMembers) { self.known = known }
 
-    func refresh(by client: ClusterClient) {
+    func refreshIfDue(by client: ClusterClient) {
+        guard MonotonicTime.now >= nextRefresh else { return }
+        nextRefresh = MonotonicTime.now.advanced(by: Self.refreshNanoseconds)
         var client = client
         client.timeoutNanoseconds = 1_000_000_000
         guard let response = try? client.send(ClientRequest(.get, path: "/status")) else { return }
@@ -263,6 +268,8 @@ private final class WatchSink: BodySink {
         self.keys = keys
         self.body = body
     }
+
+    var idleTimeoutNanoseconds: UInt64? { lines.silentSecondsMax * 1_000_000_000 }
 
     func received(_ bytes: ArraySlice<UInt8>) -> Bool {
         for line in lines.append(bytes) {

@@ -14,7 +14,7 @@ struct ResponseReader {
     }
 
     /// Receives the body of a success. Without a sink, ``body`` collects it.
-    private let sink: (any BodySink)?
+    let sink: (any BodySink)?
 
     private var parser = ResponseParser()
     private var unread: [UInt8] = []
@@ -103,4 +103,10 @@ struct ResponseReader {
 public protocol BodySink: AnyObject {
     /// Receives the next chunk. Returns false to cancel the transfer.
     func received(_ bytes: ArraySlice<UInt8>) -> Bool
+    /// The longest pause before the next chunk; nil to use the client's limit.
+    var idleTimeoutNanoseconds: UInt64? { get }
+}
+
+extension BodySink {
+    public var idleTimeoutNanoseconds: UInt64? { nil }
 }

@@ -27,6 +27,7 @@ extension ClusterCall {
         self.init(.GET, "/watch")
         add(name, value)
         headers.add(name: "Accept", value: "application/x-ndjson")
+        headers.add(name: "\(WatchLines.progressField.name)", value: WatchLines.progressField.value)
         isStream = true
     }
 }
@@ -78,15 +79,12 @@ actor WatchStream {
 
     /// Waits for more bytes, and returns whether the stream continues.
     private func receive(from connection: NodeConnection) async -> Bool {
-        let deadline = CallDeadline.now + .seconds(WatchPosition.silentSecondsMax)
-        while let parts = try? await connection.receive(until: min(deadline, .now + transport.attemptTime)) {
-            for part in parts {
-                guard case .body(let bytes) = part else { return false }
-                lines += splitter.append(ArraySlice(bytes.readableBytesView))
-            }
-            if !parts.isEmpty { return splitter.incompleteCount <= CallResponse.bytesMax }
-            guard .now < deadline, await transport.isReady(connection.node) else { break }
+        let deadline = CallDeadline.now + .seconds(splitter.silentSecondsMax)
+        guard let parts = try? await connection.receive(until: deadline), !parts.isEmpty else { return false }
+        for part in parts {
+            guard case .body(let bytes) = part else { return false }
+            lines += splitter.append(ArraySlice(bytes.readableBytesView))
         }
-        return false
+        return splitter.incompleteCount <= CallResponse.bytesMax
     }
 }

@@ -37,7 +37,8 @@ extension OriginPolicy {
     /// unasked. The names are in lower case, for comparisons.
     fileprivate static let requestFields: [StaticString] = [
         "accept", "authorization", "cache-control", "content-encoding", "content-range", "content-type",
-        "idempotency-key", "if-match", "if-none-match", "last-event-id", "pragma", "x-requested-with",
+        "idempotency-key", "if-match", "if-none-match", "last-event-id", "pragma", "rast-progress",
+        "x-requested-with",
     ]
 }
 

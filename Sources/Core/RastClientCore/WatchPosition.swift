@@ -10,9 +10,6 @@ package struct WatchPosition: Sendable {
     /// The last event or progress notification; nil until the cluster is known to have reached the start.
     package private(set) var id: [UInt8]?
 
-    /// Nodes send progress every 15 s. After a longer silence than this, a watch resumes elsewhere.
-    package static let silentSecondsMax: UInt64 = 20
-
     package init(after start: [UInt8]?) { self.start = start }
 
     /// The revision of ``id``, as 11 for `11.0`.
@@ -42,8 +39,19 @@ package struct WatchPosition: Sendable {
 }
 
 /// Splits the stream of one connection into lines. An incomplete last line is never an event.
+///
+/// Only the stream itself shows that it works, because a load balancer may send any other request to another
+/// node. So a watch asks for frequent progress events, which a node sends only while it is current.
 package struct WatchLines: Sendable {
     private var incomplete: [UInt8] = []
+    private var hasFrequentProgress = false
+
+    /// The header that asks for frequent progress events.
+    package static let progressField: (name: StaticString, value: String) = ("Rast-Progress", "2s")
+
+    /// After a longer silence, a watch resumes elsewhere. Unless a node has confirmed the interval, it may be
+    /// sending the current keys, or send progress events only every 15 s.
+    package var silentSecondsMax: UInt64 { hasFrequentProgress ? 4 : 20 }
 
     package init() {}
 
@@ -54,6 +62,9 @@ package struct WatchLines: Sendable {
         var (lines, rest) = ([[UInt8]](), bytes)
         while let end = rest.firstIndex(of: UInt8(ascii: "\n")) {
             incomplete += rest[..<end]
+            if !hasFrequentProgress, incomplete.starts(with: #"{"event":"progress""#.utf8) {
+                hasFrequentProgress = JSONValue(incomplete)?["intervalMs"]?.number != nil
+            }
             lines.append(exchange(&incomplete, with: []))
             rest = rest[(end + 1)...]
         }

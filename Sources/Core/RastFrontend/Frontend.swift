@@ -136,6 +136,9 @@ public struct Frontend: ~Copyable {
     /// The memory of the backlogs that subscribers do not share.
     public var copiedBacklogBytes: Int { calls.watches.feed.memory.copiedBytes }
 
+    /// The memory of the events that are retained for subscribers which are behind.
+    public var retainedEventBytes: Int { calls.watches.feed.memory.retainedBytes }
+
     /// Takes the events that the store has applied since the last call, up to the service's last state.
     public mutating func take(_ events: [Event]) { calls.watches.take(events, calls) }
 

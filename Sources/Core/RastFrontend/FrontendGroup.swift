@@ -40,6 +40,8 @@ public final class FrontendGroup: Sendable {
     let bytesHeld = Atomic(0)
     /// The part of it that requests hold while they wait for changes.
     let lastingBytes = Atomic(0)
+    /// The part of it that ``RetainedEvents`` hold.
+    let retainedEventBytes = Atomic(0)
     let http2Connections = Atomic(0)
     /// The calls of HTTP/2 streams.
     let streams = Atomic(0)
@@ -77,8 +79,12 @@ public final class FrontendGroup: Sendable {
         return best.number
     }
 
-    /// The memory of connections without the copies of the store.
-    var bufferBytes: Int { bytesHeld.load(ordering: .relaxed) - budgetedPinnedBytes.load(ordering: .relaxed) }
+    /// The memory of connections without the copies of the store, and without the retained events, which
+    /// yield to those copies.
+    var bufferBytes: Int {
+        bytesHeld.load(ordering: .relaxed) - budgetedPinnedBytes.load(ordering: .relaxed)
+            - retainedEventBytes.load(ordering: .relaxed)
+    }
 
     /// Takes over the ledger's sums, and has the frontends end the responses of revoked pins.
     func publish(_ pins: borrowing PinLedger, revoked: Int) {
@@ -100,7 +106,8 @@ public final class FrontendGroup: Sendable {
         }
         metrics.lastBackupSeconds = lastBackupSeconds.load(ordering: .relaxed)
         metrics.connections = UInt64(connections)
-        metrics.connectionBytes = UInt64(max(0, bufferBytes + pinnedBytes.load(ordering: .relaxed)))
+        let pastBytes = pinnedBytes.load(ordering: .relaxed) + retainedEventBytes.load(ordering: .relaxed)
+        metrics.connectionBytes = UInt64(max(0, bufferBytes + pastBytes))
     }
 
     /// Counts a further backup, if one may begin.

@@ -81,12 +81,18 @@ enum FrontendTimes {
     static let emptyNodeWatch = Interval.milliseconds(100)
     /// A blocked subscriber keeps its events for this time. Then it continues from the history.
     static let watchBacklog = Interval.milliseconds(1_000)
+    /// A subscriber that is behind loses its retained events if its client reads nothing for this time.
+    static let stalledReader = Interval.milliseconds(10_000)
+    /// Retained events that are sent are released this often, because that visits all their readers.
+    static let retentionReview = Interval.milliseconds(100)
     /// A large encoded event is kept this long for further subscribers.
     static let largeEventKept = Interval.milliseconds(200)
     /// An event with a TTL is encoded again after this time, because it names the seconds left.
     static let encodedTTL = Interval.milliseconds(1_000)
     /// A quiet watch gets a progress event, so that proxies keep it open.
     static let watchProgress = Interval.milliseconds(15_000)
+    /// A watch that has asked for progress events, and could not get the last one, is tried again this soon.
+    static let progressRetry = Interval.milliseconds(250)
     /// After a client has closed its half, an early progress event shows whether it is gone.
     static let halfClosedProgress = Interval.milliseconds(1_000)
     /// In etcd's API, watches get their progress, and a candidate notices that its key is gone.

@@ -7,6 +7,8 @@ internal import RastWire
 /// The results of earlier reviews of the node's health.
 struct HealthRecord {
     var nextReview = Instant(nanoseconds: 0)
+    /// The last review vouches for the store until then.
+    fileprivate(set) var currentUntil = Instant(nanoseconds: 0)
     /// Since when the node has had an obstacle or no vote.
     fileprivate var unhealthySince: Instant?
     /// Since when it has had an obstacle, until it has applied an entry of its leader's term.
@@ -17,6 +19,8 @@ struct HealthRecord {
 
     /// A shorter fault is a part of each start and election.
     fileprivate static let graceTime = Interval.milliseconds(2_000)
+    /// How long a review without an obstacle is valid.
+    fileprivate static let validTime = Interval.milliseconds(1_000)
 }
 
 extension Service {
@@ -28,6 +32,7 @@ extension Service {
         } else if replica.appliedTerm == replica.raft.term {
             (health.obstructedSince, health.hasCaughtUp) = (nil, true)
         }
+        health.currentUntil = health.obstructedSince == nil ? now + HealthRecord.validTime : now
         if now >= health.nextReview {
             health.nextReview = now + .milliseconds(250)
             let isUnhealthy = obstacle != nil || replica.raft.votingStatus != .healthy

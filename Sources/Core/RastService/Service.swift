@@ -128,6 +128,7 @@ public struct Service: ~Copyable {
         state.historyFloor = replica.store.history.floor
         state.previousFloor = replica.store.history.previousFloor
         state.lastCompaction = replica.store.history.lastCompaction ?? Revision(0)
+        state.purgeCount = replica.progress.purgeCount
         state.leaderlessReason =
             state.hasLeader ? nil : replica.obstacle?.row.reason ?? .election
         state.mayBeCutOff = reviewCutOff()
@@ -140,6 +141,7 @@ public struct Service: ~Copyable {
             || now >= health.nextReview
         {
             state.endOfStreams = reviewHealth().map { noLeader($0.row.reason) }
+            state.currentUntil = health.currentUntil
         }
         // A store that is being replaced must not open the node.
         if let tokens = replica.store.tokens, tokens !== state.tokens { state.tokens = tokens }

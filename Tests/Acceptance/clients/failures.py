@@ -1,4 +1,5 @@
 """Scenarios in which the cluster fails. All variants go through each failure together."""
+import contextlib
 import itertools
 import json
 import shutil
@@ -7,7 +8,7 @@ import socket
 import subprocess
 import time
 
-from faulty_proxy import LOST_RESPONSE, FaultyProxy
+from faulty_proxy import FROZEN_STREAM, LOST_RESPONSE, FaultyProxy
 from lib.cluster import NODES, SMALL_FILES, Cluster, wait_until
 from lib.cluster import call as http_call
 from remote import equal
@@ -65,6 +66,39 @@ def a_frozen_node_costs_no_lock(site, clients):
             each.stop(has_lost_lock=False)
         site.cluster.running[node].send_signal(signal.SIGCONT)
         site.cluster.wait_until_ready()
+
+
+def a_frozen_stream_is_noticed_although_other_requests_succeed(site, clients) -> None:
+    """As behind a load balancer, which sends each request to another node."""
+    revision = clients[0].put("balanced/setting", "first")
+    with contextlib.ExitStack() as stack:
+        proxies = [stack.enter_context(FaultyProxy(site.cluster)) for _ in range(2 * len(clients) + 1)]
+        for proxy in proxies:
+            proxy.faults = iter([FROZEN_STREAM])
+        urls = (proxy.url for proxy in proxies)
+        others = [rast.another(endpoints=next(urls)) for rast in [*clients, *clients]]
+        watches = [rast.start("watch", "balanced/", since=revision) for rast in others[:len(clients)]]
+        follows = [rast.start("follow", "balanced/") for rast in others[len(clients):]]
+        command = subprocess.Popen(
+            [site.cluster.rast, "watch", "balanced/", "--since", str(revision), "--count", "1", "--endpoints",
+             next(urls)], env=site.environment, stdout=subprocess.PIPE, text=True)
+        stack.callback(command.kill)
+        for follow in follows:
+            equal(follow.next(), {"balanced/setting": "first"})
+        wait_until("all streams are open", lambda: all(
+            any(each["path"].startswith("/watch") for each in proxy.requests) for proxy in proxies))
+        # A stream without the requested progress events may be silent for 20 s.
+        deadline = time.monotonic() + 15
+        clients[0].put("balanced/setting", "second")
+        for watch in watches:
+            equal(watch.next()["value"], "second")
+        for follow in follows:
+            equal(follow.next(), {"balanced/setting": "second"})
+        assert "second" in command.communicate(timeout=60)[0]
+        assert time.monotonic() < deadline
+        equal([each["path"] for proxy in proxies for each in proxy.requests if "/readyz" in each["path"]], [])
+        for rast in others:
+            rast.close()
 
 
 def a_revoked_token_is_reported_and_can_be_replaced(site, clients):
@@ -249,6 +283,7 @@ def services_follow_a_restore_although_hosts_stay_lost(site, clients):
 QUICK = [
     a_revoked_token_is_reported_and_can_be_replaced, a_lock_that_survives_an_outage_stays_with_its_holder,
     a_stall_loses_no_large_response, a_large_response_is_repeated_after_a_failover_and_a_restart,
+    a_frozen_stream_is_noticed_although_other_requests_succeed,
 ]
 # The restore comes last, because it leaves a single node.
 LONG = [

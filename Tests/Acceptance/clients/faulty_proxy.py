@@ -1,5 +1,6 @@
 """A TLS proxy for one node, below the path /store, that injects faults into writes and watches."""
 import contextlib
+import http.client
 import http.server
 import json
 import ssl
@@ -7,8 +8,9 @@ import threading
 
 from lib.cluster import call
 
-# A fault is this constant, a status with a JSON body, or the bytes of a stream that then breaks.
+# A fault is one of these constants, a status with a JSON body, or the bytes of a stream that then breaks.
 LOST_RESPONSE = "the node applies the request, but the client gets no response"
+FROZEN_STREAM = "the node's stream stays open, but is silent after its first line"
 
 
 class FaultyProxy(http.server.ThreadingHTTPServer):
@@ -48,6 +50,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.close_connection = fault == LOST_RESPONSE or isinstance(fault, bytes)
         if isinstance(fault, bytes):
             self.wfile.write(b"HTTP/1.1 200 OK\r\nRast-Revision: 4\r\nConnection: close\r\n\r\n" + fault)
+        elif fault == FROZEN_STREAM or (not fault and path.startswith("/watch")):
+            self.relay_stream(path, is_frozen=bool(fault))
         elif isinstance(fault, tuple):
             self.respond(fault[0], json.dumps(fault[1]).encode())
         else:
@@ -58,6 +62,22 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 self.respond(status, content, fields.get("Rast-Revision", 0))
 
     do_GET = do_PUT = do_POST = do_DELETE = relay
+
+    def relay_stream(self, path: str, is_frozen: bool) -> None:
+        cluster = self.server.cluster
+        node = http.client.HTTPSConnection("127.0.0.1", cluster.ports[1], timeout=30, context=cluster.secrets.context)
+        self.close_connection = True
+        with contextlib.closing(node), contextlib.suppress(http.client.HTTPException):
+            node.request("GET", path, headers=dict(self.headers))
+            response = node.getresponse()
+            revision = response.getheader("Rast-Revision", 0)
+            head = f"HTTP/1.1 {response.status} Status\r\nRast-Revision: {revision}\r\nConnection: close\r\n\r\n"
+            self.wfile.write(head.encode() + response.readline())
+            if is_frozen:
+                # Returns when the client gives up.
+                self.rfile.read(1)
+            else:
+                self.wfile.writelines(response)
 
     def respond(self, status, content, revision=0):
         head = f"HTTP/1.1 {status} Status\r\nRast-Revision: {revision}\r\nContent-Length: {len(content)}\r\n\r\n"

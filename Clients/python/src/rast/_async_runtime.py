@@ -14,7 +14,7 @@ import yarl
 from ._errors import NodeFailure, closed_error
 from ._gates import Gates
 from ._process import PerProcess, now
-from ._runtime import HANDSHAKES_PER_POOL, STREAM_SILENCE, Attempt, Reply, check_handshake_time, complete, is_responding
+from ._runtime import HANDSHAKES_PER_POOL, Attempt, Reply, check_handshake_time, complete, is_responding
 
 if sys.version_info >= (3, 11):
     from asyncio import Timeout, timeout
@@ -195,9 +195,9 @@ class AsyncStream:
         self._pool = pool
         pool.users += 1
 
-    async def read(self) -> bytes:
+    async def read(self, seconds: float) -> bytes:
         try:
-            async with self._resources.limit(math.inf):
+            async with self._resources.limit(seconds):
                 return await self._response.content.readany()
         except NETWORK_ERRORS:
             return b""
@@ -234,7 +234,7 @@ class AsyncRuntime:
     async def send(self, attempt: Attempt) -> Reply:
         resources = self._resources()
         pool = resources.take_pool(attempt.endpoint)
-        silence = STREAM_SILENCE if attempt.is_stream else attempt.timeout
+        silence = None if attempt.is_stream else attempt.timeout
         try:
             # aiohttp's own timeouts either exclude the upload, or include the whole response body.
             async with resources.limit(attempt.timeout):

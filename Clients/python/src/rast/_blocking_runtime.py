@@ -16,8 +16,7 @@ from urllib3 import connection, exceptions
 from ._errors import NodeFailure, closed_error
 from ._gates import Gates
 from ._process import PerProcess, now
-from ._runtime import (HANDSHAKES_PER_POOL, STREAM_SILENCE, Attempt, Reply, check_handshake_time, complete, gate,
-                       is_responding)
+from ._runtime import HANDSHAKES_PER_POOL, Attempt, Reply, check_handshake_time, complete, gate, is_responding
 
 IDLE_CONNECTIONS_PER_POOL = 256
 # Nothing can interrupt the start of a TCP connection, so it must not take long.
@@ -140,10 +139,12 @@ class BlockingStream:
     def __init__(self, response: Any) -> None:
         self._response = response
         self._socket = response.connection.socket
-        self._socket.settimeout(STREAM_SILENCE)
 
-    async def read(self) -> bytes:
+    async def read(self, seconds: float) -> bytes:
         try:
+            # A stream that has ended has returned its connection to the pool.
+            if self._response.connection:
+                self._socket.settimeout(seconds)
             return bytes(self._response.read1(1 << 16))
         except (exceptions.HTTPError, OSError):
             return b""

@@ -9,7 +9,7 @@ from typing import Any
 
 from ._arguments import check_callable, check_type
 from ._cluster import Cluster
-from ._errors import RastError, closed_error, ignoring
+from ._errors import RastError, closed_error
 from ._process import now
 from ._results import Event, entry_from
 from ._retries import WATCHES, Request
@@ -18,8 +18,13 @@ from ._runtime import Stream
 ErrorHandler = Callable[[Exception], object]
 # The seconds of failed attempts after which the application learns of an outage. An election takes less.
 REPORT_SECONDS = 3
-# The seconds of silence after which a watch checks that its node is still ready.
-PROBE_INTERVAL = 1
+# A view is stale once no node has confirmed it for this many seconds.
+STALE_SECONDS = 5
+PROGRESS_INTERVAL = "2s"
+# The seconds of silence after which a stream is broken. A node that has not confirmed the interval may send progress
+# events only every 15 s.
+CONFIRMED_SILENCE = 4
+UNCONFIRMED_SILENCE = 20
 
 
 def outage_timeout(cluster: Cluster, has_reported: bool) -> float:
@@ -28,7 +33,11 @@ def outage_timeout(cluster: Cluster, has_reported: bool) -> float:
 
 
 class WatchConnection:
-    """Splits one node's stream into lines, and abandons the stream if that node freezes or loses its leader."""
+    """Splits one node's stream into events, and abandons the stream if that node freezes or loses its leader.
+
+    Only the stream itself shows that it works, because a load balancer may send any other request to another node.
+    So a watch asks for frequent progress events, which a node sends only while it is current.
+    """
 
     def __init__(self, cluster: Cluster, endpoint: str, stream: Stream) -> None:
         self._cluster = cluster
@@ -37,34 +46,33 @@ class WatchConnection:
         self._lines: collections.deque[bytes] = collections.deque()
         self._incomplete = b""
         self._is_interrupted = False
-        self._active_at = now()
-        self.confirmed_at = -math.inf
-        """When the stream was last known to work. A proxy that buffers it never delivers its first event."""
-        self._background = cluster.runtime.background()
-        self._background.start(self._monitor())
+        self._silence = UNCONFIRMED_SILENCE
+        self._received_at = -math.inf
 
-    async def next_line(self) -> bytes | None:
+    @property
+    def has_delivered(self) -> bool:
+        """A proxy that buffers the stream never delivers its first event."""
+        return self._received_at > -math.inf
+
+    @property
+    def fresh_until(self) -> float:
+        return self._received_at + max(self._silence, STALE_SECONDS)
+
+    async def next_document(self) -> Any:
+        """Returns None at the end of the stream."""
         while not self._lines:
-            received = await self._stream.read()
+            received = await self._stream.read(self._silence)
             if not received:
                 if not (self._cluster.runtime.is_closed or self._is_interrupted):
                     self._cluster.nodes.leave(self._endpoint)
                 return None
-            self._active_at = self.confirmed_at = now()
+            self._received_at = now()
             *lines, self._incomplete = (self._incomplete + received).split(b"\n")
             self._lines.extend(lines)
-        return self._lines.popleft()
-
-    async def _monitor(self) -> None:
-        with ignoring("closed"):
-            while await self._background.pause(PROBE_INTERVAL):
-                if now() - self._active_at <= PROBE_INTERVAL / 2:
-                    continue
-                if not await self._cluster.is_ready(self._endpoint):
-                    self._stream.interrupt()
-                    return
-                if self.confirmed_at > -math.inf:
-                    self.confirmed_at = now()
+        document = json.loads(self._lines.popleft())
+        if "intervalMs" in document:
+            self._silence = CONFIRMED_SILENCE
+        return document
 
     def interrupt(self) -> None:
         """Ends the stream without blaming its node."""
@@ -72,7 +80,6 @@ class WatchConnection:
         self._stream.interrupt()
 
     def close(self) -> None:
-        self._background.stop()
         self._stream.close()
 
 
@@ -88,11 +95,10 @@ class Watcher:
         self._cluster = cluster
         self._on_error = on_error
         self._connection: WatchConnection | None = None
-        self._has_connected = False
         self._is_interrupted = False
-        self._confirmed_at = -math.inf
-        self._request = Request(
-            "GET", "/watch", {"prefix": prefix}, {"accept": "application/x-ndjson"}, lane=WATCHES, is_stream=True)
+        self._fresh_until = -math.inf
+        headers = {"accept": "application/x-ndjson", "rast-progress": PROGRESS_INTERVAL}
+        self._request = Request("GET", "/watch", {"prefix": prefix}, headers, lane=WATCHES, is_stream=True)
         self._request.cluster_id = cluster_id
         if since is not None:
             check_type("since", since, int, str)
@@ -101,9 +107,9 @@ class Watcher:
             self._request.headers["last-event-id"] = str(since)
 
     @property
-    def confirmed_at(self) -> float:
+    def fresh_until(self) -> float:
         connection = self._connection
-        return max(self._confirmed_at, connection.confirmed_at if connection else -math.inf)
+        return connection.fresh_until if connection and connection.has_delivered else self._fresh_until
 
     async def next(self) -> Event:
         while (document := await self.next_document())["event"] == "progress":
@@ -120,15 +126,15 @@ class Watcher:
                 raise closed_error()
             if not (connection := self._connection):
                 self._connection = await self._connect()
-            elif (line := await connection.next_line()) is None:
-                was_empty = connection.confirmed_at == -math.inf
+            elif (document := await connection.next_document()) is None:
+                was_empty = not connection.has_delivered
                 self.close()
                 # Nodes begin each stream with an event.
                 if was_empty and not (self._cluster.runtime.is_closed or self._is_interrupted):
                     self._on_error(RastError("unreachable", "the watch has delivered nothing: a proxy may buffer it"))
                 await self._cluster.runtime.sleep(random.uniform(0.1, 0.3))
             # After `lagging`, the stream is closed, and the next node reports whether it still has the events.
-            elif (document := json.loads(line))["event"] in ("put", "delete", "expire", "progress"):
+            elif document["event"] in ("put", "delete", "expire", "progress"):
                 self._request.headers["last-event-id"] = document["id"]
                 return document
 
@@ -137,11 +143,6 @@ class Watcher:
         while True:
             self._request.timeout = outage_timeout(self._cluster, has_reported)
             try:
-                # A node without a leader accepts a watch, but only a node that is current completes a read.
-                if self._has_connected:
-                    await self._cluster.send(Request(
-                        "GET", "/kv", self._request.query | {"keys": "true", "limit": "1"},
-                        timeout=self._request.timeout, lane=WATCHES))
                 reply = await self._cluster.send(self._request)
                 break
             except RastError as error:
@@ -154,7 +155,6 @@ class Watcher:
             await self._cluster.runtime.sleep(1)
         if not reply.stream:
             raise RastError(str(reply.status), "the response is not a stream of events")
-        self._has_connected = True
         self._request.cluster_id = reply.cluster_id
         self._request.headers.setdefault("last-event-id", str(reply.revision))
         return WatchConnection(self._cluster, reply.endpoint, reply.stream)
@@ -167,6 +167,6 @@ class Watcher:
 
     def close(self) -> None:
         if self._connection:
-            self._confirmed_at = self.confirmed_at
+            self._fresh_until = min(self.fresh_until, now() + STALE_SECONDS)
             self._connection.close()
             self._connection = None

@@ -1,9 +1,8 @@
 """Sends a request to one node after another, as its `RetryPlan` decides."""
 import contextlib
-import math
 
 from ._errors import NodeFailure, RastError, closed_error
-from ._nodes import Nodes, probe
+from ._nodes import Nodes
 from ._process import PerProcess, now
 from ._retries import Request, RetryPlan
 from ._runtime import Reply, Runtime, gate
@@ -17,22 +16,9 @@ class Cluster:
         self.nodes = nodes
         self.runtime = runtime
         self._slots = slots
-        self._readiness: dict[str, tuple[float, bool]] = {}
 
     def with_runtime(self, runtime: Runtime, nodes: Nodes | None = None) -> "Cluster":
         return Cluster(self.settings, nodes or self.nodes, self._slots, runtime)
-
-    async def is_ready(self, endpoint: str) -> bool:
-        """Whether a node responds and has a leader. All callers within a second share one probe."""
-        async with gate(self.runtime, ("probe", endpoint), 1, math.inf, closed_error):
-            valid_until, is_ready = self._readiness.get(endpoint, (0, False))
-            if now() >= valid_until:
-                try:
-                    is_ready = (await probe(self.settings, self.runtime, endpoint, "/readyz", 1.5)).status != 503
-                except NodeFailure:
-                    is_ready = False
-                self._readiness[endpoint] = (now() + 1, is_ready)
-            return is_ready
 
     async def send(self, request: Request) -> Reply:
         """Returns a successful response, or raises `RastError`."""

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import NoReturn
 
 from ._arguments import check_callable, check_type
-from ._changes import ErrorHandler, Watcher, outage_timeout
+from ._changes import STALE_SECONDS, ErrorHandler, Watcher, outage_timeout
 from ._cluster import Cluster
 from ._errors import RastError, closed_error
 from ._gates import Signal
@@ -40,9 +40,9 @@ class Mirror:
         self.needs_load = True
 
     @property
-    def confirmed_at(self) -> float:
-        """When the copy was last known to be current."""
-        return max([self._loaded_at, *(watcher.confirmed_at for watcher in list(self._watchers.get()))])
+    def fresh_until(self) -> float:
+        """When the copy becomes stale, unless a node confirms it again."""
+        return max([self._loaded_at + STALE_SECONDS, *(watcher.fresh_until for watcher in list(self._watchers.get()))])
 
     async def load(self, timeout: float | None, may_finish_late: bool = True) -> None:
         request = list_request(self._prefix)

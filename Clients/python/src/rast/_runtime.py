@@ -18,8 +18,6 @@ from ._gates import Gates, Signal
 from ._process import now
 
 Result = TypeVar("Result")
-# Nodes send a progress event every 15 s, so a stream that is silent for longer is broken.
-STREAM_SILENCE = 20
 # Handshakes cost both sides CPU time. If hundreds began at once, they would all time out, and all begin again.
 HANDSHAKES_PER_POOL = 4
 
@@ -51,8 +49,8 @@ class Attempt:
 
 
 class Stream(Protocol):
-    async def read(self) -> bytes:
-        """Waits for more bytes. The result is empty once the stream is closed or broken."""
+    async def read(self, seconds: float) -> bytes:
+        """Waits for more bytes. The result is empty if the stream is closed, broken, or silent for this time."""
 
     def interrupt(self) -> None:
         """Makes `read` return, even if another thread is waiting in it."""

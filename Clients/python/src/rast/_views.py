@@ -17,8 +17,6 @@ from ._process import PerProcess, now
 from ._snapshots import Snapshot
 
 Self = TypeVar("Self", bound="BaseView")
-# A view is stale once no node has confirmed it for this many seconds.
-STALE_SECONDS = 5
 # The longest that the first read in a forked child waits for current values.
 FORK_WAIT_SECONDS = 2
 
@@ -46,7 +44,7 @@ class BaseView(Mapping[str, str]):
         if self._is_closed:
             return True
         self._resume()
-        return self._mirror.needs_load or self._mirror.confirmed_at + STALE_SECONDS < now()
+        return self._mirror.needs_load or self._mirror.fresh_until < now()
 
     def __getitem__(self, key: str) -> str:
         value = self._snapshot().get(key)

@@ -28,8 +28,6 @@ final class ClusterTransport: Sendable {
     let agreement: Mutex<ClusterAgreement>
     private let choice = Mutex(NodeChoice())
     private let writeSlots = Mutex(WriteSlots())
-    /// The last probe of each node. All watches share it.
-    private let probes = Mutex<[NodeRoute: (isReady: Task<Bool, Never>, expires: CallDeadline)]>([:])
 
     /// The silence after which a further attempt starts. It leaves time for three others.
     var attemptTime: Duration { timeout / 4 }
@@ -155,29 +153,4 @@ final class ClusterTransport: Sendable {
     func withChoice(_ body: (inout NodeChoice) -> Void) { choice.withLock { body(&$0) } }
     func route(to endpoint: Endpoint) -> NodeRoute { choice.withLock { $0.route(to: endpoint) } }
     func avoid(_ node: NodeRoute) { withChoice { $0.noteFailure(of: node, among: endpoints) } }
-
-    /// Whether the node responds and hears a leader. Otherwise its watches are silent though keys change.
-    func isReady(_ node: NodeRoute) async -> Bool {
-        let now = CallDeadline.now
-        let probe = probes.withLock { probes in
-            probes = probes.filter { $0.value.expires > now }
-            if let recent = probes[node] { return recent.isReady }
-            let deadline = now + attemptTime
-            let probe = Task {
-                guard let connection = try? await self.connection(to: node, until: deadline) else {
-                    return false
-                }
-                let call = ClusterCall(.GET, "/readyz")
-                let response = try? await perform(
-                    call, on: connection, patience: attemptTime, until: deadline)
-                // A proxy may hide the route.
-                return response.map { $0.status < 500 } ?? false
-            }
-            probes[node] = (probe, deadline)
-            return probe
-        }
-        // Unlike the value of a task, a stream ends when the caller is cancelled.
-        let result = AsyncStream<Bool> { result in Task { result.yield(await probe.value) } }
-        return await result.first { _ in true } ?? false
-    }
 }

@@ -24,11 +24,16 @@ public final class WatchRequest: Sendable {
     /// Where the events begin.
     public let start: WatchStart
     public let form: WatchFormat
+    /// The client's interval for `progress` events, which then prove that the node is current.
+    public let progressMilliseconds: UInt64?
 
-    init(_ keys: WatchedKeys, _ start: WatchStart, form: WatchFormat) {
+    fileprivate static let progressMillisecondsRange: ClosedRange<UInt64> = 1_000...15_000
+
+    init(_ keys: WatchedKeys, _ start: WatchStart, form: WatchFormat, progressMilliseconds: UInt64?) {
         self.keys = keys
         self.start = start
         self.form = form
+        self.progressMilliseconds = progressMilliseconds
     }
 }
 
@@ -116,6 +121,18 @@ extension Request {
         let keys = parameters.watchedKey.map { WatchedKeys.key($0) } ?? .prefix(parameters.prefix)
         var form: WatchFormat = isLines ? .lines : .events
         if parameters.hasPrevious { form = isLines ? .linesWithPrevious : .eventsWithPrevious }
-        details = .watch(WatchRequest(keys, start, form: form))
+        let progress = try Self.progressMilliseconds(head, in: bytes)
+        details = .watch(WatchRequest(keys, start, form: form, progressMilliseconds: progress))
+    }
+
+    /// It is a header because a node rejects unknown parameters, and a client may reach an older release.
+    private static func progressMilliseconds(
+        _ head: borrowing RequestHead, in bytes: Span<UInt8>
+    ) throws(Refusal) -> UInt64? {
+        guard let field = head.fields.next(named: "rast-progress", after: 0, in: bytes) else { return nil }
+        guard let time = milliseconds(bytes.extracting(field)),
+            WatchRequest.progressMillisecondsRange.contains(time)
+        else { throw Refusal.badRequest("Rast-Progress must be a duration from 1s to 15s, such as 2s.") }
+        return time
     }
 }

@@ -118,10 +118,14 @@ extension WatchFormat {
     /// Appends a `progress` event: the client has received everything up to `id`.
     ///
     /// The first one, with `isOpening`, also tells the client how long to wait before it reconnects.
-    public func appendProgress(_ id: EventID, isOpening: Bool, to out: inout [UInt8]) {
+    /// `milliseconds` confirms the interval that the client has asked for.
+    public func appendProgress(
+        _ id: EventID, isOpening: Bool, every milliseconds: UInt64? = nil, to out: inout [UInt8]
+    ) {
         if isOpening { appendRetry(to: &out) }
         begin("progress", id, hasID: true, to: &out)
         out.appendStart(of: "progress", id, id.completeRevision)
+        if let milliseconds { out.append(",\"intervalMs\":", milliseconds) }
         end(to: &out)
     }
 

@@ -29,10 +29,10 @@ struct CallMemory {
 /// Clients decide how large their requests are, and how slowly they read. So all frontends add the memory of
 /// their calls to one sum, which `--max-connection-memory` limits. Buffers up to 16 KiB do not count, or up
 /// to 1 KiB for a stream of HTTP/2. Small requests always proceed. A step *reserves* larger amounts before it
-/// takes them. If the sum would exceed the limit, the table *evicts*: it first closes watches whose clients
-/// have read nothing for 0.1 s, and then other calls that have spent 2 s on an upload, or on output that
-/// their client is slow to take. If that is not enough, a request is refused with `429`. A stream is
-/// *starved* instead: it waits until there is memory for its next part.
+/// takes them. If the sum would exceed the limit, the table *evicts*: it first discards ``RetainedEvents``.
+/// It then closes watches whose clients have read nothing for 0.1 s, and then other calls that have spent 2 s
+/// on an upload, or on output that their client is slow to take. If that is not enough, a request is refused
+/// with `429`. A stream is *starved* instead: it waits until there is memory for its next part.
 ///
 /// Eviction cannot free the memory of a *lasting* request, which waits for changes and so is never slow. So
 /// lasting requests together get at most a quarter of the limit, and other long-lived uses have such parts
@@ -58,6 +58,8 @@ struct ConnectionMemory {
     fileprivate var eventBytes = 0
     /// The part that is taken by events which are not sent yet.
     fileprivate(set) var backlogBytes = 0
+    /// The part that is taken by ``RetainedEvents``.
+    fileprivate var retainedBytes = 0
     /// ``FrontendGroup/revocations`` when revoked pins were last looked for.
     private var revocations = 0
     /// When slow connections were last looked for.
@@ -225,6 +227,10 @@ extension CallTable {
     /// name of a connection of HTTP/2.
     mutating func evict(downTo bytesMax: Int, sparing one: SlotToken) -> Bool {
         releaseLargeEvents(isMemoryShort: true)
+        if memory.retainedBytes > 0 {
+            watches.releaseRetainedEvents(downTo: bytesMax, &self)
+            if memory.bytesHeld <= bytesMax { return true }
+        }
         if now >= memory.checkedAt + FrontendTimes.memoryCheck {
             memory.checkedAt = now
             closeSlow(except: one, downTo: bytesMax)
@@ -257,6 +263,13 @@ extension CallTable {
 
     mutating func countBacklogs(_ bytes: Int) {
         memory.add(bytes - exchange(&memory.backlogBytes, with: bytes))
+    }
+
+    mutating func countRetainedEvents(_ bytes: Int) {
+        let growth = bytes - exchange(&memory.retainedBytes, with: bytes)
+        if growth == 0 { return }
+        memory.add(growth)
+        identity.group.retainedEventBytes.add(growth, ordering: .relaxed)
     }
 
     /// Ends a response for which there is no memory.
@@ -330,6 +343,7 @@ extension CallTable {
         let bytesMax = identity.share.wantedBytesMax.load(ordering: .relaxed)
         if bytesMax == .max { return }
         releaseLargeEvents(isMemoryShort: true)
+        watches.releaseRetainedEvents(downTo: bytesMax, &self)
         if memory.bytesHeld > bytesMax { closeSlow(except: nil, downTo: bytesMax) }
         // If this fails, another thread wants more memory and will wake us.
         _ = identity.share.wantedBytesMax.compareExchange(

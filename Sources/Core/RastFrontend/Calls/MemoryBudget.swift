@@ -24,6 +24,9 @@ struct MemoryBudget {
     /// The most that waiting events count. A larger revision must leave memory to send it.
     var backlogBytesMax: Int { bytesMax / 4 }
 
+    /// Events beyond the history are retained only while all connections together hold at most this much.
+    var retainingBytesMax: Int { bytesMax / 4 * 3 }
+
     /// The most streams of HTTP/2 on all connections together.
     var streamsMax: Int { bytesMax / HTTP2Stream.overheadBytes }
 

@@ -1,4 +1,5 @@
 // The messages of `GET /watch`: events, progress, and the current keys (http-api.md §3).
+internal import RaftCore
 internal import RastAPI
 internal import RastJSON
 internal import RastKeyValue
@@ -18,16 +19,20 @@ final class RestWatch: RestHandler, EventReceiver {
     /// Asks where the watch begins. Every node serves watches from its own history.
     static func begin(_ call: borrowing CallContext) {
         guard let start = call.request.watch?.start, call.changes.mayWait(on: .healthy) else { return }
-        let local = ReadGuarantee.local(atLeast: Revision(0))
+        // A node that is cut off must not send the first of the progress events that a client relies on.
+        let isConfirmed = call.request.watch?.progressMilliseconds != nil
+        let guarantee = isConfirmed ? ReadGuarantee.current : .local(atLeast: Revision(0))
         switch start {
         // Without events that were acknowledged before the request.
         case .now: call.ask(.read(.watch(after: nil), .current))
         case .currentKeys: call.ask(.read(.currentState, .current))
-        case .after(let event): call.ask(.read(.watch(after: event), local))
+        case .after(let event): call.ask(.read(.watch(after: event), guarantee))
         case .resume(let event):
             // If this node has no such event, it may be behind, or the event is of another cluster.
             let isKnown = event <= .end(of: call.service.revision)
-            call.ask(.read(.resumedWatch(after: event), isKnown ? local : .current))
+            // Without a leader, `resumedWatch` would settle for a store that has the event.
+            let query = isKnown && isConfirmed ? ReadQuery.watch(after: event) : .resumedWatch(after: event)
+            call.ask(.read(query, isKnown ? guarantee : .current))
         }
     }
 
@@ -61,7 +66,7 @@ final class RestWatch: RestHandler, EventReceiver {
         call.handler = watch
         call.stream.releaseRequest()
         guard let store else {
-            watch.send(call) { request.form.appendProgress(cursor, isOpening: true, to: &$0) }
+            watch.sendProgress(cursor, isOpening: true, call)
             return watch.subscribe(call)
         }
         watch.send(call) { request.form.appendRetry(to: &$0) }
@@ -84,7 +89,7 @@ final class RestWatch: RestHandler, EventReceiver {
     private func subscribe(_ call: borrowing CallContext) {
         let delivery = EventDelivery(receiver: self, coding: request.form, grouping: .any)
         subscription = call.changes.subscribe(to: request.keys, after: start, delivery)
-        call.changes.listen(until: call.now + FrontendTimes.watchProgress)
+        call.changes.listen(until: call.now + progressInterval)
     }
 
     private func send(_ call: borrowing CallContext, _ write: (inout [UInt8]) -> Void) {
@@ -99,11 +104,9 @@ final class RestWatch: RestHandler, EventReceiver {
             guard call.service.historyFloor <= start.revision else {
                 return fellBehind(after: .end(of: Revision(0)), call)
             }
-            send(call) { request.form.appendProgress(start, isOpening: false, to: &$0) }
+            sendProgress(start, call)
             subscribe(call)
-        case .timeIsOver:
-            sendProgress(call)
-            call.changes.listen(until: call.now + FrontendTimes.watchProgress)
+        case .timeIsOver: sendRegularProgress(call)
         // The client may be gone: an early progress event tells.
         case .clientEnded: call.changes.listen(until: call.now + FrontendTimes.halfClosedProgress)
         // So the client resumes at a revision that other nodes still have.
@@ -112,13 +115,34 @@ final class RestWatch: RestHandler, EventReceiver {
         }
     }
 
-    private func sendProgress(_ call: borrowing CallContext) {
+    private var progressInterval: Interval {
+        request.progressMilliseconds.map { .milliseconds($0) } ?? FrontendTimes.watchProgress
+    }
+
+    /// A client that has asked for progress events takes silence as the sign to use another node.
+    private func sendRegularProgress(_ call: borrowing CallContext) {
+        var pause = progressInterval
+        if request.progressMilliseconds == nil {
+            sendProgress(call)
+        } else if !call.service.isCurrent(at: Instant(nanoseconds: call.now)) || !sendProgress(call) {
+            pause = FrontendTimes.progressRetry
+        }
+        call.changes.listen(until: call.now + pause)
+    }
+
+    /// Returns false, and sends nothing, while the client is behind.
+    @discardableResult
+    private func sendProgress(_ call: borrowing CallContext) -> Bool {
         guard !call.stream.hasUnsentBytes, let subscription,
             let position = call.changes.position(of: subscription)
-        else {
-            return
-        }
-        send(call) { request.form.appendProgress(position, isOpening: false, to: &$0) }
+        else { return false }
+        sendProgress(position, call)
+        return true
+    }
+
+    private func sendProgress(_ position: EventID, isOpening: Bool = false, _ call: borrowing CallContext) {
+        let interval = request.progressMilliseconds
+        send(call) { request.form.appendProgress(position, isOpening: isOpening, every: interval, to: &$0) }
     }
 
     func send(_ portion: EventPortion, through position: EventID, _ call: borrowing CallContext) {

@@ -27,6 +27,8 @@ final class EventMemory {
     fileprivate var eventBytes = 0
     /// The sum of ``Subscription/copiedBytes``.
     var copiedBytes = 0
+    /// The sum of ``RetainedEvents/bytes``. It is no part of ``bytes``, and has its own limit.
+    var retainedBytes = 0
     /// This frontend's part of ``MemoryBudget/backlogBytesMax``.
     var shareBytes = Int.max
 

@@ -26,7 +26,7 @@ struct HistoryScan {
     /// The work of an iteration: the events that are looked at, and more for those that are found.
     private static let effortMax = 16_384
     /// A backlog is full at the end of the revision that reaches this size.
-    private static let backlogBytesMax = 48 << 10
+    static let backlogBytesMax = 48 << 10
 
     init(_ memory: EventMemory) { self.memory = memory }
 

@@ -114,6 +114,7 @@ struct LiveFeed {
         var matched: MatchedEvent?
         event.record.withKey { key in
             index.forEachTopic(of: key) { topic in
+                for list in topic.retained { list.append(event) }
                 if topic.live.all.isEmpty { return }
                 let shared = matched ?? MatchedEvent(event, countedIn: memory)
                 matched = shared

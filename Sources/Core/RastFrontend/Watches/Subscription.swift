@@ -71,8 +71,15 @@ final class Subscription {
     var cursor: EventID
     /// While it is live: the position of its next event in its topic.
     var position = 0
-    /// Unsent events. They are whole revisions, except that the first may be sent in part.
+    /// Unsent events. The first revision may be sent in part.
     var backlog: ArraySlice<MatchedEvent> = []
+    /// Whether the last revision of the backlog continues in ``retained``.
+    var isBacklogCut = false
+    /// The list that has its events after the cursor, and its index among the readers of that list.
+    var retained: RetainedEvents?
+    var readerIndex = 0
+    /// Set while the backlog is a revision that other readers may need too.
+    var sharedRevision: RetainedEvents.SharedRevision?
     /// The size of the events that were added while the backlog was not empty, or in the present scan.
     var backlogBytes = 0
     /// The memory of the backlog's array, unless other subscribers share that.
@@ -108,6 +115,7 @@ final class Subscription {
 
     func clearBacklog(in memory: EventMemory) {
         backlog = []
+        (isBacklogCut, sharedRevision) = (false, nil)
         if copiedBytes > 0 { countCopy(ofEvents: 0, in: memory) }
     }
 
@@ -159,7 +167,8 @@ final class Subscription {
     }
 
     private func portion(upTo end: Int, isMessage: Bool, isLarge: Bool) -> EventPortion {
-        let isEnd = end == backlog.endIndex || backlog[end].event.revision != backlog[end - 1].event.revision
+        let isEnd =
+            end == backlog.endIndex ? !isBacklogCut : backlog[end].id.revision != backlog[end - 1].id.revision
         return EventPortion(
             backlog[..<end], endsRevision: isEnd, isMessage: isMessage, isLarge: isLarge)
     }

@@ -8,6 +8,8 @@ final class Topic {
     /// The subscribers that get new events, and those that take part in the present scan of the history.
     var live = SubscriptionSet()
     var scanning = SubscriptionSet()
+    /// The events for subscribers that have fallen behind: one list for each selection.
+    var retained: [RetainedEvents] = []
     /// The new events that not all live subscribers have taken, and the number of those before them.
     private(set) var events: [MatchedEvent] = []
     private(set) var takenCount = 0

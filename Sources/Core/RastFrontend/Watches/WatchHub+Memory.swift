@@ -18,13 +18,13 @@ extension WatchHub {
     /// Drops a backlog that waits for its client or for memory, if the history has its events.
     ///
     /// Subscribers that catch up at different times share no events. Each could hold a large revision.
-    func dropBacklogIfMemoryIsShort(_ subscription: Subscription, _ calls: borrowing CallTable) {
+    func dropBacklogIfMemoryIsShort(_ subscription: Subscription, _ calls: inout CallTable) {
         let id = subscription.waiter.id
         guard feed.memory.bytes > feed.memory.shareBytes, subscription.mode == .behind,
             calls[id].sink.blockedSince != nil || calls[id].memory.bytesAwaited != nil,
             subscription.sentPosition(served: feed.served) >= .end(of: calls.service.historyFloor)
         else { return }
-        dropBacklog(subscription)
+        dropBacklog(subscription, &calls)
     }
 
     private func expireBacklogs(_ calls: inout CallTable) {
@@ -35,16 +35,17 @@ extension WatchHub {
             guard subscription.isStalled, !subscription.backlog.isEmpty, calls.isOpen(id) else { continue }
             let blockedSince = calls[id].sink.blockedSince ?? calls.now
             if blockedSince + backlogTime <= calls.now || calls[id].memory.bytesAwaited != nil {
-                dropBacklog(subscription)
+                dropBacklog(subscription, &calls)
             } else {
                 stall(subscription, at: calls.now)
             }
         }
     }
 
-    private func dropBacklog(_ subscription: Subscription) {
-        endLive(subscription)
+    private func dropBacklog(_ subscription: Subscription, _ calls: inout CallTable) {
+        fallBehind(subscription, &calls)
         subscription.cursor = subscription.sentPosition(served: feed.served)
+        subscription.retained?.takeBacklog(of: subscription)
         subscription.clearBacklog(in: feed.memory)
     }
 }

@@ -11,12 +11,14 @@ extension WatchHub {
     /// While its call takes nothing, a subscriber stays live for this many further bytes. Afterwards it
     /// continues from the history.
     private static let backlogBytesMax = 256 << 10
+    /// A call takes this many backlogs from retained events in one iteration.
+    private static let retainedBacklogsMax = 4
 
     /// Sends the new events, and ends the streams that must end. It is called once in each iteration.
     func serve(_ calls: inout CallTable) {
         health.follow(calls.service, at: calls.now, electionTimeout: calls.settings.electionTimeout)
-        guard waiterCount > 0 || feed.hasTurns || !expiring.isEmpty || calls.memory.backlogBytes > 0
-        else { return }
+        let holdsMemory = calls.memory.backlogBytes > 0 || !retention.isEmpty
+        guard waiterCount > 0 || feed.hasTurns || !expiring.isEmpty || holdsMemory else { return }
         feed.memory.shareBytes = calls.shares.backlogBytesMax / max(1, calls.identity.group.shares.count - 1)
         endUnserved(&calls)
         feed.match(index)
@@ -26,6 +28,7 @@ extension WatchHub {
         if calls.phase.isStopping { endServed(&calls) }
         lastPortion = nil
         calls.countBacklogs(min(feed.memory.bytes, feed.memory.shareBytes))
+        reviewRetention(&calls)
     }
 
     // Turns -----------------------------------------------------------------------------------------------
@@ -72,10 +75,10 @@ extension WatchHub {
         guard subscription.mode == .live, subscription.position < subscription.topic.end else { return }
         let waiter = subscription.waiter
         guard takeNewEvents(subscription) else {
-            endLive(subscription)
+            fallBehind(subscription, &calls)
             return continueLater(subscription, &calls)
         }
-        if subscription.backlogBytes > Self.backlogBytesMax { endLive(subscription) }
+        if subscription.backlogBytes > Self.backlogBytesMax { fallBehind(subscription, &calls) }
         guard !subscription.backlog.isEmpty, !subscription.isStalled, calls.isOpen(waiter.id) else { return }
         // The stalled ones come first. Otherwise small events could keep a large one waiting for ever.
         if !waiter.stalled.isEmpty || !sendBacklog(subscription, &calls) {
@@ -238,12 +241,23 @@ extension WatchHub {
         let awaited = waiter.awaitedPortion.take()
         defer { withExtendedLifetime(awaited) {} }
         guard !waiter.stalled.isEmpty, calls.service.endOfStreams?.lacksOnlyLeader != false else { return }
+        var backlogsLeft = Self.retainedBacklogsMax
         while let subscription = waiter.stalled.popFirst() {
             subscription.isStalled = false
+            if subscription.backlog.isEmpty, let list = retainedEvents(for: subscription, calls.service) {
+                guard backlogsLeft > 0 else {
+                    stall(subscription, at: calls.now, isNext: true)
+                    calls.makeRunnable(waiter.id)
+                    break
+                }
+                backlogsLeft -= 1
+                list.fillBacklog(of: subscription, served: feed.served)
+                if subscription.cursor >= .end(of: feed.served) { beginLive(subscription) }
+            }
             let count = subscription.backlog.count
             guard sendBacklog(subscription, &calls) else {
                 stall(subscription, at: calls.now, isNext: subscription.backlog.count == count)
-                dropBacklogIfMemoryIsShort(subscription, calls)
+                dropBacklogIfMemoryIsShort(subscription, &calls)
                 break
             }
             guard subscription.mode == .behind else { continue }
@@ -252,7 +266,11 @@ extension WatchHub {
                 stall(subscription, at: calls.now)
                 break
             }
-            scan.add(subscription)
+            if retainedEvents(for: subscription, calls.service) == nil {
+                scan.add(subscription)
+            } else {
+                stall(subscription, at: calls.now)
+            }
         }
         if !calls[waiter.id].sink.isEmpty, calls[waiter.id].sink.blockedSince == nil {
             _ = flushInTurn(waiter.id, &calls)

@@ -9,7 +9,8 @@ internal import RastService
 /// One write can concern thousands of clients, and some of them read slowly or not at all. Each client must
 /// get its events in order and without a gap, or learn that it has missed some. Yet sending must not delay
 /// writes, and unsent events must not exhaust the memory. So the hub keeps events only for clients that keep
-/// up. For any other client it keeps a position, and reads the events again from the store's history.
+/// up. For any other client it keeps a position, and reads the events again from the store's history. While
+/// there is memory, ``RetainedEvents`` extend the history for clients that fall behind but keep reading.
 ///
 /// A *waiter* is a call that waits for changes. It has one *subscription*, also called a subscriber, for each
 /// key or range that it watches. Subscriptions to the same range share a *topic*. The *backlog* of a
@@ -23,7 +24,7 @@ internal import RastService
 ///   feed defines *round*, *turn* and *slice*.
 /// - A subscription that is *behind* gets them from the ``HistoryScan``, and becomes live when it reaches the
 ///   feed. It is *overtaken* if the history has dropped events after its cursor. It then continues only if
-///   the store's `Versions` prove that none of them was for its keys.
+///   these events are retained, or if the store's `Versions` prove that none of them was for its keys.
 ///
 /// The hub writes a backlog to its call in *portions*: runs of events that are encoded and sent together. A
 /// subscription is *stalled* while it waits to continue, usually because its call takes no further portion.
@@ -40,6 +41,7 @@ final class WatchHub {
     var index = TopicIndex()
     var feed = LiveFeed()
     var scan: HistoryScan
+    var retention = EventRetention()
     /// The subscriptions that the history has overtaken, oldest first. Some may have ended.
     private var overtaken: Deque<Subscription> = []
     /// The number of subscriptions.
@@ -69,7 +71,7 @@ final class WatchHub {
 
     var wakeAt: UInt64 {
         let expiry = expiring.first.map { $0.since + backlogTime } ?? .max
-        return min(feed.serveAt, expiry, waiterCount > 0 ? health.wakeAt : .max)
+        return min(feed.serveAt, expiry, retention.wakeAt, waiterCount > 0 ? health.wakeAt : .max)
     }
 
     /// Whether events wait that only the history has.
@@ -120,11 +122,12 @@ final class WatchHub {
     }
 
     func beginLive(_ subscription: Subscription) {
+        subscription.retained?.remove(subscription)
         (subscription.mode, subscription.position) = (.live, subscription.topic.end)
         subscription.topic.live.insert(subscription)
     }
 
-    /// A live subscriber falls behind, and keeps its backlog.
+    /// A subscriber stops taking events from the feed, and keeps its backlog.
     func endLive(_ subscription: Subscription) {
         guard subscription.mode == .live else { return }
         subscription.cursor = subscription.takenPosition(served: feed.served)
@@ -135,7 +138,7 @@ final class WatchHub {
     /// A live subscriber falls behind after the events that its topic has ready.
     func continueFromHistory(_ subscription: Subscription, _ calls: inout CallTable) {
         _ = takeNewEvents(subscription)
-        endLive(subscription)
+        fallBehind(subscription, &calls)
         continueLater(subscription, &calls)
     }
 
@@ -158,6 +161,7 @@ final class WatchHub {
             for subscription in waiters.flatMap(\.subscriptions) where subscription.mode == .live {
                 continueFromHistory(subscription, &calls)
             }
+            endRetention()
             feed.skip(to: revision)
         }
         if let store { reviewOvertaken(in: store, &calls) }
@@ -169,7 +173,8 @@ final class WatchHub {
                 continueLater(subscription, &calls)
             }
         }
-        for subscription in lost {
+        for subscription in lost where subscription.retained != nil { continueLater(subscription, &calls) }
+        for subscription in lost where subscription.retained == nil {
             guard subscription.delivery?.endsBehindHistory == false else {
                 lose(subscription, &calls)
                 continue
@@ -207,6 +212,7 @@ final class WatchHub {
         if subscription.mode == .ended { return }
         endLive(subscription)
         scan.remove(subscription)
+        subscription.retained?.remove(subscription)
         (subscription.mode, subscription.delivery) = (.ended, nil)
         subscription.clearBacklog(in: feed.memory)
         index.leave(subscription.topic)

@@ -61,6 +61,16 @@ public struct Event: Sendable {
     public var index: UInt32 { positionAndKind &>> 2 }
     public var kind: Kind { Kind(rawValue: UInt8(truncatingIfNeeded: positionAndKind & 3)) ?? .put }
     public var id: EventID { EventID(revision, index: index) }
+
+    /// The memory of the records that it keeps alive.
+    public var recordMemoryBytes: Int { record.memoryBytes + (previous?.memoryBytes ?? 0) }
+
+    /// The same event, which does not keep the replaced record alive.
+    public var withoutPrevious: Event {
+        var event = self
+        event.previous = nil
+        return event
+    }
 }
 
 extension [Event] {

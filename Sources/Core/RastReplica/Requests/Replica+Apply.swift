@@ -20,6 +20,8 @@ public struct ApplyProgress: Sendable {
     var committed = LogIndex.zero
     /// The last purge, until the journal learns of it.
     var purge: LogIndex?
+    /// The number of purges since the node has started.
+    public fileprivate(set) var purgeCount = 0
     var effortLeft = Self.effortMax
     /// The memory that entries may still take. The entry that exceeds it is still applied (rule 51).
     public var memoryLeft = Int.max
@@ -107,7 +109,9 @@ extension Replica {
     mutating func notePurge(at index: LogIndex) {
         var isPurge = false
         _ = cache.withCommand(at: index) { isPurge = Command.isPurge($0) }
-        if isPurge { progress.purge = index }
+        guard isPurge else { return }
+        progress.purge = index
+        progress.purgeCount += 1
     }
 
     /// Returns true once after a purge, when the disk has all entries up to it (rule 33).

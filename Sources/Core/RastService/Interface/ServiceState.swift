@@ -33,6 +33,8 @@ public struct ServiceState: Sendable {
     /// The revision before which a client of etcd's API has compacted the history; 0 if none has.
     public internal(set) var lastCompaction = Revision(0)
     public var isCompacted: Bool { lastCompaction > .empty }
+    /// The number of purges since the node has started.
+    public internal(set) var purgeCount = 0
     /// For the remaining lives of keys.
     public internal(set) var clusterTime = ClusterTime.zero
     /// The reason why no watch and no long poll goes on at this node (rule 37); nil if they do.
@@ -57,8 +59,14 @@ public struct ServiceState: Sendable {
     public internal(set) var logBatches: UInt64 = 0
 
     var doubtsMembers = true
+    /// The last review of the node's health vouches for its store until then.
+    var currentUntil = Instant(nanoseconds: 0)
 
     public var hasLeader: Bool { isLeader || otherLeader != nil }
+
+    /// Whether the store follows the cluster's writes (rule 37). This expires, because an I/O thread keeps
+    /// its copy of the state while the main thread hangs.
+    public func isCurrent(at now: Instant) -> Bool { hasLeader && now < currentUntil }
 
     /// Set while this node's store and members may be those of another cluster than its clients mean (rule
     /// 35).

@@ -330,9 +330,9 @@ final class PromiseChecker {
     }
 
     /// A request without the network's delay, whose connection ends with its response.
-    func open(_ path: String, at machine: Machine) -> MemoryPipe {
+    func open(_ path: String, _ fields: String = "", at machine: Machine) -> MemoryPipe {
         let pipe = MemoryPipe()
-        pipe.unread = Array("GET \(path) HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n".utf8)
+        pipe.unread = Array("GET \(path) HTTP/1.1\r\nHost: node\r\n\(fields)Connection: close\r\n\r\n".utf8)
         machine.iterate { pipe.notify(&$0.frontend) }
         return pipe
     }

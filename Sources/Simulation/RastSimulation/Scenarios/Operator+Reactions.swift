@@ -26,12 +26,14 @@ extension Operator {
         checkEvents()
         // Longer message delays would hide the pauses between events.
         if world.latency < 700_000 { then { [self] in checkCrowdedStream() } }
+        if happens(300_000) { then { [self] in checkSlowWatchers() } }
         if plan.faults.contains(.leaderSuspected) { then { [self] in misleadFollowers() } }
         if plan.faults.contains(.processKilled) { then { [self] in killLeader() } }
         if plan.faults.contains(.partitioned) {
             // A node that has just started trusts no heartbeat, and so shares no read (rule 31).
             wait(1_000...1_100)
             then { [self] in checkWatchBurst() }
+            if happens(300_000) { then { [self] in checkRequestedProgress() } }
         }
         then { [self] in network.proxyErrors = proxyErrors }
     }

@@ -251,7 +251,7 @@ async def a_quiet_view_stays_current_and_a_slow_follower_skips_to_the_latest_sta
         for number in range(50):
             revision = await client.put(name, str(number))
         await until(lambda: view.revision >= revision)
-        # Nodes send progress events less often than a view needs a confirmation.
+        # Only the progress events confirm the view in this time.
         deadline = time.monotonic() + 7
         await until(lambda: view.is_stale or time.monotonic() > deadline)
         check.assertFalse(view.is_stale)

@@ -199,14 +199,14 @@ struct RetryTests {
         #expect(try await patient.put("a", "") == 5)
     }
 
-    @Test("a cancelled watch does not wait for the probe of a silent node")
-    func cancelledProbe() async throws {
-        let server = try ScriptedServer(.sendAndHang(streamHead), .sendAndHang(""))
+    @Test("a cancelled watch does not wait for a silent node")
+    func cancelledWatch() async throws {
+        let server = try ScriptedServer(.sendAndHang(streamHead))
         let watch = try await client(of: server.url, timeout: failoverTimeout).watch(
             key: "a", from: .snapshot)
         let task = Task { try await watch.first { _ in true } }
-        try await eventually { server.requests.all.count >= 2 }
-        // The probe ends after 15 s.
+        try await eventually { server.requests.all.count >= 1 }
+        // The watch would leave the node after 20 s.
         let deadline = ContinuousClock.now + .seconds(14)
         task.cancel()
         await #expect(throws: CancellationError.self) { try await task.value }
@@ -253,17 +253,18 @@ struct RetryTests {
         #expect(keys == [["b"], ["c"]])
     }
 
-    @Test("a watch leaves a node that has lost its leader")
+    @Test("a watch leaves a node whose progress events stop, and sends it no other request")
     func isolatedNode() async throws {
-        let isolated = try ScriptedServer {
-            $1.contains("/readyz") ? .response(503) : .sendAndHang(streamHead)
-        }
+        let progress = #"{"event":"progress","id":"1","revision":1,"intervalMs":2000}"# + "\n"
+        let isolated = try ScriptedServer(.sendAndHang(streamHead + progress))
         let healthy = try ScriptedServer(.sendAndHang(streamHead + event("delete", "2", key: "a")))
         let client = try client(of: isolated.url, healthy.url, timeout: failoverTimeout)
+        let deadline = ContinuousClock.now + .seconds(20)
         #expect(
             try await client.watch(key: "a", from: .after(revision: 1)).contains(
                 .delete(key: "a", revision: 2)))
-        #expect(isolated.requests.all.count == 2)
+        #expect(isolated.fields("Rast-Progress") == ["2s"])
+        #expect(ContinuousClock.now < deadline)
     }
 
     @Test("mutated responses give values or errors, never a trap")

@@ -26,15 +26,26 @@ async function follow() {
 async function readWatch(own) {
   const answer = await fetch(`watch?${new URLSearchParams({ key: own.key })}`, {
     signal: own.signal, cache: 'no-store',
-    headers: { Accept: 'application/x-ndjson', 'Last-Event-ID': String(open.seen), ...commonHeaders() },
+    headers: {
+      Accept: 'application/x-ndjson', 'Last-Event-ID': String(open.seen), 'Rast-Progress': '2s', ...commonHeaders(),
+    },
   });
   // The node no longer has these events, or they are of another cluster.
   if (answer.status === 410) { keepDraft(); leastRevision = 0; openKey(own.key); return false; }
   if (answer.status !== 200 || !(answer.headers.get('Content-Type') || '').includes('ndjson')) return false;
   let isServed = false;
-  for await (const lines of linesIn(answer.body)) {
+  let silenceMs = 20000;
+  let timer = 0;
+  const silence = new AbortController();
+  for await (const lines of linesIn(answer.body.pipeThrough(new TransformStream(), { signal: silence.signal }))) {
     if (own.signal.aborted) break;
-    for (const line of lines) take(JSON.parse(line));
+    for (const event of lines.map(line => JSON.parse(line))) {
+      if (event.intervalMs) silenceMs = 2 * event.intervalMs;
+      take(event);
+    }
+    // Behind a load balancer, other requests can succeed while this stream's node is frozen.
+    clearTimeout(timer);
+    timer = setTimeout(() => silence.abort(), silenceMs);
     isServed ||= lines.length > 0;
   }
   return isServed;

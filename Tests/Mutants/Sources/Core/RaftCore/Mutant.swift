@@ -447,6 +447,14 @@ public enum Mutant: String, CaseIterable, Sendable {
     case quietWatchCanceled
     /// A watch behind the history continues, although it has missed an event (rule 24).
     case droppedEventSkipped
+    /// A watcher that keeps reading retains no events beyond the history (rule 24).
+    case slowWatcherOvertaken
+    /// The retained events lack those of a backlog that was dropped (rule 24).
+    case droppedBacklogNotRetained
+    /// A node without a leader sends the progress events that a client relies on (rule 24).
+    case cutOffNodeReportsProgress
+    /// A watch that asks for progress events begins without a read index (rule 24).
+    case cutOffNodeBeginsWatch
     /// Live watches get their events only from the history, which a purge has shortened by then (rule 24).
     case purgeOvertakesWatches
     /// Each event gives all watches a turn (rule 24).

@@ -1121,8 +1121,8 @@ paths:
         An endless stream of all changes of one key, of all keys with a prefix, or of all keys. It is available on every
         node. The events of one revision are sent together. After a broken connection, `Last-Event-ID` or `since`
         continues the stream exactly after the last event, on any node. The first event is `progress`, which is repeated
-        every 15 s. With `initial`, the current keys are sent before it. If the client is too slow, the last event is
-        `lagging`.
+        every 15 s by default. With `initial`, the current keys are sent before it. If the client is too slow, the last
+        event is `lagging`.
 
         An `EventSource` never reconnects after an error status. So if `Accept` includes `text/event-stream`, the errors
         `429`, `503` and `504` are a `200` with a stream that ends after `retry: 1000` and a comment with the error.
@@ -1147,6 +1147,12 @@ paths:
             The last received event. It takes precedence over `since` and `initial`, except for `0` with `initial`.
             Browsers send it automatically.
           schema: { $ref: '#/components/schemas/EventID' }
+        - name: Rast-Progress
+          in: header
+          description: >-
+            The interval of `progress` events, from `1s` to `15s`. The watch then begins with a linearizable read, and
+            gets these events only while the node is current. Reconnect after two intervals of silence.
+          schema: { type: string, pattern: '^[0-9]+(ms|s)$' }
         - $ref: '#/components/parameters/Timeout'
       responses:
         '200':
@@ -2639,6 +2645,7 @@ components:
         keyBase64: { type: string, description: 'The exact key, if a client of etcd has written one that is not UTF-8.' }
         by: { $ref: '#/components/schemas/Writer' }
         previous: { $ref: '#/components/schemas/Entry' }
+        intervalMs: { description: '`progress`: the interval that `Rast-Progress` has asked for.', type: integer, format: int64, minimum: 1000, maximum: 15000 }
         oldest: { description: '`lagging`: the oldest valid `since`.', $ref: '#/components/schemas/Revision' }
     Time: { type: string, format: date-time, description: 'A second of the leader''s clock (RFC 3339). In a request, it may have a fraction.' }
     Moment:

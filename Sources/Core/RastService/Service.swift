@@ -96,6 +96,7 @@ public struct Service: ~Copyable {
         if let next = replica.nextDeadline { moment = min(moment, next) }
         if let next = forwards.wakeAt { moment = min(moment, next) }
         if let next = queue.wakeAt { moment = min(moment, next) }
+        if let next = undos.wakeAt(after: now) { moment = min(moment, next) }
         if let next = journal.wakeAt { moment = min(moment, next) }
         if copies.isPolling { moment = min(moment, now + CopyRecord.pollInterval) }
         if let transfer { moment = min(moment, transfer.deadline) }

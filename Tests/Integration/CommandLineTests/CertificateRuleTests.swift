@@ -56,7 +56,8 @@ extension CLI {
             let urls = try Ports.free(4).map { "https://127.0.0.1:\($0)" }
             func node(_ number: Int, _ options: String) -> String {
                 let place = urls[number].dropFirst("https://".count)
-                return "rast serve --data d\(number) --listen \(place) \(peer("n1")) \(options)"
+                return "rast serve --data d\(number) --listen \(place) \(peer("n1")) \(options) "
+                    + "--advertise-peer \(urls[number])"
             }
             let foreign = try ca.issue(
                 .node(hosts: ["127.0.0.2"]), name: "web", validity: Certificate.validity(days: 9))
@@ -68,7 +69,7 @@ extension CLI {
             shell.profile += " RAST_TOKEN=$(cat token)"
             let refusal = "a certificate alone does not admit"
             try shell.start(node(1, "--join \(urls[0])"), until: refusal)
-            try shell.start(node(2, "--id 3 \(peers) --advertise-peer \(urls[2])"), until: refusal)
+            try shell.start(node(2, "--id 3 \(peers)"), until: refusal)
             try shell.run("rast members add 9 --url \(urls[3])")
             // Another host cannot take the id that is reserved for this one.
             try shell.start(

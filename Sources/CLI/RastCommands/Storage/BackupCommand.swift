@@ -25,7 +25,7 @@ struct BackupCommand: ParsableCommand {
               rast backup --verify backup.gz                works offline
               rast backup backup.gz --endpoints http://10.0.0.1:8001,http://10.0.0.2:8001
               rast backup backup.gz --consistency local     from any node; may be stale
-              rast backup - | ssh backups 'cat > rast.gz'   fails if incomplete
+              rast backup - >b.part && mv b.part b.gz       fails if incomplete
               zcat backup.gz | jq -r 'select(.key) | .key'
 
             EXIT STATUS: 0 success, 1 request rejected or backup incomplete, 2 invalid usage, 3 cluster \

@@ -15,7 +15,7 @@ public struct Replica: Sendable {
     public internal(set) var applied: LogIndex
     public internal(set) var raft: Raft
     var cache: LogCache
-    /// The memory that neither the store nor its copies take. The log cache and trials of writes may use it.
+    /// The memory that neither the store nor its copies take. Trials of writes may use it.
     public var spareBytes = Int.max >> 1
     var waiting = Waiting()
     var effects: [Effect] = []
@@ -208,8 +208,8 @@ public struct Replica: Sendable {
         }
         waiting.unpark(applied: applied) { effects.append(.readable($0)) }
         waiting.release(through: store.revision, applied: applied) { effects.append(.readable($0)) }
-        // The cache gives way down to a quarter of its limit.
-        let cacheBytesMax = min(settings.cacheBytesMax, settings.cacheBytesMax / 4 + spareBytes)
+        // The cache could not use the small gaps that a released copy leaves, so it gives way in advance.
+        let cacheBytesMax = settings.cacheBytesMax / (spareBytes < store.memoryBytes ? 2 : 1)
         cache.trim(to: cacheBytesMax, keepingAfter: min(raft.durable, applied))
         noteLongEntries()
         progress.effortLeft = ApplyProgress.effortMax

@@ -8,7 +8,7 @@ internal import RastWire
 
 /// The memory for a node's data. The default has no limit.
 public struct MemorySettings: Hashable, Sendable {
-    /// For the store with its history and versions, for its copies, and for most of the log cache.
+    /// For the store with its history and versions, and for its copies.
     public var dataBytes = 1 << 60
     /// Copies always get this much, so that a store beyond its plan can still be written to a snapshot.
     public var copyBytesMin = 0

@@ -94,8 +94,8 @@ public struct MemoryPlan: Hashable, Sendable {
         versionBufferBytes = Versions.bufferBytes(beside: versionBytes)
         let besideStore = history.memoryBytes + versionBytes + versionBufferBytes + replyBytes
         earlierStoreBytes = max(oneCopy - besideStore, memory / 16, 1 << 20)
-        // The log cache gives way to the data, except for a quarter of it.
-        dataBytes = max(0, (left + logCacheBytes / 4 * 3) / Self.allocatedTenths * 10)
+        // Half of the log cache gives way to the data.
+        dataBytes = max(0, (left + logCacheBytes / 2) / Self.allocatedTenths * 10)
         copyBytes = max(memory / 16, 1 << 20)
         let affordable = min(dataBytes - copyBytes - besideStore, memory / 10 * Self.storeTenthsMax)
         storeBytes = max(affordable, earlierStoreBytes)

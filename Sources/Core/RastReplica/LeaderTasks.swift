@@ -18,6 +18,7 @@ struct LeaderTasks: Sendable {
     var memberChanges = MemberChanges()
     var stopPermits = StopPermits()
     var hashCheck = StateHashCheck()
+    var pausedEntries: PausedEntries?
     /// Deadlines of leases, once the leader has applied its first entry.
     var leaseClock: LeaseClock?
     var leaseEnds = ProposedLeaseEnds()

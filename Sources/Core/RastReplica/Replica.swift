@@ -54,6 +54,8 @@ public struct Replica: Sendable {
     public var gauges = NodeGauges()
     var verifier: StateVerifier
     public internal(set) var stateIntegrity = StateIntegrity.trusted
+    /// Whether ``store`` only stands in for one that was freed. See ``releaseStore(for:)``.
+    public internal(set) var isStoreReleased = false
     var bootstrap: Bootstrap
     var isStarted = false
     var departure = Departure()

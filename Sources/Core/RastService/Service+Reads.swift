@@ -245,7 +245,7 @@ extension Service {
             replica.keepPlace(key, since: arrival)
             reply(.record(replica.store.record(key.span), revision: revision, staleness: nil), to: ticket)
         case .leases, .keepAlives:
-            reply(.leases(replica.store, LeaseTimes(replica.remainingTimes)), to: ticket)
+            reply(.leases(replica.store.withoutPast, LeaseTimes(replica.remainingTimes)), to: ticket)
         }
     }
 

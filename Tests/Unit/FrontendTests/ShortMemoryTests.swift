@@ -116,6 +116,21 @@ struct ShortMemoryTests {
         #expect(reader.pipe.hasNodeEnded)
     }
 
+    @Test("a lease does not expire while its keepalive waits behind entries that wait for memory")
+    func keepalive() throws {
+        try writer.ask("POST /leases", #"{"ttl":"2s","id":"7"}"#)
+        let reader = beginBackup()
+        for number in 0..<Self.keyCount where !node.service.replica.waitsForMemory {
+            _ = try writer.response()
+            writer.send("PUT /kv/k\(number)", Self.value("b"))
+        }
+        let holder = LocalClient(node)
+        holder.send("POST /leases/7/keepalive")
+        node.wait(for: .milliseconds(3_200))
+        #expect(try holder.response()?.status == 200)
+        withExtendedLifetime(reader) {}
+    }
+
     @Test("a backup that is never sent holds no memory")
     func head() throws {
         LocalClient(node).send("HEAD /backup")
@@ -149,12 +164,19 @@ struct ShortMemoryTests {
     func copiedValues() throws {
         let large = String(repeating: "x", count: 1_000_000)
         for number in 0..<12 { try writer.ask("PUT /kv/large\(number)", large) }
-        func renew(_ count: Int) throws -> Int {
+        func renew(_ count: Int, fields: String = "") throws -> Int {
             let steps = (0..<count).map { #"{"expire":{"key":"large\#($0)","ttl":"1h"}}"# }
-            return try writer.ask("POST /txn", #"{"then":[\#(steps.joined(separator: ","))]}"#).status
+            let body = #"{"then":[\#(steps.joined(separator: ","))]}"#
+            return try writer.ask("POST /txn", body, fields: fields).status
         }
         #expect(try renew(12) == 507)
         #expect(try renew(8) == 200)
+        let key = "Idempotency-Key: once\r\n"
+        for dataBytes in [1 << 30, 0] {
+            node.service.settings.memory.dataBytes = dataBytes
+            node.settle()
+            #expect(try renew(12, fields: key) == 200, "a retry gets the stored response")
+        }
     }
 
     @Test("the higher store limit begins with format 11, because older members cannot hold it")

@@ -68,6 +68,7 @@ final class EtcdMaintenanceCall: CallHandler {
         guard case .hashOfKeys(let past) = task, !call.postponeScan() else { return }
         let header = call.header(at: store.revision)
         call.pin?.pastRevision = past
+        call.pin?.holdsPast = true
         call.respondInParts(.read, bytes: 0) { _ in
             do throws(EtcdError) {
                 return Response(message: try header.hashOfKeys(in: store, at: past))

@@ -90,6 +90,15 @@ extension Store {
     /// The cluster time after which the oldest stored reply may be removed; nil if there is none.
     public var nextReplyExpiry: ClusterTime? { storedReplies.nextExpiry }
 
+    /// Whether a write with this key would be answered from a stored reply, or be superseded by one.
+    public func hasSeen(_ idempotencyKey: IdempotencyKey) -> Bool {
+        if storedReplies.reply(for: idempotencyKey.key) != nil { return true }
+        guard let slot = idempotencyKey.slot, let last = storedReplies.sequence(in: slot) else {
+            return false
+        }
+        return slot.sequence <= last
+    }
+
     /// The size of all stored replies, as the leader counts it. It exceeds their memory.
     public var storedReplyBytes: Int { storedReplies.bytes + largeReplyBytes }
 

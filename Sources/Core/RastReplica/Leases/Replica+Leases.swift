@@ -82,8 +82,9 @@ extension Replica {
         leading.leaseClock?.isBehind = false
         let limit = settings.leasesPerIteration
         leading.leaseClock?.load(from: store, limit: limit)
+        let leaseTime = leaseTime()
         guard mayProposeUpkeep, leading.leaseEnds.expiry == nil,
-            let isLeaseDue = leading.leaseClock?.isDue(now)
+            let isLeaseDue = leading.leaseClock?.isDue(leaseTime)
         else { return }
         if now >= leading.placeClock.nextReview { reviewPlaces() }
         let time = clusterTime
@@ -100,7 +101,8 @@ extension Replica {
         // After an entry that revokes a lease, its id may belong to a new one.
         let revoked = leading.leaseEnds.revokedLeases
         let due =
-            isLeaseDue ? leading.leaseClock?.takeDue(now, checks: Self.expiredMax, except: revoked) ?? [] : []
+            isLeaseDue
+            ? leading.leaseClock?.takeDue(leaseTime, checks: Self.expiredMax, except: revoked) ?? [] : []
         guard !due.isEmpty || isKeyDue else { return }
         guard let place = proposeEntry() else {
             for lease in due { leading.leaseClock?.set(lease, until: now) }

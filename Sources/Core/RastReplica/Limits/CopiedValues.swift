@@ -4,14 +4,28 @@ internal import RastKeyValue
 extension Replica {
     /// The memory for records that exist twice until a write is applied. The memory plan leaves at least
     /// as much free as the log cache may take.
-    var workingBytesMax: Int { spareBytes + max(settings.cacheBytesMax, Self.workingBytesMin) }
+    private var workingBytesMax: Int { spareBytes + max(settings.cacheBytesMax, Self.workingBytesMin) }
 
     private static let workingBytesMin = 16 << 20
 
-    /// Whether a write copies so many values that the memory may not hold them, in its trial and in the
-    /// store. The plan has room for one value of any size.
+    /// The memory for the records of the entries that a trial applies first. Those of ordinary writes take at
+    /// most twice the bytes of their entries.
+    var projectionBytesMax: Int { workingBytesMax + 2 * proposalBytes }
+
+    /// The failure of a write that copies more values than the memory holds; nil for any other write.
     @inline(never)
-    func copiesTooMuch(_ transaction: Transaction) -> Bool {
+    mutating func refusal(ofCopiesIn transaction: Transaction, _ key: IdempotencyKey?) -> RequestFailure? {
+        guard raft.role == .leader, copiesTooMuch(transaction) else { return nil }
+        guard let key else { return storeFullFailure }
+        // An earlier attempt may have been admitted when more memory was free.
+        let proposed = storeLimit.project(
+            store, to: raft.log.lastIndex, in: raft.term, from: cache, bytesMax: projectionBytesMax)
+        guard let proposed else { return .overloaded }
+        return proposed.hasSeen(key) ? nil : storeFullFailure
+    }
+
+    /// The values are copied in a trial and in the store. The plan has room for one value of any size.
+    private func copiesTooMuch(_ transaction: Transaction) -> Bool {
         var bytes = (sum: 0, largest: 0)
         transaction.forEachKeyWithCopiedValue { key in
             let size = store.memoryBytes(ofKey: key.span)

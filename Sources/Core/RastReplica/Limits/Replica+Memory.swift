@@ -118,10 +118,9 @@ extension Replica {
             storeLimit.shares.reserve(growth.answerBytes, for: owner, at: index)
             return nil
         }
-        // The records of ordinary writes take at most twice the bytes of their entries.
         let before = storeLimit.project(
             store, to: raft.log.lastIndex, in: raft.term, from: cache,
-            bytesMax: workingBytesMax + 2 * proposalBytes)
+            bytesMax: projectionBytesMax)
         guard let before else { return .overloaded }
         var command: [UInt8] = []
         command.append(commandBy: author) { encode(clusterTime, &$0) }

@@ -83,6 +83,8 @@ extension Replica {
             if !isAwaited { continue }
             answerWaiting(for: next, reply)
         }
+        // A diverged member keeps applying entries while it is repaired, which must not build a second store.
+        if isStoreReleased { store = store.withoutData }
         clusterClock.follow(store.clusterTime, at: now, leads: raft.role == .leader)
         leading.leaseEnds.forgetRevocations(through: applied)
         // A leader measures leases from its first entry on.

@@ -56,8 +56,8 @@ extension Replica {
         if mayBeLarge, ReplayRules(format: logFormat.rawValue).keepsLargeReplies {
             idempotencyKey?.largeBytesMax = storeLimit.largeBytesMax
         }
-        if raft.role == .leader, copiesTooMuch(transaction) {
-            return effects.append(.failed(ticket, storeFullFailure))
+        if let failure = refusal(ofCopiesIn: transaction, idempotencyKey) {
+            return effects.append(.failed(ticket, failure))
         }
         propose(growth, keys: .of(transaction), idempotencyKey, for: ticket, until: deadline) {
             Command.append(transaction, idempotencyKey: idempotencyKey, at: $0, to: &$1)

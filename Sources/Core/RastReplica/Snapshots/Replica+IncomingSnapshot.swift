@@ -154,7 +154,7 @@ extension Replica {
             stopServing(as: stateIntegrity == .trusted ? .released : .diverged)
         }
         effects.append(.release(store))
-        store = store.withoutData
+        (store, isStoreReleased) = (store.withoutData, true)
         return true
     }
 
@@ -227,11 +227,16 @@ extension Replica {
         proposalBytes = max(0, proposalBytes)
     }
 
+    mutating func exchangeStore(for new: Store) {
+        effects.append(.release(store))
+        (store, isStoreReleased) = (new, false)
+        upkeep.abandonRelocation()
+        freezeStoreSize(false)
+    }
+
     private mutating func replaceStore(by opened: OpenedSnapshot) {
         let id = opened.head.last
-        effects.append(.release(store))
-        store = opened.store
-        upkeep.abandonRelocation()
+        exchangeStore(for: opened.store)
         verifier = StateVerifier(checkpoints: StateHashCheckpoints(every: settings.checkpointInterval))
         applied = id.index
         nextSnapshot.coveredEffort = store.effort

@@ -142,9 +142,8 @@ extension Replica {
             verifier.repair = repair
             return
         }
-        effects.append(.release(store))
-        upkeep.abandonRelocation()
-        (store, verifier.checkpoints, stateIntegrity) = (repair.store, repair.checkpoints, .repaired)
+        exchangeStore(for: repair.store)
+        (verifier.checkpoints, stateIntegrity) = (repair.checkpoints, .repaired)
         clusterClock.follow(store.clusterTime, at: now, leads: raft.role == .leader)
         endTransfer(isInstalled: true)
         // A restart would still begin with the diverged snapshot.

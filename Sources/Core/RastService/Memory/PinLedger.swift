@@ -17,7 +17,7 @@ public struct PinLedger {
     private struct PinnedCopy {
         var pin: StorePin
         let revision: Revision
-        /// The memory of the history and the versions when the copy was made.
+        /// The memory of the history, the versions and the stored replies when the copy was made.
         let pastBytes: Int
         /// Writes wait for its holder instead of revoking it. See ``EncodingPace``.
         var isPaced = false
@@ -67,7 +67,8 @@ public struct PinLedger {
     /// Begins to count a copy of the store as it is now.
     public mutating func pin(_ store: borrowing Store) -> StorePin {
         let pin = StorePin(bytesMax: Self.size(of: store))
-        copies.append(PinnedCopy(pin: pin, revision: store.revision, pastBytes: store.pastMemoryBytes))
+        let pastBytes = store.pastMemoryBytes + store.storedReplyMemoryBytes
+        copies.append(PinnedCopy(pin: pin, revision: store.revision, pastBytes: pastBytes))
         return pin
     }
 

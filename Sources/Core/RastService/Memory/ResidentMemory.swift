@@ -28,7 +28,7 @@ extension Service {
     public mutating func noteResident(bytes: Int) {
         guard let limit = settings.memory.processBytes else { return }
         resident.observe(bytes, of: limit)
-        replica.freezeStoreSize(resident.isCritical)
+        replica.freezeStoreSize(resident.isCritical && !replica.isStoreReleased)
     }
 
     var memoryWarning: NodeWarning? {

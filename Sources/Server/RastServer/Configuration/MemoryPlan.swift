@@ -7,6 +7,7 @@ internal import RastJSON
 public import RastKeyValue
 internal import RastReplica
 internal import RastService
+internal import RastSystem
 
 /// The parts of a process's memory.
 ///
@@ -14,7 +15,8 @@ internal import RastService
 public struct MemoryPlan: Hashable, Sendable {
     /// For keys and leases, and for stored responses beyond `replyBytes`.
     public let storeBytes: Int
-    /// The same while the cluster may have members that reserve memory for a complete second copy.
+    /// The same beside a complete second copy, for which members of older releases and embedded nodes need
+    /// memory.
     public let earlierStoreBytes: Int
     /// For the store, its history, versions and stored responses, and the copies of them (rule 51).
     public let dataBytes: Int
@@ -175,7 +177,8 @@ extension NodeConfiguration {
                 """)
         }
         earlierStoreBytesMax = storeBytesMax ?? plan.earlierStoreBytes
-        storeBytesMax = storeBytesMax ?? plan.storeBytes
+        // In another program's heap, a loaded snapshot cannot reuse the memory of the store that it replaces.
+        storeBytesMax = storeBytesMax ?? (MallocHeap.isOwned ? plan.storeBytes : plan.earlierStoreBytes)
         log.info(
             "the store may use \(readable(bytes: storeBytesMax ?? 0)) of memory; the process has \(limit)")
     }

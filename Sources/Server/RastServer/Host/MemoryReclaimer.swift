@@ -14,6 +14,8 @@ struct MemoryReclaimer {
         case shrinking(to: Int)
         /// A thread releases pages, and then reports the resident bytes.
         case releasing(Locked<Int?>)
+        /// The next batch of records is moved once no snapshot or response refers to them.
+        case awaitingCopies
         /// A thread occupies the gaps between the records, and reports the size of the next batch.
         case fillingGaps(Locked<Int?>)
         case relocating
@@ -35,12 +37,14 @@ struct MemoryReclaimer {
     private var retryAt = UInt64.max
     /// The earliest time at which a shortage of memory causes another release.
     private var nextRescue: UInt64 = 0
+    /// It doubles while the shortage lasts.
+    private var rescueInterval = Self.rescueIntervals.lowerBound
 
     /// Without memory to fill the gaps, each relocation merges only some of them.
     private static let relocationsMax = 12
     /// Connections may be the cause of a shortage, and further relocations would not help then.
     private static let rescueRelocations = 2
-    private static let rescueInterval = 10 * second
+    private static let rescueIntervals = 5 * second...600 * second
     /// These margins keep a small store or history from causing a release after each delete.
     private static let storeMarginBytes = 1 << 20
     private static let historyMarginBytes = 8 << 20
@@ -79,6 +83,7 @@ struct MemoryReclaimer {
             let hasLostAQuarter = store + Self.storeMarginBytes < peak.store / 4 * 3
             let hasLostHalfItsHistory = history + Self.historyMarginBytes < peak.history / 2
             let hasShrunk = hasLostAQuarter || hasLostHalfItsHistory
+            if !conditions.isShort { rescueInterval = Self.rescueIntervals.lowerBound }
             let needsRescue = conditions.isShort && now >= nextRescue
             guard hasShrunk || needsRescue || now >= retryAt else {
                 // Steady writes empty only half of the cache at a time, and reuse its memory.
@@ -87,7 +92,10 @@ struct MemoryReclaimer {
                 phase = release(Locked(nil), needed: store + history).map { .releasingCache($0) } ?? .idle
                 return
             }
-            if needsRescue { relocations = min(relocations, Self.relocationsMax - Self.rescueRelocations) }
+            if needsRescue {
+                relocations = min(relocations, Self.relocationsMax - Self.rescueRelocations)
+                rescueInterval = min(2 * rescueInterval, Self.rescueIntervals.upperBound)
+            }
             if hasShrunk { relocations = 0 }
             phase = .shrinking(to: .max)
         case .releasingCache(let result):
@@ -106,17 +114,18 @@ struct MemoryReclaimer {
             // The history shares records with the store, so the larger one is a lower bound.
             let isSmall = !conditions.isShort && resident <= Self.programBytes + max(store, history) / 2 * 3
             retryAt = isSmall || now >= retryAt ? .max : now + 60 * Self.second
-            nextRescue = now + Self.rescueInterval
-            phase = .idle
-            guard replica.hasUnmovedRecords || !isSmall && relocations < Self.relocationsMax else { return }
+            nextRescue = now + rescueInterval
+            let moves = replica.hasUnmovedRecords || !isSmall && relocations < Self.relocationsMax
+            phase = moves ? .awaitingCopies : .idle
+        case .awaitingCopies:
             guard !replica.hasSecondStore, !conditions.hasCopies else {
-                nextCheck = now + Self.second / 2
-                phase = .shrinking(to: store)
+                // Free pages can be released meanwhile.
+                if conditions.isShort, now >= nextRescue { phase = .idle }
                 return
             }
             if !replica.hasUnmovedRecords { relocations += 1 }
             // Half of the free memory stays for writes and connections.
-            let free = (conditions.memoryBytes / 4 * 3 - resident) / 2
+            let free = (conditions.memoryBytes / 4 * 3 - Self.residentBytes) / 2
             prepareBatch(of: max(free, conditions.memoryBytes / 32), needed: store + history)
         case .fillingGaps(let result):
             guard let bytesMax = result.withLock({ $0 }) else { return }

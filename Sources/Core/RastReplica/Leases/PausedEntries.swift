@@ -1,0 +1,25 @@
+// Leases do not expire while their keepalives may be waiting behind entries that wait for memory (rule 51).
+internal import RaftCore
+
+/// A keepalive counts only once the entries that were committed before it are applied.
+struct PausedEntries: Sendable {
+    /// The commit index at a moment.
+    fileprivate var sample: (committed: LogIndex, at: Instant)
+    /// All keepalives that arrived before this moment have been counted.
+    fileprivate var countedUntil: Instant
+}
+
+extension Replica {
+    /// The moment up to which deadlines of leases are over. It lags behind while entries wait for memory.
+    mutating func leaseTime() -> Instant {
+        if !hasUnappliedEntries { leading.pausedEntries = nil }
+        guard waitsForMemory || leading.pausedEntries != nil else { return now }
+        var paused =
+            leading.pausedEntries ?? PausedEntries(sample: (progress.committed, now), countedUntil: now)
+        if applied >= paused.sample.committed {
+            paused = PausedEntries(sample: (progress.committed, now), countedUntil: paused.sample.at)
+        }
+        leading.pausedEntries = paused
+        return paused.countedUntil
+    }
+}
